@@ -25,8 +25,8 @@ type Fault struct {
 	// ClientID is the client.id of the sender. An empty id selects all clients.
 	ClientID string
 
-	// Count limits how often the fault happens, on all nodes together. If Count is zero, the fault
-	// lasts until it is removed.
+	// Count is the maximum number of times that the fault is triggered, summed over all nodes. If
+	// Count is zero, the fault lasts until it is removed.
 	Count int
 
 	// Response applies the fault to the response, after the broker has done the work. By default
@@ -75,7 +75,8 @@ func apiKey(name string) (key int16, known bool) {
 	return fault.AnyAPI, name == ""
 }
 
-// Hits returns how often the fault has happened. A delay counts when it begins.
+// Hits returns the number of times that the fault has been triggered. A delay is counted when it
+// starts.
 func (i *Injection) Hits() int { return i.rule.Hits() }
 
 // Remove ends the fault, and releases the messages that it is delaying. It may be called twice.

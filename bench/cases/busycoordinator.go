@@ -14,8 +14,12 @@ import (
 
 // Figures of a busy coordinator.
 const (
-	RoundCPU    = "CPU ms/round"     // one heartbeat of each member when nothing has changed, and the pause before it
-	NewTopicCPU = "CPU ms/new topic" // the extra cost of a round that follows a topic creation
+	// RoundCPU is the CPU time for one heartbeat of every member while nothing changes. It includes
+	// the pause before the heartbeats.
+	RoundCPU = "CPU ms/round"
+	// NewTopicCPU is the extra CPU time that one heartbeat of every member takes after a topic is
+	// created.
+	NewTopicCPU = "CPU ms/new topic"
 	// CommitP99 is the commit latency of an unrelated group, while topics are created and the
 	// streams group rebalances.
 	CommitP99  = "commit p99 ms"
@@ -30,7 +34,8 @@ const (
 	streamsSide    = 100
 	streamsMembers = 200
 	newTopics      = 20
-	// betweenRounds is more than the assignment interval, so each round may bring a new assignment.
+	// betweenRounds is the pause between a member's heartbeats. It exceeds the assignment interval,
+	// so every heartbeat can trigger a new assignment.
 	betweenRounds = 1100 * time.Millisecond
 )
 
@@ -121,7 +126,8 @@ func (b *busyCoordinator) prepare(ctx context.Context, conn *load.Conn, groups i
 	return b.settle(ctx)
 }
 
-// settle sends heartbeats until each topic and each task has had an owner for three rounds.
+// settle sends heartbeats until all topics and tasks have stayed assigned for three consecutive
+// heartbeats of every member.
 func (b *busyCoordinator) settle(ctx context.Context) error {
 	giveUp := time.Now().Add(5 * time.Minute)
 	for calm := 0; calm < 3; time.Sleep(betweenRounds) {
@@ -169,7 +175,8 @@ func (b *busyCoordinator) createTopic(ctx context.Context) error {
 	return load.Topics{Name: name, Count: 1, Partitions: 1, Replicas: 1}.Create(ctx, b.addr)
 }
 
-// commitsDuringChanges returns the sorted times of another group's commits.
+// commitsDuringChanges commits offsets for an unrelated group while topics are created and the
+// streams group rebalances. It returns the sorted commit latencies.
 func (b *busyCoordinator) commitsDuringChanges(ctx context.Context) ([]time.Duration, error) {
 	conn, err := load.Dial(ctx, b.addr)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"gregor/bench/load"
 )
 
-// These figures measure rebalances, until every member has its assignment.
+// These are the metrics for rebalances. A rebalance ends when every member has its assignment.
 const (
 	Together = "together ms"   // all members join at once
 	OneMore  = "one more ms"   // one member joins

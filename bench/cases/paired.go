@@ -13,7 +13,8 @@ func Paired() (paired []harness.Case) {
 			continue
 		}
 		if c.Name == "fetch" {
-			c.Workload.Keep = 40_000_000 // each run fills its topic
+			// Keep the topic small, because each of the many runs has to fill it first.
+			c.Workload.Keep = 40_000_000
 		}
 		c.Name, c.Title = c.Name+"-paired", "with and without ACLs and quotas: "+c.Title
 		c.Paired, c.Only, c.Show = true, []string{"gregor", "gregor-login"}, nil

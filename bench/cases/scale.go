@@ -45,8 +45,8 @@ func Scale() []harness.Case {
 	}
 }
 
-// manyTopics creates the topics that many describes, and returns the time until all partitions
-// serve.
+// manyTopics creates topics with 10,000 partitions in total. It returns the time until all
+// partitions are available.
 func manyTopics(ctx context.Context, t *harness.Target) (time.Duration, error) {
 	if err := speaksAll(t); err != nil {
 		return 0, err
@@ -59,7 +59,8 @@ func manyTopics(ctx context.Context, t *harness.Target) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// writeInTurn has a connection for each topic, which writes to one partition after the other.
+// writeInTurn writes to all topics concurrently, over one connection per topic. Each connection
+// cycles through the partitions of its topic.
 func writeInTurn(ctx context.Context, t *harness.Target) (total load.Result, err error) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex

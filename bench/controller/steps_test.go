@@ -52,7 +52,8 @@ func (c *cluster) createAll() {
 	c.checkPartitions()
 }
 
-// briefCreation has the last version whose response does not list all settings of each topic.
+// briefCreation is a CreateTopics request that is limited to version 4. In later versions, the
+// response lists all settings of each topic.
 type briefCreation struct{ *kmsg.CreateTopicsRequest }
 
 func (briefCreation) MaxVersion() int16 { return 4 }
@@ -77,15 +78,16 @@ func (c *cluster) grow(name string, partitions int) {
 	c.must(err)
 }
 
-// commit returns when the observer has a new topic, and so everything that was decided before.
+// commit waits until the observer has applied all earlier metadata changes. To do so, it creates a
+// topic and waits for that topic to appear.
 func (c *cluster) commit() {
 	name := fmt.Sprint("new-", c.observer.Image().Offset())
 	c.create(1, name)
 	c.await("topic "+name, func(image *metadata.Image) bool { return image.Topic(name) != nil })
 }
 
-// writeSnapshot fills the log with changes of the quotas for some long names, until each controller
-// has written a snapshot with all topics.
+// writeSnapshot grows the metadata log until each controller has written a snapshot that includes
+// all topics. As filler, it repeatedly changes the quotas of clients with very long names.
 func (c *cluster) writeSnapshot() {
 	const nameBytes = 20_000
 	clients := make([]string, min(c.snapshotBytes/nameBytes, 20))
@@ -100,8 +102,8 @@ func (c *cluster) writeSnapshot() {
 		}
 		for _, node := range c.nodes {
 			kit.Until(c.t, "a snapshot is written", func() bool {
-				// A controller that was busy with an older snapshot begins the next one with a
-				// change.
+				// A controller may still have been writing the previous snapshot. It then needs
+				// another metadata change to trigger the next snapshot.
 				c.setQuotas(c.observer.Image().Offset(), "x")
 				took, ok := snapshotAfter(node.Log(), from)
 				slowest = max(slowest, took)
@@ -241,8 +243,8 @@ func (c *cluster) electPreferred() {
 	})
 }
 
-// shutDownBroker does not wait for the next regular heartbeats, with which the others confirm the
-// new leaders.
+// shutDownBroker measures a controlled shutdown. The other brokers must confirm the new leaders in
+// their heartbeats. They send these immediately, so that the heartbeat interval is not measured.
 func (c *cluster) shutDownBroker(b *broker) {
 	others := slices.DeleteFunc(slices.Clone(c.all), func(other *broker) bool { return other == b })
 	b.silence()
@@ -284,8 +286,8 @@ func (c *cluster) coldStart() {
 	c.checkPartitions()
 }
 
-// loseRack lets the sessions of a rack expire, as a power failure does. The time counts from the
-// first broker that is fenced.
+// loseRack simulates a power failure of all brokers in a rack. The measurement starts when the
+// first of them is fenced.
 func (c *cluster) loseRack(rack string) {
 	lost := slices.DeleteFunc(slices.Clone(c.all), func(b *broker) bool { return b.rack != rack })
 	for _, b := range lost {
@@ -303,8 +305,10 @@ func (c *cluster) loseRack(rack string) {
 	c.checkPartitions()
 }
 
-// checkPartitions checks that only stopped brokers were fenced, that each partition is in three
-// racks, that its ISR has exactly the replicas that run, and that one of them leads.
+// checkPartitions checks that:
+//   - only stopped brokers were fenced
+//   - each partition spans three racks
+//   - each ISR consists of exactly the running replicas, and includes the leader
 func (c *cluster) checkPartitions() {
 	c.t.Helper()
 	if got := c.fencings.Load(); got != c.stopped {

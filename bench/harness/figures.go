@@ -41,7 +41,7 @@ const (
 	ReadMBps   = "read MB/s"
 )
 
-// figure says how a figure is shown.
+// figure describes how a benchmark metric is displayed.
 type figure struct {
 	name   string
 	format string
@@ -60,7 +60,7 @@ var known = []figure{
 	{RSS, "%.0f", false}, {RSSMost, "%.0f", false}, {RSSAnon, "%.0f", false}, {RSSFile, "%.0f", false},
 }
 
-// describe finds how a figure is shown.
+// describe returns the display format of the named metric.
 func describe(name string) figure {
 	if i := slices.IndexFunc(known, func(f figure) bool { return f.name == name }); i >= 0 {
 		return known[i]

@@ -20,7 +20,8 @@ type Node interface {
 	DiskBytes() (int64, error)
 }
 
-// Node returns the process that listens on Addrs()[i]. It is for production cases without a login.
+// Node returns the broker process that listens on Addrs()[i]. It is meant for the benchmarks in
+// package production, on servers without authentication.
 func (t *Target) Node(i int) Node {
 	if c, ok := t.Instance.(*cluster); ok {
 		return c.nodes[i]

@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// The speed of a shared machine changes by 15 % within seconds. Two short runs, one right after the
-// other, see almost the same machine.
+// The speed of a shared machine varies by 15 % within seconds. So a paired benchmark alternates
+// short runs of two servers. The two runs of a pair see almost the same conditions.
 
-// pairsPerStart is the number of pairs after which both servers are replaced, so that the luck of
-// one process does not decide: the medians of two equal servers have differed by 4 %.
+// pairsPerStart is the number of paired runs after which both servers are restarted. Restarts
+// average out random differences between processes: the medians of two identical servers have
+// differed by 4 %.
 const pairsPerStart = 10
 
-// paired returns the options for a case that is Paired.
+// paired returns a copy of the options with 100 times as many rounds, each very short. It is for
+// cases that compare servers round by round.
 func (o Options) paired() *Options {
 	o.Rounds, o.Time, o.Warmup, o.Touch, o.Out = 100*o.Rounds, 80*time.Millisecond, 20*time.Millisecond, 0, nil
 	return &o

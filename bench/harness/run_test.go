@@ -21,8 +21,8 @@ func (stubServer) Pids() []int                                       { return ni
 func (stubServer) Log() string                                       { return "" }
 func (stubServer) Close() error                                      { return nil }
 
-// A failure loses neither the server's figures so far nor those of other servers and cases, and Run
-// returns it.
+// A benchmark case fails on one server. Run returns the error, but keeps that server's earlier
+// results and the results of all other servers and cases.
 func TestRunGoesOnAfterFailure(t *testing.T) {
 	errBroken := errors.New("broken")
 	series := func(_ context.Context, t *Target) error {

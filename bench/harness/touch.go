@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// touch makes the virtual machine's host back mb MB of memory. It runs a process that maps the
-// memory, writes to each page, and exits.
+// touch forces the virtual machine's host to allocate the given number of megabytes. It runs a
+// process that maps the memory, writes to each page, and exits.
 func touch(ctx context.Context, mb int) error {
 	if mb == 0 {
 		return nil
@@ -24,9 +24,10 @@ func touch(ctx context.Context, mb int) error {
 	return nil
 }
 
-// TouchMemory prepares mb MB for the page cache, unless the options disable touching. The host
-// reclaims free memory within seconds, so a series calls TouchMemory right before it needs the
-// memory.
+// TouchMemory writes to the given number of megabytes of memory and frees them again. This makes
+// the virtual machine's host allocate the memory before the page cache needs it. The host reclaims
+// free memory within seconds, so call TouchMemory right before the measurement. It does nothing if
+// Options.Touch is 0.
 func (t *Target) TouchMemory(ctx context.Context, mb int) error {
 	if t.Options.Touch == 0 {
 		return nil

@@ -71,8 +71,8 @@ func fetch(t *testing.T, c *load.Conn, partition int32, offset int64, wait time.
 	return resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 }
 
-// What is written is read, over a file's end and with offsets put in; a batch of another size
-// begins another file.
+// Produced batches can be fetched with their assigned offsets, even across file boundaries. The
+// batch sizes vary, because the server starts a new file whenever the size changes.
 func TestWhatIsWrittenIsRead(t *testing.T) {
 	for _, flush := range []bool{false, true} {
 		small, large := load.Batch(3, 100, 1), load.Batch(5, 1000, 1)
@@ -126,7 +126,7 @@ func TestWhatIsRefused(t *testing.T) {
 	}
 }
 
-// A reader at the tail gets what comes.
+// Consumers that wait at the end of the log receive every newly produced batch.
 func TestTail(t *testing.T) {
 	s := start(t, Options{Partitions: 1})
 	p := &load.Produce{
@@ -145,7 +145,8 @@ func TestTail(t *testing.T) {
 	}
 }
 
-// Old files go, and one that somebody sends from goes when it is sent.
+// Retention removes old segment files. A file that a response is still being sent from stays
+// readable until the send has finished.
 func TestRetention(t *testing.T) {
 	batch := load.Batch(10, 1000, 1)
 	p := newPartition(&Options{SegmentBytes: int64(2 * len(batch)), RetainBytes: int64(4 * len(batch))}, filepath.Join(t.TempDir(), "t-0"))
@@ -191,7 +192,7 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// A connection that waits ends with the server.
+// Closing the server ends a pending long-poll fetch.
 func TestCloseWhileSomebodyWaits(t *testing.T) {
 	s, err := Start(t.Context(), Options{Dir: t.TempDir(), Addr: "localhost:0", Partitions: 1})
 	if err != nil {

@@ -68,8 +68,8 @@ func (c *Conn) Heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.Consume
 	}
 }
 
-// Join connects n members, and lets them join together. It returns the time until all have equal
-// parts.
+// Join connects n members, which all join the group at once. It returns the time until the
+// partitions are evenly assigned.
 func (g *Consumers) Join(ctx context.Context, n int) (time.Duration, error) {
 	g.owned = map[string]int{}
 	start := make(chan struct{})

@@ -29,8 +29,8 @@ func DialTLS(config *tls.Config) Dialer {
 	}
 }
 
-// carried is about the most that one system call moves. With a call for each TLS record the client
-// would need more processor time than the broker that it measures.
+// carried is the approximate maximum number of bytes per read or write system call. With one call
+// per TLS record, the client would use more CPU than the broker that it measures.
 const carried = 250 << 10
 
 // tlsSocket is the connection below TLS.
@@ -45,13 +45,14 @@ type tlsSocket struct {
 func (t *tlsSocket) Read(b []byte) (int, error)  { return t.in.Read(b) }
 func (t *tlsSocket) Write(b []byte) (int, error) { return t.out.Write(b) }
 
-// moveTo switches the socket to the loop's descriptor, after which no call blocks.
+// moveTo switches the socket to a file descriptor that the event loop polls. From then on, reads
+// and writes do not block.
 func (t *tlsSocket) moveTo(fd int) {
 	t.in, t.out = bufio.NewReaderSize(arrived(fd), carried), &t.unsent
 }
 
-// arrived reads from a descriptor without waiting. Package tls can read on after EAGAIN, which is a
-// temporary error.
+// arrived is a non-blocking io.Reader for a file descriptor. It returns EAGAIN if no data is
+// available. crypto/tls treats that error as temporary, so the connection stays usable.
 type arrived int
 
 func (fd arrived) Read(b []byte) (int, error) {
@@ -93,7 +94,7 @@ func (s *stream) pushTLS() error {
 		}
 		n, errno := send(s.fd, unsent.Bytes())
 		if errno == unix.EAGAIN {
-			return nil // an event comes when there is room
+			return nil // the event loop retries when the socket is writable
 		}
 		if errno != 0 {
 			return os.NewSyscallError("send", errno)

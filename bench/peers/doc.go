@@ -1,22 +1,34 @@
-// Package peers is other messaging systems as servers of the harness, for the workloads that they
-// have too: NATS JetStream and RabbitMQ, with quorum queues and with streams. None of their client
-// libraries is used: see package drive. What a client library costs comes on top for every system.
+// Package peers lets the benchmark harness run other messaging systems, on the workloads that they
+// support. These are NATS JetStream, RabbitMQ quorum queues and RabbitMQ streams. Package drive
+// generates the load without their client libraries, so no system's results include the cost of a
+// client library.
 //
-// A partition is a JetStream stream, a quorum queue, or a RabbitMQ stream:
+// Each Kafka partition corresponds to one stream or queue, which retains 200 MB.
 //
-//	                 nats                         rabbitmq-quorum             rabbitmq-stream
-//	keeps            200 MB, one replica, no      200 MB, one member,         200 MB, segments of 64 MB,
-//	                 message ids                  persistent messages         publishers without a name
-//	acknowledged is  written, not flushed         flushed, several at once    written, not flushed
-//	case flush       sync_interval: always,       as always                   not measured
-//	                 an fsync for each record
-//	128 records      one write, 128               one write, 128 confirms     one Publish with 128 entries;
-//	                 acknowledgements; nats-fast:                             -batched: one entry that holds all,
-//	                 one for many                                             as Kafka's record batch does
-//	a reader         pull consumer, 8,192         prefetch 2,000, confirmed   credit for 32 chunks
-//	                 records at a time            by the thousand
+// NATS JetStream (server name "nats"):
+//   - A stream has one replica, and messages have no ids.
+//   - A message is acknowledged once it is written, without an fsync. The "flush" benchmark sets
+//     sync_interval: always, which syncs every record.
+//   - A batch of 128 records is one write with 128 acknowledgements. In the variant "nats-fast",
+//     one acknowledgement covers many records.
+//   - A reader is a pull consumer that requests 8,192 records at a time.
 //
-// A Kafka broker checks a batch and stores it as it came. NATS and RabbitMQ route each message by
-// itself, and can deliver or remove it by itself. The ratios do not show this. Quorum queues flush,
-// so compare them with gregor's case flush.
+// RabbitMQ quorum queues ("rabbitmq-quorum"):
+//   - A queue has one member, and messages are persistent.
+//   - A message is always synced before it is acknowledged, and several messages share an fsync. So
+//     compare these results with gregor's "flush" benchmark.
+//   - A batch of 128 records is one write with 128 confirms.
+//   - A reader prefetches 2,000 messages, and acknowledges 1,000 at a time.
+//
+// RabbitMQ streams ("rabbitmq-stream"):
+//   - A stream has 64 MB segments, and publishers are unnamed.
+//   - A message is acknowledged once it is written, without an fsync. The "flush" benchmark is not
+//     run.
+//   - A batch of 128 records is one Publish with 128 entries. In the variant
+//     "rabbitmq-stream-batched", one entry holds all records, like a Kafka record batch.
+//   - A reader has credit for 32 chunks.
+//
+// A Kafka broker validates a batch and stores it unchanged. NATS and RabbitMQ do more: they route
+// each message individually, and can deliver or remove it individually. The results do not reflect
+// that difference.
 package peers

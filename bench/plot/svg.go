@@ -12,8 +12,8 @@ type canvas struct {
 	b             strings.Builder
 }
 
-// style gives every class its colour on a light page and on a dark one. Servers that are not named
-// have the class other.
+// style is the CSS of a chart, with colours for light mode and dark mode. Servers without a CSS
+// class of their own use the class "other".
 const style = `
 text { font: 12px system-ui, -apple-system, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f2328 }
 .title { font-size: 15px; font-weight: 600 } .case { font-weight: 600 } .dim { fill: #59636e }
@@ -32,7 +32,7 @@ text { fill: #e6edf3 } .dim { fill: #9198a1 } .page { fill: #0d1117 } .grid { st
 }
 `
 
-// class is the class of a server's colour.
+// class returns the CSS class that sets a server's colour.
 func class(server string) string {
 	if strings.Contains(style, "\n."+server+" {") || strings.Contains(style, " ."+server+" {") {
 		return server
@@ -48,7 +48,7 @@ func (c *canvas) rect(class string, x, y, width, height float64) {
 	fmt.Fprintf(&c.b, `<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="%.1f"/>`+"\n", class, x, y, width, height)
 }
 
-// text is anchored at its start, middle or end.
+// text draws a string. The anchor argument is "start", "middle" or "end".
 func (c *canvas) text(class, anchor string, x, y float64, s string) {
 	fmt.Fprintf(&c.b, `<text class="%s" text-anchor="%s" x="%.1f" y="%.1f">%s</text>`+"\n", class, anchor, x, y, html.EscapeString(s))
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// measureReplacing gives a partition of 1 GB a replica on another broker, with tiering and without.
-// The leader has a tenth of the tiered one on its disk. Local retention is switched off before, so
-// whatever the new replica has copied is still there in the end.
+// measureReplacing measures adding a replica to a 1 GB partition, with and without tiered storage.
+// With tiered storage, only a tenth of the partition is on the leader's disk. Local retention is
+// disabled first, so the final size of the new replica shows how much it has copied.
 func measureReplacing(t *testing.T, figures *table, s system) {
 	const segment = 16 << 20
 	segments := scaled(64)

@@ -18,8 +18,8 @@ import (
 func main() {
 	limitPauses()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// After stop, a second signal kills the process. The delay ignores a signal that follows
-	// immediately, because timeout(1) sends each signal twice.
+	// Calling stop restores the default signal handling, so that a second signal kills the process.
+	// The call is delayed because timeout(1) sends each signal twice in quick succession.
 	context.AfterFunc(ctx, func() { time.AfterFunc(500*time.Millisecond, stop) })
 	var heap []byte
 	prepareServer := func() {

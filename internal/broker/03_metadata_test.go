@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A client that asks for a topic by its id a moment before the broker learns of it gets the topic.
-// An id that never comes gets the error.
+// A client requests a topic by id just before the broker learns of the topic. The broker waits
+// briefly, and returns the topic. If the topic never appears, it returns UNKNOWN_TOPIC_ID.
 func TestMetadataWaitsForANewTopicID(t *testing.T) {
 	t.Parallel()
 	tb := worldOf(t)

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit/problems"
 )
 
-// Another broker may create the topic, and then no client asks this one again.
+// A broker has failed to create __consumer_offsets, and reports a health problem. Another broker
+// then creates the topic. The problem must clear, even if no client asks the first broker again.
 func TestMissingTopicOfACoordinatorIsNoProblemOnceItExists(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		image := metadata.NewImage("c")

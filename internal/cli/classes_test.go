@@ -7,7 +7,9 @@ import (
 	"gregor/internal/cli/runclass"
 )
 
-// Kafka's scripts that stop a server run no class, and those without a suffix are Confluent's.
+// Each Kafka script must have a Java class name that gregor run-class accepts, and each such name
+// must map to a command. The stop scripts are exempt, because they run no class. So are Confluent's
+// scripts, which have no .sh suffix.
 func TestEachScriptHasAClassAndEachClassACommand(t *testing.T) {
 	hasClass := map[string]bool{}
 	for _, word := range runclass.Command().Words() {

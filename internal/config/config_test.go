@@ -18,7 +18,8 @@ func parse(t *testing.T, props map[string]string) *Values {
 	return v
 }
 
-// Each default must be valid. Kafka's documentation lists exceptions such as -1 for a gzip level.
+// Every default value must pass its setting's validation, including special values such as -1 for
+// the gzip level.
 func TestDefaultsAreValid(t *testing.T) {
 	n := 0
 	for s := range Scope(4) {
@@ -296,7 +297,7 @@ func TestOnlyValidDynamicSettingsAreAccepted(t *testing.T) {
 	for _, c := range []struct {
 		key, value string
 		perBroker  bool
-		want       string // of the error; "" for none
+		want       string // a substring of the expected error; "" means success
 	}{
 		{"log.retention.ms", "5", false, ""},
 		{"log.retention.ms", "5", true, ""},
@@ -339,7 +340,8 @@ func TestApplyPerformsIncrementalOperations(t *testing.T) {
 	if err := Apply(ScopeTopic, props, OpAppend, "retention.ms", "5"); err == nil {
 		t.Error("APPEND to a number was accepted")
 	}
-	// Each part fits into a request, but the whole value would not fit into a response.
+	// APPEND must fail if the combined value would be too long for a response, even though each
+	// half fits into a request.
 	const throttled = "leader.replication.throttled.replicas"
 	long := map[string]string{throttled: strings.Repeat("1", 20_000)}
 	if err := Apply(ScopeTopic, long, OpAppend, throttled, strings.Repeat("2", 20_000)); err == nil || len(long[throttled]) != 20_000 {

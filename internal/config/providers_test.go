@@ -106,7 +106,7 @@ func TestClientsCanUseProviders(t *testing.T) {
 	}
 }
 
-// TestAllowedPathIsThePathThatIsRead: .. after a link does not lead out of allowed.paths.
+// A path with ".." after a symbolic link must not escape from allowed.paths.
 func TestAllowedPathIsThePathThatIsRead(t *testing.T) {
 	allowed, outside := filepath.Dir(write(t, "secrets", "key=inside")), filepath.Dir(write(t, "secrets", "key=outside"))
 	if err := errors.Join(os.Mkdir(filepath.Join(outside, "below"), 0o700),

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A round that changes more leaders than one decision allows continues later, so that requests can
-// run in between.
+// A preferred leader election for very many partitions is split into several batches, so that the
+// controller can handle requests in between.
 func TestLargeElectionRoundIsSplit(t *testing.T) {
 	s := newScenario(t, map[string]string{"leader.imbalance.check.interval.seconds": "1", "broker.session.timeout.ms": "1000000"})
 	s.withBroker(t)
@@ -45,7 +45,8 @@ func TestLargeElectionRoundIsSplit(t *testing.T) {
 	}
 }
 
-// A round skips a topic that was deleted since it started.
+// A periodic preferred leader election takes several ticks. It skips a topic that is deleted in the
+// meantime.
 func TestElectionRoundSkipsDeletedTopics(t *testing.T) {
 	s := newScenario(t, map[string]string{"leader.imbalance.check.interval.seconds": "1", "broker.session.timeout.ms": "1000000"})
 	s.withBroker(t)

@@ -48,8 +48,9 @@ func TestUncleanElectionWaitsForReports(t *testing.T) {
 	}
 }
 
-// A controller that begins again in the same epoch has forgotten the reports, so it must name
-// another tenure.
+// A controller resigns and becomes active again in the same epoch. It has then forgotten the log
+// states that the brokers reported. Its responses must carry a new Tenure value, which makes the
+// brokers report again.
 func TestTenureChangesWithinAnEpoch(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shellOn(t, nil, journalInRecovery())
@@ -71,7 +72,8 @@ func TestTenureChangesWithinAnEpoch(t *testing.T) {
 	})
 }
 
-// journalInRecovery has a partition in recovery. Of its two brokers only the first is registered.
+// journalInRecovery returns a metadata log with one partition that has no leader and an empty ISR.
+// The replicas are on brokers 1 and 2, but only broker 1 is registered.
 func journalInRecovery() *memJournal {
 	records := append(recordsOf(BootstrapRecords()),
 		&metadata.RegisterBrokerRecord{BrokerID: 1, Features: []metadata.RecordFeature{{Name: logreport.Feature, MaxSupportedVersion: 1}}},

@@ -13,7 +13,7 @@ import (
 	"gregor/test/kit"
 )
 
-// asked is a request that may have a reply.
+// asked tracks a submitted request, and holds its reply once that arrives.
 type asked struct {
 	mu    sync.Mutex
 	got   bool
@@ -26,8 +26,8 @@ type bench struct {
 	r *Runtime[ask, int]
 }
 
-// in runs a test in a synctest bubble with a fake clock. It also checks that no goroutine is left:
-// otherwise the bubble does not end.
+// The helper "in" runs a test in a synctest bubble with a fake clock. This also detects leaked
+// goroutines, because the bubble cannot end while one is running.
 func in(t *testing.T, f func(b *bench)) {
 	kit.Bubble(t, func(t *testing.T) {
 		b := &bench{t, NewRuntime(Options[ask, int]{
@@ -162,7 +162,7 @@ func TestRequestsInTheQueueBecomeOneBatch(t *testing.T) {
 	})
 }
 
-// numbers returns a batch of numbers at an offset.
+// numbers returns a batch with the given base offset, and one record for each number in ns.
 func numbers(at int64, ns ...int) []byte {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: at})
 	for _, n := range ns {
@@ -180,7 +180,7 @@ func TestFailedAppendLoadsAgain(t *testing.T) {
 		w := b.ask(ask{wait: 100})
 		l.fail(1)
 		b.want(b.ask(ask{add: 7}), 0, ErrAppend)
-		b.want(w, 0, ErrAppend) // soft state is lost
+		b.want(w, 0, ErrAppend) // the waiting request fails too, as the state is reloaded
 		b.want(b.ask(ask{read: true}), 0, ErrLoading)
 		time.Sleep(minBackoff)
 		synctest.Wait()
@@ -207,7 +207,8 @@ func TestPendingReplyOfALostShardFails(t *testing.T) {
 	})
 }
 
-// If the end of the log is not committed, the leader serves requests after a while anyway.
+// A new coordinator waits for the last records of its log to be committed. If that takes longer
+// than maxCommitWait, it starts serving requests anyway.
 func TestUncommittedEndDoesNotHoldUpForEver(t *testing.T) {
 	in(t, func(b *bench) {
 		l := &memoryLog{}
@@ -314,7 +315,8 @@ func TestTimersFireAtTheirDeadlines(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
 		b.want(a, 1000, nil)
-		// A timer that is earlier than the alarm moves the alarm.
+		// The event loop is due to wake up in 5 seconds. Setting an earlier timer must wake it
+		// sooner.
 		late := b.ask(ask{after: 5000})
 		b.wantNone(b.ask(ask{after: 10}))
 		time.Sleep(10 * time.Millisecond)
@@ -354,7 +356,7 @@ func TestCloseEndsAllGoroutines(t *testing.T) {
 		r.Elected(2, 2, &memoryLog{})
 		r.Close()
 		r.Elected(3, 9, &memoryLog{}) // must be ignored after Close
-		synctest.Wait()               // a goroutine reports its end just before it ends
+		synctest.Wait()               // Close can return just before the goroutines have exited
 		buf := make([]byte, 1<<20)
 		if stacks := string(buf[:runtime.Stack(buf, true)]); strings.Contains(stacks, "(*Shard") {
 			t.Errorf("a shard is still running:\n%s", stacks)

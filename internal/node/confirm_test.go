@@ -12,11 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// confirmationWait is a lower bound for how long a node waits for its hung broker before it
-// confirms a change.
+// confirmationWait is the minimum time for which a combined node delays its response to a metadata
+// change while its broker hangs.
 const confirmationWait = 3 * time.Second
 
-// hungPart is a publisher that blocks from its second image until the test ends.
+// hungPart is a metadata listener that hangs. It accepts the first metadata image, and blocks on
+// the next one until the test ends.
 type hungPart struct {
 	subscribed atomic.Bool
 	end        <-chan struct{}
@@ -49,8 +50,8 @@ func createAssigned(t *testing.T, addr, name string, replicas ...int32) {
 	}
 }
 
-// TestControllerListenerWaitsForItsBroker: a change is confirmed late, but it is confirmed, if the
-// node's broker hangs.
+// On a combined node, the controller answers a request only after the local broker has applied the
+// change. If the broker hangs, the controller answers after a timeout.
 func TestControllerListenerWaitsForItsBroker(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
@@ -63,8 +64,9 @@ func TestControllerListenerWaitsForItsBroker(t *testing.T) {
 	}
 }
 
-// An order in ZooKeeper is also confirmed late if the broker hangs. An order that replaces it
-// during that wait is carried out.
+// Tools write admin requests to znodes below /admin, and the controller deletes each znode when it
+// is done. If the controller's own broker hangs, that deletion is delayed. A new request that
+// replaces the znode during the delay must still be executed.
 func TestOrdersWaitForTheBroker(t *testing.T) {
 	t.Parallel()
 	const reassign = "/admin/reassign_partitions"
@@ -87,7 +89,7 @@ func TestOrdersWaitForTheBroker(t *testing.T) {
 
 	admin.create(reassign, `{"partitions":[{"topic":"t","partition":0,"replicas":[1,0]}]}`)
 	admin.awaitEmptied(reassign, `{"version":1,"partitions":[]}`)
-	_ = admin.Delete(reassign, -1) // on a slow machine the wait may be over
+	_ = admin.Delete(reassign, -1) // on a slow machine, the controller has already deleted it
 	order(reassign, `{"partitions":[{"topic":"t","partition":0,"replicas":[0,1]}]}`)
 	if preferred() != 0 {
 		t.Error("the second order was removed, but not carried out")

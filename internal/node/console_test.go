@@ -8,7 +8,9 @@ import (
 	"gregor/test/kit"
 )
 
-// The broker's certificate is that of a super user, and the listener asks for certificates.
+// The broker's certificate belongs to a super user, and the listener requests client certificates.
+// The web console must not present that certificate, or anonymous visitors would become super
+// users.
 func TestConsoleIsNotTheBroker(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	n := run(t, t.TempDir(), "listeners=SSL://localhost:0", "inter.broker.listener.name=SSL", "ssl.client.auth=requested",

@@ -252,7 +252,8 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	copyLogs(t, dir, killed) // the files that a killed broker leaves
 
 	var logged kit.Buffer
-	advertised := fmt.Sprintf("PLAINTEXT://localhost:%d", kit.FreePort(t)) // the node connects to it, so it stays on this machine
+	// The node connects to its own advertised address, so that address must be on this machine.
+	advertised := fmt.Sprintf("PLAINTEXT://localhost:%d", kit.FreePort(t))
 	v, _, err := config.ParseBroker(map[string]string{
 		"listeners": "PLAINTEXT://127.0.0.1:0", "advertised.listeners": advertised, "log.dirs": killed,
 	})
@@ -264,7 +265,8 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 		t.Fatal(err)
 	}
 	listens := again.listeners.Listening()[0].Port
-	for partition := range 3 { // they are loaded in the background, and a stop ends that
+	// Wait for the coordinator to load its partitions, because stopping the node would cancel that.
+	for partition := range 3 {
 		kit.AwaitMatch(t, logged.String, fmt.Sprintf(`coordinator loaded.*partition=%d`, partition))
 	}
 	stop(t, again)

@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestUsedPortOrDirectoryIsRefused refuses a second server on the same port or directory, and says
-// who is there.
+// A second server fails to start on a port or directory that is in use. For a directory, the error
+// identifies the process that holds it.
 func TestUsedPortOrDirectoryIsRefused(t *testing.T) {
 	c := testConfig()
 	c.DataDir = t.TempDir()
@@ -34,7 +34,7 @@ func TestUsedPortOrDirectoryIsRefused(t *testing.T) {
 	if _, err := Start(t.Context(), other, nil); !errors.Is(err, ErrPortInUse) || !strings.Contains(err.Error(), "another clientPort") {
 		t.Error(err)
 	}
-	other.ClientPort = 0 // its directory is free again
+	other.ClientPort = 0 // the failed start must have unlocked the data directory
 	b, err := Start(t.Context(), other, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -54,8 +54,8 @@ func TestUsedPortOrDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-// TestSnapshotsAreTakenAndPurged writes so much that snapshots are taken and old files purged,
-// while clients go on; a start reads the last one.
+// A client writes enough that the server takes snapshots and purges old files while it serves
+// requests. After a restart, the server loads the latest snapshot.
 func TestSnapshotsAreTakenAndPurged(t *testing.T) {
 	for _, gzip := range []bool{false, true} {
 		ts := newServer(t, func(c *Config) {
@@ -63,11 +63,11 @@ func TestSnapshotsAreTakenAndPurged(t *testing.T) {
 			c.DataLogDir = "/zklog"
 		})
 		p := ts.session(60000)
-		p.must(create("/big", strings.Repeat("x", 300_000))) // more than a chunk
+		p.must(create("/big", strings.Repeat("x", 300_000))) // larger than one snapshot chunk
 		p.must(create("/t", ""))
 		enough := int64(6)
 		if gzip {
-			enough = 1 // it takes longer
+			enough = 1 // compressed snapshots take longer
 		}
 		for i := 0; i < 1000 || ts.counters.snapshots.Load() < enough; i += 100 {
 			var b []byte
@@ -119,8 +119,7 @@ func (ts *testServer) files(dir string) (names []string) {
 	return names
 }
 
-// TestContainersAndTTLNodesExpire deletes containers when they are empty, and nodes whose time is
-// over.
+// The server deletes a container znode once it is empty, and a TTL znode once its TTL has expired.
 func TestContainersAndTTLNodesExpire(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.ContainerInterval = 20 * time.Millisecond })
 	p := ts.session(60000)
@@ -148,7 +147,7 @@ func TestContainersAndTTLNodesExpire(t *testing.T) {
 	}
 }
 
-// TestMissingLogPreventsTheStart refuses a directory that a transaction is missing from.
+// The server refuses to start if one of its transaction log files is missing.
 func TestMissingLogPreventsTheStart(t *testing.T) {
 	ts := newServer(t)
 	for range 3 {
@@ -167,8 +166,8 @@ func TestMissingLogPreventsTheStart(t *testing.T) {
 	}
 }
 
-// TestApachesFilesAreLoaded opens a directory that Apache ZooKeeper 3.8.4 wrote: a snapshot, and a
-// log behind it, whose digests it compares.
+// The server loads a snapshot and a later transaction log that Apache ZooKeeper 3.8.4 wrote. The
+// digests stored in these files must match the loaded data.
 func TestApachesFilesAreLoaded(t *testing.T) {
 	c := testConfig()
 	c.DataDir = t.TempDir()
@@ -193,8 +192,8 @@ func TestApachesFilesAreLoaded(t *testing.T) {
 	}
 }
 
-// TestLargeNodesSurviveARestart has paths and data larger than is common, which a restart must read
-// from a snapshot and from the log.
+// The test creates znodes with paths and data of several megabytes. After a restart, the server
+// must load them from both the snapshot and the transaction log.
 func TestLargeNodesSurviveARestart(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxBufferBytes, c.SnapCount = 8<<20, 4 })
 	p := ts.session(60000)

@@ -35,6 +35,7 @@ func TestNextCommandFindsChangeOnEveryBroker(t *testing.T) {
 	run(controller, "--create", "--topic", "first", "--replication-factor", "1")
 	run(behind, "--describe", "--topic", "first")
 
-	behind.Disconnect() // the tool ends without this broker, and without a warning
+	// If a broker is unreachable, the tool must finish anyway, and must print no warning.
+	behind.Disconnect()
 	run(controller, "--create", "--topic", "second", "--replication-factor", "1")
 }

@@ -89,7 +89,8 @@ func TestDoctorSeesGroupsAndTransactions(t *testing.T) {
 		"--group", "queue", "--topic", "t", "--reset-offsets", "--to-earliest", "--execute")
 	kit.Client(t, s.Addr, kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
 
-	// This transaction looks old to its partition, but its coordinator knows it.
+	// This transaction's record has an old timestamp. The coordinator still tracks the transaction,
+	// so gregor doctor must not report it as hanging.
 	producer := kit.Client(t, s.Addr, kgo.TransactionalID("replay"), kgo.TransactionTimeout(10*time.Minute), kgo.RecordDeliveryTimeout(0))
 	if err := producer.BeginTransaction(); err != nil {
 		t.Fatal(err)

@@ -36,9 +36,12 @@ func disk(t *testing.T, sizeBytes int) string {
 	return dir
 }
 
-// A broker whose disk fills up refuses records with an error that clients retry, keeps a reserve
-// for itself, serves reads, commits and topic changes, starts on a disk that is full to the last
-// byte, and takes records again when there is room. Nothing that was acknowledged is lost.
+// A broker's disk fills up. The broker must:
+//   - refuse records with a retriable error, and keep its reserved space free
+//   - keep serving fetches, offset commits and topic changes
+//   - start even if the disk is completely full
+//   - accept records again when space is freed
+//   - lose no acknowledged record
 func TestFullDisk(t *testing.T) {
 	const reserve = 8 << 20
 	dir := disk(t, 40<<20)
@@ -86,7 +89,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	kit.CreateTopic(t, s.Addr, "another", 1)
 
-	// kill -9, and to the last byte by somebody else.
+	// Kill the broker, and fill the rest of the disk as another program might.
 	s.Kill()
 	rest, err := os.Create(filepath.Join(dir, "rest"))
 	if err != nil {
@@ -103,7 +106,8 @@ func TestFullDisk(t *testing.T) {
 	}
 	s.Restart(t)
 	read("after a start on a full disk")
-	kit.Eventually(t, func() error { // connections that broke fail first
+	// Retry, because the first attempts may use connections that the restart has broken.
+	kit.Eventually(t, func() error {
 		err := produce()
 		if err == nil {
 			t.Fatal("a record for a full disk was acknowledged")

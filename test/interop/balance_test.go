@@ -16,9 +16,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestBalanceOnApacheKafka evens out two brokers of Apache Kafka with two directories each. They
-// must keep the marks of a run, obey a rate that is set for all brokers, and be left with the
-// operator's settings alone.
+// TestBalanceOnApacheKafka runs gregor balance against two Apache Kafka brokers with two log
+// directories each. The brokers must store the dynamic settings in which the tool keeps its state,
+// and must obey its cluster-wide throttle. Afterwards, only the operator's own settings may remain.
 func TestBalanceOnApacheKafka(t *testing.T) {
 	kit.SoakOnly(t) // it needs a cluster of its own
 	t.Parallel()

@@ -63,9 +63,9 @@ func TestMetadataShellShowsKafkasTree(t *testing.T) {
 
 const showProvenance = "cat /image/provenance\n"
 
-// apacheDialogue runs showProvenance and then a dialogue in Apache's shell. That shell takes
-// commands while it still loads the file, so showProvenance is repeated until its answer is the one
-// in ours. The result has only this last answer.
+// apacheDialogue runs the commands in dialogue in Apache Kafka's metadata shell. That shell accepts
+// commands before it has loaded the whole file. So the function first polls the loaded offset until
+// it matches gregor's output, which is passed in ours. The result omits all polls but the last.
 func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, args []string) reference.Result {
 	cmd, err := k.Tool(kit.Context(t), "metadata-shell", args...)
 	if err != nil {

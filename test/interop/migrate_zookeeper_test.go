@@ -30,9 +30,11 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestMigrateFromZooKeeper follows docs/migration-zookeeper.md with three brokers of Apache Kafka
-// 3.9 under load, on a ZooKeeper with a chroot, logins and ACLs. GREGOR_TARGET=apache has it on
-// Apache ZooKeeper. GREGOR_ZNODES=FILE records the znodes for the tests of package znodes.
+// TestMigrateFromZooKeeper performs the steps of docs/migration-zookeeper.md on three Apache Kafka
+// 3.9 brokers under load. ZooKeeper uses a chroot, logins and ACLs.
+//
+// With GREGOR_TARGET=apache, the test uses Apache ZooKeeper instead of gregor's server. With
+// GREGOR_ZNODES=FILE, it saves the znodes as test data for package znodes.
 func TestMigrateFromZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	c := startZooKeeperCluster(t)
@@ -138,7 +140,7 @@ KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; 
 			"sasl.enabled.mechanisms=SCRAM-SHA-512", "delegation.token.secret.key=tokens", "zookeeper.set.acl=true",
 			"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS",
 			"zookeeper.session.timeout.ms=18000", "replica.lag.time.max.ms=30000", "transaction.state.log.num.partitions=3",
-			"controlled.shutdown.retry.backoff.ms=200") // the brokers serve during this time
+			"controlled.shutdown.retry.backoff.ms=200") // brokers keep serving during the backoff
 	})}
 }
 
@@ -162,7 +164,7 @@ func (c *zooKeeperCluster) logIn(a scram.Auth) *kgo.Client {
 	return kit.Client(c.t, fmt.Sprintf("localhost:%d", c.options[0].Port+1), kgo.SASL(a.AsSha512Mechanism()))
 }
 
-// createTopic needs a controller.
+// createTopic creates a topic and produces one record to it. The cluster must have a controller.
 func (c *zooKeeperCluster) createTopic(name string) {
 	await(c.t, "topic "+name, func(ctx context.Context) error {
 		_, err := c.admin.CreateTopic(ctx, 1, 3, map[string]*string{"retention.ms": new("86400000")}, name)
@@ -290,7 +292,7 @@ func (c *zooKeeperCluster) startStandbys() (all []*kit.Process) {
 	return all
 }
 
-// run starts gregor beside the test.
+// run starts gregor as a background process, and logs its output if the test fails.
 func (c *zooKeeperCluster) run(args ...string) *kit.Process {
 	p := kit.StartProcess(c.t, exec.Command(kit.Binary(c.t), args...))
 	c.t.Cleanup(func() {

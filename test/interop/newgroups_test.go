@@ -17,7 +17,7 @@ import (
 	"gregor/test/kit"
 )
 
-// briskGroups are settings with which groups change, and lose a member, in a short time.
+// briskGroups returns broker settings that make rebalances fast and session timeouts short.
 func briskGroups() []string {
 	all := []string{
 		"offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "group.streams.initial.rebalance.delay.ms=0",
@@ -44,8 +44,9 @@ func TestJavaGroups(t *testing.T) {
 	}
 }
 
-// TestConsumerProtocolOfOtherClients has librdkafka rebalance, and franz-go go on where it stopped.
-// Debian's kcat is too old for KIP-848.
+// TestConsumerProtocolOfOtherClients tests KIP-848 with two clients. First, librdkafka consumers
+// rebalance and consume. Then franz-go resumes from their committed offsets. librdkafka runs
+// through Python, because Debian's kcat is too old for KIP-848.
 func TestConsumerProtocolOfOtherClients(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: briskGroups()})
@@ -65,8 +66,8 @@ func TestConsumerProtocolOfOtherClients(t *testing.T) {
 	}
 }
 
-// TestGroupsChangeHands moves a directory with groups of all kinds to Apache Kafka and back. Their
-// members stay members.
+// TestGroupsChangeHands runs gregor, then Apache Kafka, and then gregor again on the same data
+// directory. Consumer, share and streams groups must keep their members throughout.
 func TestGroupsChangeHands(t *testing.T) {
 	t.Parallel()
 	o := kit.Options{Dir: filepath.Join(t.TempDir(), "data"), Ours: true, Extra: briskGroups()}
@@ -88,7 +89,7 @@ func TestGroupsChangeHands(t *testing.T) {
 		cl := kit.Client(t, s.Addr)
 		if turn == 0 {
 			kit.CreateTopic(t, s.Addr, "t", 1)
-			kadm.NewClient(cl).FindGroupCoordinators(kit.Context(t), "share") // creates its topic
+			kadm.NewClient(cl).FindGroupCoordinators(kit.Context(t), "share") // creates __consumer_offsets
 			tool("configs", "--alter", "--group", "share", "--add-config", "share.auto.offset.reset=earliest")
 		} else if now := describe(); now != before {
 			t.Errorf("turn %d found\n%s\nwant\n%s", turn, now, before)

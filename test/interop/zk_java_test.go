@@ -12,7 +12,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// zkClientVaries are what differs from run to run in what Apache's client and shell print.
+// zkClientVaries matches output of Apache's ZooKeeper client and shell that varies between runs,
+// such as ids, ports and times.
 var zkClientVaries = regexp.MustCompile(
 	`(0x[0-9a-f]{2,}|localhost:\d+|[A-Z][a-z]{2} [A-Z][a-z]{2} \d+ [\d:]+ \S+ \d{4}|\[[A-Za-z-]*Thread[^]]*\]|\[main[^]]*\]|\d+ms)`)
 

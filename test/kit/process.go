@@ -31,7 +31,8 @@ func (b *Buffer) String() string {
 	return b.text.String()
 }
 
-// AwaitText waits until a text, such as Buffer.String or Server.Log, contains each of the parts.
+// AwaitText polls the text function until its result contains every string in parts. Typical
+// functions are Buffer.String and Server.Log.
 func AwaitText(t testing.TB, text func() string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {

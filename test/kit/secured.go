@@ -34,7 +34,8 @@ func AdminPassword(t testing.TB, dir string) string {
 	return regexp.MustCompile(`password="(\w+)"`).FindStringSubmatch(string(settings))[1]
 }
 
-// Secured returns the options for a user of a cluster whose files gregor secure has made in dir.
+// Secured returns the client options for TLS and a SCRAM login. The dir argument is the output
+// directory of gregor secure.
 func Secured(t testing.TB, dir, user, password string) []kgo.Opt {
 	t.Helper()
 	return []kgo.Opt{

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// network carries closures between nodes. What is under way when the receiver's process ends is
-// lost.
+// network simulates messages between nodes. A message is a closure that runs at the receiver.
+// Messages in flight are lost if the receiver's process exits.
 type network struct {
 	w      *World
 	nodes  map[int32]*node

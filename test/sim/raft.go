@@ -9,7 +9,7 @@ import (
 	"gregor/internal/controller/journal/raft"
 )
 
-// electionTimeout is that of the voters of the metadata log.
+// electionTimeout is the Raft election timeout of the simulated controllers.
 const electionTimeout = time.Second
 
 // openJournal opens this node's copy of the metadata log and lets it exchange messages with the
@@ -51,7 +51,7 @@ func (p *process) carry() {
 	}
 }
 
-// part is an answer to a request for a part of a snapshot.
+// part is a response that carries one chunk of a snapshot.
 type part struct {
 	data []byte
 	size int64

@@ -64,7 +64,7 @@ func (w *World) forget(seq uint64) {
 	heap.Init(&w.queue)
 }
 
-// run lets time pass until end, or until a checker has found something.
+// run processes events up to the given simulated time. It stops early if a check fails.
 func (w *World) run(end time.Duration) {
 	for w.err == nil && len(w.queue) > 0 && w.queue[0].at <= end {
 		e := heap.Pop(&w.queue).(event)
@@ -124,7 +124,8 @@ func (w *World) between(from, to time.Duration) time.Duration {
 	return from + time.Duration(w.rnd.Int64N(int64(to-from)))
 }
 
-// logger is for the parts of a node; it writes to the trace, with simulated time.
+// logger returns a logger for a node's components. It writes to the simulation trace, with
+// simulated timestamps.
 func (w *World) logger(node int32) *slog.Logger {
 	if w.log == nil {
 		return slog.New(slog.DiscardHandler)

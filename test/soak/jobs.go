@@ -12,11 +12,13 @@ import (
 
 // job is one check of the soak.
 type job struct {
-	name    string
-	kind    string // in the first soak all kinds get the same share of the time
+	name string
+	// kind is the job's category. Among jobs that have never run, the scheduler prefers the
+	// category that has used the least time.
+	kind    string
 	command string // a shell command line
-	// narrow is a suffix for command that selects tests, with %s in place of their pattern. It is
-	// empty if the job cannot select tests.
+	// narrow is a format string that is appended to the command to run only some tests. Its %s
+	// stands for the test name pattern. It is empty if the job cannot select tests.
 	narrow string
 	once   bool // another seed would change nothing, so it runs at most once in a soak
 }
@@ -46,15 +48,15 @@ var suites = []job{
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }
 
-// onlyInSuites are the packages that do nothing without the switches and flags of their targets in
-// the Makefile.
+// onlyInSuites lists the packages whose tests run only through their Makefile targets, because they
+// need special environment variables or flags.
 var onlyInSuites = []string{
 	"test/failures/faults", "test/interop", "test/release/upgrade", "test/release/packages", "test/features/console",
 }
 
 var (
-	// differsInSoak finds tests that take a seed, a size or a limit from test/kit, or that draw
-	// with rapid.
+	// differsInSoak matches test code that behaves differently in a soak run. Such code gets a
+	// seed, a size or a limit from test/kit, or uses the property testing library rapid.
 	differsInSoak = regexp.MustCompile(`\b(kit\.(Soak|SoakOnly|Size|Seed|Seeds|AtMost)|rapid\.Check)[(\[]`)
 	fuzzTarget    = regexp.MustCompile(`(?m)^func Fuzz`)
 )

@@ -43,7 +43,7 @@ func coldBacklog(ctx context.Context, t *harness.Target) error {
 		return err
 	}
 	all := slices.Clone(live)
-	backlogs := make([]backlog, 1+t.Options.Rounds) // the first is for settling
+	backlogs := make([]backlog, 1+t.Options.Rounds) // the first is for the warm-up round
 	for round := range backlogs {
 		batches := t.Size(200, 3)
 		if round == 0 {
@@ -92,8 +92,8 @@ func fillBacklog(ctx context.Context, t *harness.Target, name string, batches in
 	return backlog{all, int64(batches * events.Count), len(all) * batches * len(batch)}, t.Node(0).Evict(name)
 }
 
-// read reads everything once. The readers have one thread, and their kernel throws the records
-// away, so they do not delay the producers of this process.
+// read fetches the whole backlog once. It must not slow down the producers in this process, so it
+// uses a single thread and lets the kernel discard the records.
 func (b backlog) read(ctx context.Context) error {
 	for _, topic := range load.ByTopic(b.partitions) {
 		readers := load.Fetch{Addrs: slices.Repeat([]string{topic[0].Leader}, len(topic)), Topic: topic[0].Topic, Readers: 1,
@@ -105,8 +105,8 @@ func (b backlog) read(ctx context.Context) error {
 	return nil
 }
 
-// measure has the producers write alone, and then beside the readers. The processor time is that
-// for both kinds of client.
+// measure runs the producers twice: first alone, and then while consumers read the backlog. The CPU
+// time of the second run covers serving both producers and consumers.
 func (b backlog) measure(ctx context.Context, t *harness.Target, traffic *load.Traffic) (harness.Figures, error) {
 	latencies, used, err := measureTraffic(t, traffic, batchesPerSecond, oneRound(ctx, t))
 	if err != nil {

@@ -53,7 +53,8 @@ func newTopicsAtFullLoad(ctx context.Context, t *harness.Target) (harness.Figure
 	return f, nil
 }
 
-// newTopics creates topics for the time of a round: at most ten a second, and at most a hundred.
+// newTopics creates topics for the duration of one benchmark round. It creates at most 10 per
+// second, and at most 100 in total.
 func newTopics(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	addr := t.Addrs()[0]
 	conn, err := load.Open(ctx, load.DialTCP, addr)
@@ -82,7 +83,8 @@ func newTopics(ctx context.Context, t *harness.Target) (harness.Figures, error) 
 	return f.Add(overhead(stop())), nil
 }
 
-// writeFirstRecord tries every millisecond while the broker does not lead the partition yet.
+// writeFirstRecord produces one record to a new topic. It retries every millisecond until the
+// broker leads the partition.
 func writeFirstRecord(conn *load.Conn, topic string) error {
 	write := load.Write(load.Batch(1, 100, time.Now().UnixMilli()), load.Partition{Topic: topic})
 	for {

@@ -122,7 +122,7 @@ func (x *transactions) commitFor(ctx context.Context, producer *kgo.Client, d ti
 	return count, nil
 }
 
-// transactionalClient returns a producer that has its id.
+// transactionalClient returns a transactional producer that has already obtained its producer id.
 func transactionalClient(ctx context.Context, t *harness.Target, id, topic string, more ...kgo.Opt) (*kgo.Client, error) {
 	client, err := kgo.NewClient(append(more, kgo.SeedBrokers(t.Addrs()...), kgo.TransactionalID(id), kgo.DefaultProduceTopic(topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),

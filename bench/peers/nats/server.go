@@ -19,7 +19,9 @@ type Options struct {
 	Port   int    // the client port on 127.0.0.1
 	Always bool   // sync_interval: always; otherwise the default, which is two minutes
 	Name   string // the server's name in a cluster
-	Routes []int  // ports of the cluster's servers, this one's first; none: no cluster
+	// Routes lists the cluster ports of all servers, starting with this server's. It is empty for a
+	// standalone server.
+	Routes []int
 }
 
 // Server is a running server.
@@ -28,8 +30,8 @@ type Server struct {
 	Addr, Name string
 }
 
-// Start starts a server, and returns when JetStream answers. A server of a cluster is ready when
-// the others are: see Ready.
+// Start starts a NATS server. For a standalone server, it waits until JetStream responds. For a
+// cluster, start all servers and then call [Server.Ready].
 func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err

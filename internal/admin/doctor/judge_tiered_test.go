@@ -12,7 +12,7 @@ func TestTheCopyLagIsShownAndABacklogIsNoted(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings  settings
 		notCopied int64
-		lastBytes int64 // of the replica in the second sample; it has 10 MiB in the first
+		lastBytes int64 // the replica's size at the second measurement; the first is 10 MiB
 		want      string
 		text      string
 	}{

@@ -335,7 +335,7 @@ func TestRangesAreParsedAsInKafka(t *testing.T) {
 	}
 }
 
-// FuzzACL reads what users wrote into an ACL.
+// FuzzACL checks authorization decisions for an ACL with arbitrary field values.
 func FuzzACL(f *testing.F) {
 	f.Add("orders", "User:ann", "10.0.0.0/8", int8(2), int8(3), int8(3), int8(3))
 	f.Add("*", "User:*", "*", int8(2), int8(4), int8(2), int8(2))

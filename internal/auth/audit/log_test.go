@@ -75,7 +75,8 @@ func deletion(user string, result Result, topics ...string) Event {
 	return e
 }
 
-// tally returns the events of a type that were written, and the number that Dropped events count.
+// tally counts a principal's written events of the given type, and that principal's events that
+// were reported as dropped.
 func tally(events []Event, kind Type, principal string) (written, dropped int) {
 	for _, e := range events {
 		switch {
@@ -99,8 +100,8 @@ func TestOffCostsNothing(t *testing.T) {
 	l.Close()
 }
 
-// While the destination is away, floods fill only their own part of the queue, and all that is
-// dropped is counted.
+// The audit log's destination is unavailable, and some clients generate a flood of events. The
+// flood must not push other clients' events out of the queue. Every dropped event must be counted.
 func TestFloodsDoNotPushOutOthers(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		defer func(old [lanes]int) { laneBytes = old }(laneBytes)
@@ -218,7 +219,8 @@ func TestStopLogsTheChangesThatCannotBeWritten(t *testing.T) {
 	})
 }
 
-// The node needs most of its time to hand over its partitions and to answer its clients.
+// The audit topic is unavailable during shutdown. The audit log may use at most half of the
+// shutdown timeout. The node needs the rest to hand over its partitions and to answer its clients.
 func TestUnavailableTopicLeavesTheStopItsTime(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		l, _ := openLog(t)

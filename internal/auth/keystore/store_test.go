@@ -31,8 +31,9 @@ func wantError(t *testing.T, err error, part string) {
 	}
 }
 
-// A program that embeds a broker does not get the godebug line of our go.mod. Its stores work all
-// the same.
+// Go rejects certificates with negative serial numbers unless GODEBUG allows them. gregor's go.mod
+// does so, but that has no effect in a program that embeds a broker. Key stores with such
+// certificates must load there too.
 func TestNegativeSerialIsReadWithoutGODEBUG(t *testing.T) {
 	t.Setenv("GODEBUG", "x509negativeserial=0")
 	s := Store{Path: corpusPath("key-negative-serial.pem")}
@@ -69,8 +70,9 @@ func TestChangedStoreGivesNothingElse(t *testing.T) {
 			changed[i] ^= 1
 			for _, damaged := range [][]byte{changed, data[:i]} {
 				got, err := (&reader{Store: Store{Password: "secret"}, iterationsLeft: 1000}).parse(damaged)
-				// Some bytes of PKCS12 are outside the MAC and mean nothing, such as the empty
-				// parameters of its hash.
+				// Damage may go undetected, because the PKCS12 MAC does not cover some irrelevant
+				// bytes, such as the empty parameters of the hash algorithm. The certificates must
+				// then be unchanged.
 				if err == nil && (len(got.trusted) != len(want.trusted) || !bytes.Equal(got.trusted[0].raw, want.trusted[0].raw)) {
 					t.Fatalf("%s gives other certificates after damage to byte %d", name, i)
 				}
@@ -93,7 +95,7 @@ func TestCertificateInBERIsLeftOut(t *testing.T) {
 	}
 }
 
-// Damage to PEM text is an error with its line, wherever a certificate or the key may have been.
+// A damaged certificate or private key in PEM text causes an error that includes the line number.
 func TestDamagedPEMIsReportedWithItsLine(t *testing.T) {
 	good := string(corpusFile(t, "plain.pem"))
 	for _, c := range []struct{ old, new, want string }{
@@ -110,8 +112,8 @@ func TestDamagedPEMIsReportedWithItsLine(t *testing.T) {
 	}
 }
 
-// A certificate with a # before its BEGIN line is not trusted. A comment that ends up in the same
-// line does not hide one.
+// A certificate is commented out, and not trusted, if its BEGIN marker directly follows a "#". It
+// is still trusted if other text comes in between, as in "# Our root -----BEGIN".
 func TestCommentedOutCertificateIsNotTrusted(t *testing.T) {
 	text := string(corpusFile(t, "trust.pem"))
 	for prefix, want := range map[string]int{"#": 1, "# ": 1, "# Our root ": 2, "#\n": 2} {
@@ -166,7 +168,7 @@ func marshal(t *testing.T, value any) []byte {
 	return der
 }
 
-// With a key of one byte a MAC could be guessed, so the file must not be able to ask for that.
+// A PKCS12 file that specifies a one-byte MAC key is refused, because such a key could be guessed.
 func TestShortKeyOfMACIsRefused(t *testing.T) {
 	kdf := pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 12}}
 	kdf.Parameters.FullBytes = marshal(t, pbkdf2Parameters{Salt: []byte("salt"), Iterations: 1, KeyBytes: 1})
@@ -175,7 +177,8 @@ func TestShortKeyOfMACIsRefused(t *testing.T) {
 	wantError(t, err, "a key of 1 bytes")
 }
 
-// Stores of old versions of Java have the name of PBES2 once more around its parameters.
+// Old Java versions wrap the PBES2 parameters in a second algorithm identifier. Keys in that form
+// must be decrypted too.
 func TestPBES2OfOldJavaIsDecrypted(t *testing.T) {
 	first, _ := pem.Decode(corpusFile(t, "encrypted-aes256-sha256.pem"))
 	var key encryptedKey

@@ -46,8 +46,8 @@ func TestDigestNeedsTheRightPassword(t *testing.T) {
 	}
 }
 
-// TestDigestServerAcceptsJavasClient has the client's message of Java's ZooKeeper, which also says
-// whom it wants to act as.
+// The test uses the DIGEST-MD5 response of ZooKeeper's Java client, which includes an authorization
+// id (authzid).
 func TestDigestServerAcceptsJavasClient(t *testing.T) {
 	l := digestLogin{user: "alice", realm: digestRealm, nonce: "n", cnonce: "c", uri: digestURI, authzid: "alice"}
 	message := `charset=utf-8,username="alice",realm="zk-sasl-md5",nonce="n",nc=00000001,cnonce="c",digest-uri="zookeeper/zk-sasl-md5",maxbuf=65536,response=` +

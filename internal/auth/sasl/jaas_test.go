@@ -97,7 +97,7 @@ func FuzzJAAS(f *testing.F) {
 	f.Add("KafkaServer { Login required a=b; };")
 	f.Fuzz(func(t *testing.T, text string) {
 		if m, err := ParseJAAS(text); err == nil {
-			// What was read says the same when it is written with quotes.
+			// Quoting the parsed values and parsing them again must give the same result.
 			again := quote(m.Class) + " required"
 			for name, value := range m.Options {
 				again += " " + quote(name) + "=" + quote(value)

@@ -16,7 +16,8 @@ func TestFailureIsAProblemWhileItRecurs(t *testing.T) {
 		var r health.Recent
 		r.Note(health.ReplicationFailed, "t-0", "first")
 		time.Sleep(time.Minute)
-		problems.Want(t, r.Report) // it is older than the grace period, but has happened only once
+		// A failure that happened only once is not reported, even after the grace period.
+		problems.Want(t, r.Report)
 		r.Note(health.ReplicationFailed, "t-0", "second")
 		problems.Want(t, r.Report, "replication_failed t-0: second")
 		r.Clear(health.ReplicationFailed, "t-0")
@@ -44,7 +45,8 @@ func TestRecentFailuresAreLimited(t *testing.T) {
 	}
 }
 
-// Clients choose the names of groups, which become values of a label.
+// The subject of a health problem becomes a metric label. It can be a very long group name, chosen
+// by a client. Such subjects are shortened, but must remain distinct.
 func TestLongSubjectsAreShortenedAndStayDifferent(t *testing.T) {
 	long := strings.Repeat("ä", 16_000)
 	var r health.Recent

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A controller that has not loaded the ACLs serves super users, and tells other brokers to ask
-// again.
+// A controller has not loaded the ACLs yet. It serves super users, and answers all other brokers
+// with NOT_CONTROLLER so that they retry.
 func TestControllerWithoutACLsDeniesNoBroker(t *testing.T) {
 	authorizer := acl.New([]string{"User:super"}, true)
 	for _, key := range []kmsg.Key{

@@ -14,8 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// forEachSender runs a test in a bubble for each kind of sender. ask sends a request that waits for
-// a second, from offsets with a maximum for each partition.
+// forEachSender runs a test under synctest for a consumer, a read_committed consumer and a
+// follower, each with and without a fetch session.
+//
+// The test's ask function sends a Fetch with a maximum wait of one second. It takes one offset per
+// partition, and its maxBytes applies to each partition.
 func forEachSender(t *testing.T, segmentBytes int, test func(f *fixture, ask func(minBytes, maxBytes int, offsets ...int64) *testRequest)) {
 	for _, sender := range []string{"consumer", "read_committed", "follower"} {
 		for _, inSession := range []bool{false, true} {
@@ -73,7 +76,9 @@ func TestMinBytesAreCountedExactly(t *testing.T) {
 	size := len(oneBatch())
 	forEachSender(t, 1<<20, func(f *fixture, ask func(int, int, ...int64) *testRequest) {
 		f.produceMany(0, 150)
-		for _, behind := range []int{0, 1, 100} { // the log remembers only the positions of its last batches
+		// The log caches file positions only for its newest batches, so also fetch from far behind
+		// the log end.
+		for _, behind := range []int{0, 1, 100} {
 			offsets := []int64{f.replica(0).Log().EndOffset() - int64(behind), f.replica(1).Log().EndOffset()}
 			enough := ask((behind+41)*size, testMaxBytes, offsets...)
 			oneByteShort := ask((behind+41)*size+1, testMaxBytes, offsets...)
@@ -92,7 +97,9 @@ func TestOnlyTheLastSegmentIsWorthWaitingFor(t *testing.T) {
 		ask(5*size, 2*size, 0).expect("0: records", 0)
 		ask(5*size, testMaxBytes, 9).expect("0: records", 0)
 		ask(5*size, 2*size, 10).expect("0: records", time.Second)
-		ask(2*size+1, 2*size+1, 10).expect("0: records", 0) // Kafka would fill the response with a part of a batch
+		// The fetch must not wait for the last byte, because Kafka would reach the minimum size by
+		// adding a partial batch.
+		ask(2*size+1, 2*size+1, 10).expect("0: records", 0)
 		waiting := ask(100*size, testMaxBytes, 19)
 		f.produceMany(0, 2)
 		waiting.expect("0: records", 0)

@@ -10,8 +10,8 @@ import (
 )
 
 func TestGroupProtocolSettingsAreAppliedOrRefused(t *testing.T) {
-	// The refusal ends the consumer. Only a heartbeat with the wanted assignor gets the one that
-	// the test expects.
+	// The fake broker refuses every join, which makes the consumer exit. The error code shows which
+	// group protocol and assignor the consumer has requested.
 	refuse := func(req kmsg.Request, resp kmsg.Response, _ func(string, ...any)) {
 		switch r := resp.(type) {
 		case *kmsg.JoinGroupResponse:

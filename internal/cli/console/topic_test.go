@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A proxy whose broker is away also resets connections, so the tool goes on waiting. But it says
-// that a login may be missing, also if the first connection was closed, which holds the warning
-// back for a moment.
+// The server resets every connection. The tool keeps retrying, because a proxy does that while its
+// broker is down. It also warns that the listener may require TLS or SASL. If the first connection
+// ends with EOF instead, the warning comes later, but must still come.
 func TestWaitForTopicExplainsResets(t *testing.T) {
 	for _, closedFirst := range []bool{false, true} {
 		var dialed atomic.Bool
@@ -35,7 +35,8 @@ func TestWaitForTopicExplainsResets(t *testing.T) {
 	}
 }
 
-// warningOfWait waits for the topic t until there is a warning, and then interrupts the wait.
+// warningOfWait runs awaitTopic for topic "t" until it prints a warning. It then cancels the wait,
+// and returns the warning.
 func warningOfWait(t *testing.T, options ...kgo.Opt) string {
 	t.Helper()
 	cl, err := kgo.NewClient(append(options, kgo.RequestRetries(0))...)

@@ -15,7 +15,8 @@ type pairs = map[string]string
 
 const certs = "opt/bitnami/kafka/config/certs/"
 
-// compose returns the variables of a single node whose listener CLIENT has this protocol.
+// compose returns the environment variables for a single node. Its CLIENT listener uses the given
+// security protocol.
 func compose(protocol string, more ...string) []string {
 	return append([]string{
 		"KAFKA_CFG_NODE_ID=0", "KAFKA_CFG_PROCESS_ROLES=controller,broker", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@kafka:9093",
@@ -141,8 +142,8 @@ func with(files pairs, name, text string) pairs {
 	return files
 }
 
-// TestBitnamiListenersAcceptOnlyTheirOwnUsers: each listener accepts its own users, with any
-// letters in their passwords, and no others.
+// With Bitnami's environment variables, each listener accepts exactly the users configured for it.
+// Passwords may contain special characters.
 func TestBitnamiListenersAcceptOnlyTheirOwnUsers(t *testing.T) {
 	s, _ := read(t, compose("SASL_PLAINTEXT",
 		"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CLIENT:SASL_PLAINTEXT",

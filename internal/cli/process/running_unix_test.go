@@ -23,8 +23,8 @@ func TestListDescribesThisProcess(t *testing.T) {
 	}
 }
 
-// On macOS, arguments keep their spaces, and a relative link leads to its program. Incomplete data
-// changes nothing.
+// readProcArgs parses the process arguments that macOS reports. It must preserve spaces, resolve a
+// relative symbolic link to the executable, and ignore truncated data.
 func TestProcArgsKeepSpacesAndResolveLinks(t *testing.T) {
 	dir := t.TempDir()
 	program, err := tool.ThisProgram()

@@ -21,7 +21,8 @@ func TestOnlyRelocateChangesTheFilesOfNodes(t *testing.T) {
 }
 
 func TestAStartUsesTheDataThatBelongsToItsFolder(t *testing.T) {
-	// keys and data are the paths afterwards. outcome is a part of what the start says.
+	// The keys and data fields are the expected locations of the keys and the data after the start.
+	// The outcome field is a substring of the expected output.
 	const corrected, warned, refused = "Corrected", "Warning", "refused"
 	for name, c := range map[string]struct{ history, dir, keys, data, outcome string }{
 		"copied":                     {"format a, cp a b, write a 1", "b/secure", "b/secure", "b", corrected},

@@ -29,8 +29,8 @@ func secrets(t *testing.T, dir string) (all []string) {
 	return all
 }
 
-// TestNewClusterHasValidSettingsAndPrivateSecrets: the settings are ones that a node accepts
-// without a warning, only the owner reads secrets, and none is printed.
+// gregor secure generates the files for a new cluster. A node must accept the settings without a
+// warning. Secrets must be readable only by the file owner, and must not be printed.
 func TestNewClusterHasValidSettingsAndPrivateSecrets(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "secure")
 	code, out, errs := tooltest.Run(t, Command(), "", "--dir", dir,
@@ -86,8 +86,8 @@ func TestNewClusterHasValidSettingsAndPrivateSecrets(t *testing.T) {
 	}
 }
 
-// TestAdditionsPreserveAnExistingCluster: nodes, clients and certificates are added to a cluster
-// that is there, and what is there stays.
+// gregor secure adds nodes, clients and certificates to an existing setup. It must preserve the
+// existing ones.
 func TestAdditionsPreserveAnExistingCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "secure")
 	run := func(want int, args ...string) string {

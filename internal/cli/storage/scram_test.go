@@ -11,8 +11,8 @@ import (
 	"gregor/internal/auth/sasl"
 )
 
-// TestScramArgumentsAreParsedWithoutLeakingPasswords has the forms of --add-scram, and Apache
-// Kafka's messages. None repeats what may be a password.
+// The test parses valid and invalid --add-scram arguments. The error messages match Apache Kafka's,
+// but must never include text that could be a password.
 func TestScramArgumentsAreParsedWithoutLeakingPasswords(t *testing.T) {
 	salted := `saltedpassword="` + "Wz9DuuaJ+3T0Sv8/rKZ7rw==" + `"`
 	for _, c := range []struct{ argument, want string }{
@@ -47,8 +47,8 @@ func TestScramArgumentsAreParsedWithoutLeakingPasswords(t *testing.T) {
 	}
 }
 
-// TestScramUserIsThatOfTheMechanism: with salt and iterations given, the keys are those of the same
-// password everywhere.
+// A SCRAM user is specified with an explicit salt and iteration count. Its keys must equal the keys
+// that package sasl derives from the same password.
 func TestScramUserIsThatOfTheMechanism(t *testing.T) {
 	users, err := scramUsers([]string{`SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",password=s3cret]`})
 	if err != nil {

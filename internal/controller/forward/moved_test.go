@@ -7,8 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A leader that has moved is asked at its new address, also if another controller answers at the
-// old one.
+// The active controller changes its address. Requests must be forwarded to the new address, even if
+// another controller answers at the old one.
 func TestMovedLeaderIsAskedAtItsNewAddress(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -17,8 +17,8 @@ import (
 
 const (
 	tooCostlyRegex = "(.*a?){900}(.*a?){900}x"
-	// slowRegex is within the limits. It matches the names that end with 7, and takes about 20,000
-	// steps for one of addSlowTopics.
+	// slowRegex is expensive, but within the broker's limits. It matches names that end in 7.
+	// Matching one of the test's generated topic names takes about 20,000 steps.
 	slowRegex = `(?:.*\d?){500}(?:.*[0-4].{14})?(?:.*[2-7].{14})?.*7`
 )
 
@@ -42,7 +42,8 @@ type regexMember struct {
 	pending coordinator.Token
 }
 
-// send sends a heartbeat. Only a job may ask about the permissions.
+// send sends a heartbeat. It panics if topic permissions are checked on the coordinator's event
+// loop rather than in a background job.
 func (c *regexMember) send() {
 	req := heartbeatOf(Consumer, c.group, c.id, c.epoch, nil, c.tasks).(*kmsg.ConsumerGroupHeartbeatRequest)
 	req.SubscribedTopicRegex = new(c.regex)
@@ -163,7 +164,8 @@ func TestLongListOfNamesGetsItsTopicsWithTheFirstAnswer(t *testing.T) {
 	c.expect(t, sortedSet(names[:500])...)
 }
 
-// An older version or Apache Kafka has stored an expression that would be refused now.
+// An older gregor release or Apache Kafka has stored a subscription regex that this release would
+// reject. The group that uses it must keep working.
 func TestStoredExpressionKeepsWorking(t *testing.T) {
 	for regex, want := range map[string][]string{tooCostlyRegex: {"box", "fox"}, `\p{OnlyInKafka}`: {"box"}} {
 		w := newWorld()
@@ -287,8 +289,9 @@ func TestLeaveDoesNotOvertakeAHeldJoin(t *testing.T) {
 	}
 }
 
-// The member waits longer than its session and its rebalance timeout, with a heartbeat that gives
-// up a partition in time.
+// A member releases a revoked partition in time, but the coordinator delays that heartbeat while it
+// resolves a regex. The member must stay in the group, even if the delay exceeds its session and
+// rebalance timeouts.
 func TestMemberIsNotRemovedWhileItsHeartbeatIsHeld(t *testing.T) {
 	w := newWorld()
 	c := &regexMember{w: w, group: "g", id: "a", regex: "t.*"}
@@ -398,7 +401,8 @@ func TestMembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) {
 	settle(limited)
 	limited.expect(t, "secret", "t")
 
-	limited.denied = nil // without a change of the ACLs
+	// Grant access without an ACL change. Only the periodic refresh of the regex can notice that.
+	limited.denied = nil
 	w.config.Cluster.RegexRefreshMs = 10_000
 	w.pass(10_000)
 	settle(limited)
@@ -430,9 +434,10 @@ func TestTopicsThatDoNotFitLeaveTheStoredOnes(t *testing.T) {
 	c.expect(t, "t")
 }
 
-// Topics, expressions and permissions change while jobs run, and coordinators fail. No member ever
-// gets a topic that was never permitted to it, and in the end each partition that somebody may read
-// has one reader.
+// Topics, subscription regexes and permissions change at random while regexes are resolved in the
+// background. The coordinator also fails over. A member must never get a topic that it was never
+// allowed to read. In the end, each partition that some member may read must have exactly one
+// owner.
 func TestNoChangeOfAnExpressionIsLost(t *testing.T) {
 	names := []string{"a1", "a2", "b1", "b2", "t"}
 	matches := map[string][]string{"a.": {"a1", "a2"}, ".1": {"a1", "b1"}, ".*": names}
@@ -441,7 +446,8 @@ func TestNoChangeOfAnExpressionIsLost(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld()
 		w.config.Cluster.OffloadAll = seed%2 == 0
-		for _, other := range []string{"x", "y"} { // so that there are sweeps
+		// Add more groups, so that the coordinator has enough regexes to update them in batches.
+		for _, other := range []string{"x", "y"} {
 			w.ask(Caller{}, regexHeartbeat(other, "a", joinEpoch, ".*"))
 		}
 		w.holdJobs = true

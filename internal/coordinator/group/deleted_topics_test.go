@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The deletion of a topic is not reported to a shard that is loading, and a commit may arrive after
-// it.
+// Committed offsets can outlive their topic: a coordinator misses the deletion while it is loading,
+// or a commit arrives late. OffsetFetch must not return such offsets.
 func TestOffsetOfATopicThatIsGoneIsNotReturned(t *testing.T) {
 	w := newWorld()
 	w.setTopic("again", 1)
@@ -32,7 +32,8 @@ func TestOffsetOfATopicThatIsGoneIsNotReturned(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 
-	w.setTopic("gone", 1) // the metadata was old
+	// The topic reappears, as if it had only been missing from stale metadata.
+	w.setTopic("gone", 1)
 	if got, want := w.tell(fetchOfAll("g")), "fetch: g( gone-0=2 old-0=3 t-0=4 )"; got != want || len(w.log) != records {
 		t.Errorf("got %q and %d new records, want %q and none", got, len(w.log)-records, want)
 	}

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// renamedTopics are topics whose id says nothing about their name.
+// renamedTopics looks up a topic id by searching all topics, so the lookup still works after a
+// topic is renamed.
 type renamedTopics struct{ topicsWithIDs }
 
 func (ts renamedTopics) TopicByID(id metadata.UUID) *metadata.Topic {
@@ -26,8 +27,9 @@ func (ts renamedTopics) TopicByID(id metadata.UUID) *metadata.Topic {
 	return nil
 }
 
-// trashWorld is a world whose topics can be deleted and restored. The machine sees a change at
-// once, and is told of it by notify.
+// trashWorld is a test fixture whose topics can be deleted and restored. The coordinator's topic
+// lookups reflect a change immediately. The corresponding event is delivered only when the test
+// calls notify.
 type trashWorld struct {
 	*world
 	live   map[string]*metadata.Topic
@@ -112,7 +114,9 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 		for step := range int64(200) {
 			name := rapid.SampledFrom([]string{"a", "b"}).Draw(t, "topic")
 			switch action := rapid.IntRange(0, 7).Draw(t, "action"); {
-			case action == 7: // a failover keeps only some of the uncommitted records, and nobody tells the new machine anything
+			// Simulate a coordinator failover. Some uncommitted records are lost, and so are all
+			// pending notifications about topics.
+			case action == 7:
 				w.log = w.log[:rapid.IntRange(w.committed, len(w.log)).Draw(t, "kept")]
 				w.committed = len(w.log)
 				w.events = nil

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzDecode: whatever decodes is encoded to bytes that decode to the same.
+// FuzzDecode checks that every record that can be decoded survives a round trip through Encode and
+// Decode.
 func FuzzDecode(f *testing.F) {
 	seeds := []Record{
 		&ConsumerMember{Group: "g", Member: "m", Classic: &ClassicMember{1, []ClassicProtocol{{"range", []byte{1}}}}},

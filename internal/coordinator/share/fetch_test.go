@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// TestFetchRespectsItsLimits checks what a fetch acquires of three batches with three records each.
+// The log has three batches of three records. The test checks which records a share fetch acquires
+// under each limit.
 func TestFetchRespectsItsLimits(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -36,8 +37,8 @@ func TestFetchRespectsItsLimits(t *testing.T) {
 	}
 }
 
-// TestPartitionsTakeTurns checks that the limits hold for all partitions together, and that none
-// starves.
+// MaxRecords and MaxBytes limit a share fetch across all its partitions. Successive fetches rotate
+// through the partitions, so that none starves.
 func TestPartitionsTakeTurns(t *testing.T) {
 	for name, limit := range map[string]func(r *Fetch, batchBytes int){
 		"MaxRecords": func(r *Fetch, _ int) { r.MaxRecords = 1 },
@@ -91,8 +92,8 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 	})
 }
 
-// TestFetchWaitsForRoomInTheWindow checks share.partition.max.record.locks, and that an
-// acknowledgement wakes a fetch that it held up.
+// A share fetch waits while the partition is at share.partition.max.record.locks. An
+// acknowledgement frees some locks, and wakes the fetch.
 func TestFetchWaitsForRoomInTheWindow(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.MaxLocks = 4 })
@@ -106,8 +107,9 @@ func TestFetchWaitsForRoomInTheWindow(t *testing.T) {
 	})
 }
 
-// TestForbiddenPartitionDeliversNothing checks that nothing is acquired from it, and that it ends
-// the wait only if no other partition works.
+// A share fetch includes a partition that the client may not read. It acquires no records from that
+// partition. The authorization error ends the long poll early only if the fetch has no other usable
+// partition.
 func TestForbiddenPartitionDeliversNothing(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 1)
@@ -144,13 +146,13 @@ func TestReadCommittedDeliversOnlyCommittedRecords(t *testing.T) {
 				f.set(func(s *Settings) { s.ReadCommitted = c.committed })
 				f.produceInTransaction(7, 0) // offset 0, committed
 				f.endTransaction(7, true)
-				f.produceInTransaction(7, 1) // 2, aborted
-				f.produceInTransaction(8, 0) // 3, committed
+				f.produceInTransaction(7, 1) // offset 2, aborted
+				f.produceInTransaction(8, 0) // offset 3, committed
 				f.produce(t0, 1)
-				f.produceInTransaction(7, 2) // 5, aborted
+				f.produceInTransaction(7, 2) // offset 5, aborted
 				f.endTransaction(7, false)
 				f.endTransaction(8, true)
-				f.produceInTransaction(7, 3) // 8, open
+				f.produceInTransaction(7, 3) // offset 8, open
 				f.produce(t0, 1)
 				a := f.join("a")
 				if got := a.acceptAll(); !slices.Equal(got, c.before) {
@@ -202,8 +204,8 @@ func TestFetchReadsPastAbortedRecords(t *testing.T) {
 	})
 }
 
-// TestRecordsBeforeTheLogStartAreSkipped checks that deleted records are skipped, but that their
-// holder can still acknowledge them.
+// Share fetches skip records below the log start offset. A consumer that acquired such records
+// before their deletion can still acknowledge them.
 func TestRecordsBeforeTheLogStartAreSkipped(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.produce(t0, 2, 3)
@@ -217,8 +219,8 @@ func TestRecordsBeforeTheLogStartAreSkipped(t *testing.T) {
 	})
 }
 
-// TestUnreadableLogLosesNoRecord checks that the consumer gets the error of the disk, and that no
-// record is given up for it.
+// If the log cannot be read, the share consumer gets the disk error. The share partition must not
+// skip the unread records.
 func TestUnreadableLogLosesNoRecord(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")

@@ -22,8 +22,9 @@ func (f *fixture) loadedGroups() int {
 	return len(f.manager.partitions)
 }
 
-// TestLossOfLeadershipIsReportedAtOnce checks that consumers learn of it at once, also if they have
-// another partition here, and that nothing more is stored.
+// The broker loses the leadership of a partition. Share consumers get an error immediately, even if
+// they also fetch another partition from this broker. The broker writes no more share state for the
+// lost partition.
 func TestLossOfLeadershipIsReportedAtOnce(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		poll := f.join("b", t1).poll()
@@ -37,8 +38,8 @@ func TestLossOfLeadershipIsReportedAtOnce(t *testing.T) {
 	})
 }
 
-// TestReturningLeaderLoadsTheStateAgain checks that the state in memory is not used after another
-// broker has led, and that old locks count for nothing.
+// A broker loses the leadership of a partition, and regains it. It must reload the share state from
+// the coordinator. Record locks from its earlier leadership are no longer valid.
 func TestReturningLeaderLoadsTheStateAgain(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.elect("t", elsewhere)
@@ -77,7 +78,9 @@ func TestIdlePartitionIsDropped(t *testing.T) {
 		a := f.join("a")
 		poll := a.poll()
 		poll.wantWaiting("with an empty log")
-		f.coordinator.refuse(sharestate.Read, kerr.InvalidRequest) // another load would fail
+		// From here on, reloading the partition's share state fails. So the fetch below works only
+		// if the state stays in memory.
+		f.coordinator.refuse(sharestate.Read, kerr.InvalidRequest)
 		time.Sleep(3 * idleTime)
 		f.produce(t0, 2)
 		wantEqual(f, "the fetch", poll.now("with records"), "0-1#1")
@@ -90,8 +93,8 @@ func TestIdlePartitionIsDropped(t *testing.T) {
 	})
 }
 
-// TestCloseEndsAllWaits checks that Close needs no answer of the coordinator, that all waits end,
-// and that nothing starts afterwards.
+// Close returns even if the share coordinator does not respond. Pending fetches and
+// acknowledgements fail, and later fetches are refused.
 func TestCloseEndsAllWaits(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.coordinator.hold(sharestate.Write)

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// becomeQuiet fetches until no partition is looked at any more.
+// becomeQuiet repeats empty fetches until the session treats all its partitions as idle, and no
+// longer checks them on every fetch.
 func (c *consumer) becomeQuiet() {
 	c.f.t.Helper()
 	for range quietAfter {

@@ -14,7 +14,7 @@ import (
 
 // countingLog starts empty, and keeps only its offsets. It commits when the test says so.
 type countingLog struct {
-	coordinator.Log // the coordinator has no transactions
+	coordinator.Log // nil; the share coordinator never calls the transaction methods
 
 	mu                    sync.Mutex
 	start, committed, end int64
@@ -65,7 +65,8 @@ func (l *countingLog) commit() {
 
 const pruneInterval = time.Minute
 
-// startService returns a coordinator that leads an empty log. It must be called in a bubble.
+// startService returns a coordinator that leads an empty log. It must be called in a synctest
+// bubble.
 func startService(t *testing.T) (*Service, *countingLog) {
 	config := Config{UpdatesPerSnapshot: 100, WriteTimeoutMs: 5000, PruneInterval: pruneInterval, MaxBatchBytes: 1 << 20,
 		Exists: func([16]byte, int32) bool { return true }}
@@ -77,8 +78,8 @@ func startService(t *testing.T) (*Service, *countingLog) {
 	return s, l
 }
 
-// An update is written while a round of snapshots waits for its commit. Later rounds prune it too,
-// and then write nothing more.
+// A share state update is written while the periodic snapshot records are still uncommitted. Later
+// pruning must remove that update from the log too, and must then stop writing snapshots.
 func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s, l := startService(t)

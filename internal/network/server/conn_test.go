@@ -92,7 +92,7 @@ func TestHalfOpenConnectionsAreCheapAndTimeOut(t *testing.T) {
 		case 0:
 			c.Write([]byte{0x00, 0x40}) // half a length
 		case 1:
-			c.Write([]byte{0x06, 0x40, 0x00, 0x00, 0, 0}) // two bytes of 100 MB
+			c.Write([]byte{0x06, 0x40, 0x00, 0x00, 0, 0}) // announces 100 MB, sends two bytes
 		}
 	}
 	kit.Until(t, "all are open", func() bool { return ts.connections() == n })
@@ -142,8 +142,8 @@ func TestRequestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// Clients that stop in the middle of a frame and use the whole budget do not keep others from
-// sending for long.
+// Some clients stall in the middle of a request, and together hold all of queued.max.request.bytes.
+// They must not block other clients for long.
 func TestHalfFramesReleaseTheBudget(t *testing.T) {
 	ts := start(t, map[string]string{"queued.max.request.bytes": "200000", "socket.request.max.bytes": "200000"})
 	limits := *ts.limits.Load()

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A request beyond the limit is aborted without reaching the handler, and the next one after a free
-// place is served.
+// A request that exceeds the concurrency limit is aborted before it reaches the handler. Once a
+// running request finishes, a new request is served again.
 func TestRequestsAtOnceAreLimited(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		finish := make(chan struct{})

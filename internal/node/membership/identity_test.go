@@ -44,7 +44,7 @@ func TestIdentityComesFromSettingsAndDirectories(t *testing.T) {
 		name    string
 		props   map[string]string
 		node    int32
-		cluster string   // "": any
+		cluster string   // the expected cluster id; "" accepts any
 		refused []string // texts that the error must contain
 	}{
 		{"new", map[string]string{"log.dirs": empty}, 1, "", nil},

@@ -18,7 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// forgetfulController knows no broker epoch but the one that it gives out.
+// forgetfulController is a fake controller that has lost all earlier registrations. It answers
+// heartbeats with STALE_BROKER_EPOCH until the broker registers again.
 type forgetfulController struct{ registrations atomic.Int32 }
 
 const forgetfulEpoch = 99
@@ -50,8 +51,9 @@ func registrationWith(t *testing.T, to *forgetfulController, image func() *metad
 	return g
 }
 
-// The controller accepts the heartbeats of a broker that has the epoch of another process, so the
-// broker must notice by itself.
+// The metadata has a registration with this broker's epoch, but with another process's incarnation
+// id. The controller accepts the heartbeats anyway. So the broker must notice the mismatch itself,
+// and register again.
 func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		other := &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}}
@@ -76,8 +78,9 @@ func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 	})
 }
 
-// A broker registers again only when the metadata that it follows has dropped its registration. A
-// controller that merely does not know it may be an old copy.
+// A broker registers again only when its own metadata shows that its registration was removed. A
+// rejected heartbeat is not enough, because the controller may have been restored from an old
+// backup.
 func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		var image atomic.Pointer[metadata.Image]
@@ -109,7 +112,8 @@ func (c *fencingController) Do(_ context.Context, _ controller.Caller, req kmsg.
 	done(&kmsg.BrokerHeartbeatResponse{IsFenced: c.fenced.Load(), ShouldShutdown: req.(*kmsg.BrokerHeartbeatRequest).WantShutdown})
 }
 
-// A broker that is fenced at its start waits. Only one that has served counts as fenced.
+// A broker that is still fenced during startup reports the health problem node_waiting. It reports
+// broker_fenced only if it is fenced again after it has served.
 func TestFencedBrokerIsAProblem(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		to, board, image := &fencingController{}, &health.Board{}, clusterWith(nil).image()

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fakeCluster has the partition orders-0 without a leader, on brokers 1, 2 and 3. Those in logs
-// run.
+// fakeCluster has one leaderless partition, orders-0, with replicas on brokers 1, 2 and 3. A broker
+// counts as running if it has an entry in the logs field.
 type fakeCluster struct {
 	logs      map[int32]kmsg.ListOffsetsResponseTopicPartition
 	isSilent  bool

@@ -66,8 +66,8 @@ func TestRollbackWaitsForEnoughVoters(t *testing.T) {
 	}
 }
 
-// TestVotersAvoidThePortsOfBrokers: 19092 and 29092 are usual ports for a second listener, and for
-// further brokers on one machine.
+// The ports that the migration picks for controllers must not collide with broker ports. 19092 and
+// 29092 are commonly used for a second listener, or for more brokers on the same machine.
 func TestVotersAvoidThePortsOfBrokers(t *testing.T) {
 	var records []metadata.Record
 	for id, port := range []uint16{9092, 9093, 29092} {

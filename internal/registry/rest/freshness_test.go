@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// lagging is a store whose recent state is old. With err it has no leader.
+// lagging is a schema store whose cached state is stale. Setting the err field simulates a store
+// without a leader.
 type lagging struct {
 	rest.Store
 	recent     *subjects.State
@@ -31,7 +32,8 @@ func (l *lagging) Current(ctx context.Context) (*subjects.State, error) {
 	return l.Store.Current(ctx)
 }
 
-// Write loses one race, so every request is decided twice.
+// Write simulates a conflict with another writer. It calls decide once and discards the result, and
+// then performs the real write.
 func (l *lagging) Write(ctx context.Context, decide func(*subjects.State) (subjects.Decision, error)) (*subjects.State, error) {
 	if l.err != nil {
 		return nil, l.err

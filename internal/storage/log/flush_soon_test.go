@@ -26,8 +26,8 @@ func (f *fixture) gated() (gate chan error) {
 	return gate
 }
 
-// One appender has many appends under way; they share the next fsync, and readers see them after
-// it.
+// One goroutine appends many batches without waiting for the disk. The batches share the next
+// fsync, and become visible to readers only after it.
 func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -75,7 +75,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 		}
 		put()
 		close(gate)
-		if err := l.Close(); err != nil { // waits for it
+		if err := l.Close(); err != nil { // Close waits for the pending append
 			t.Fatal(err)
 		}
 		if len(told) != 3 || told[2] != 11 {
@@ -95,8 +95,9 @@ func TestTruncatedAppendsStopWaitingForTheirFlush(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		synctest.Wait()             // the first fsync
-		go func() { close(gate) }() // a truncation waits for no fsync of others, but for its own
+		synctest.Wait() // until the first fsync blocks
+		// Unblock all fsyncs, because TruncateTo performs one itself.
+		go func() { close(gate) }()
 		if err := l.TruncateTo(2); err != nil {
 			t.Fatal(err)
 		}

@@ -40,11 +40,11 @@ func diskLog(t testing.TB) (*fixture, *Log) {
 	return f, l
 }
 
-// onlyWriter hides that a connection is more than a writer, as TLS does.
+// onlyWriter exposes only the Write method of a connection. That rules out sendfile, as TLS does.
 type onlyWriter struct{ io.Writer }
 
-// The test sends slices of one segment to two sockets at once, with sendfile and without: the file
-// is shared, so nobody may move its position.
+// The test sends parts of one segment to several sockets concurrently, with and without sendfile.
+// The senders share one open file, so none may change its file offset.
 func TestSlicesOfOneFileCanBeSentConcurrently(t *testing.T) {
 	f, l := diskLog(t)
 	values := make([]string, 64)
@@ -122,7 +122,7 @@ func TestSendingToAClosedSocketFails(t *testing.T) {
 	from, to := socketPair(t)
 	to.Close()
 	var n int64
-	for err = nil; err == nil; n++ { // until the reset is seen
+	for err = nil; err == nil; n++ { // write until the connection reset causes an error
 		_, err = s.WriteTo(from)
 	}
 	if n == 0 || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -217,9 +217,9 @@ func TestReadDuringPublicationRespectsItsLimit(t *testing.T) {
 	l.end.Store(2)
 }
 
-// Readers follow an append without a lock. No read may return a batch beyond its limit, not even
-// between the moment when the segment's new size is visible and the moment when the log's new end
-// is.
+// Readers run concurrently with appends, without a lock. An append publishes the new segment size
+// before the new log end offset. Even between those two steps, a read must not return a batch
+// beyond its offset limit.
 func TestConcurrentReadersNeverPassTheirLimit(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentBytes = 5000
@@ -264,9 +264,10 @@ func TestConcurrentReadersNeverPassTheirLimit(t *testing.T) {
 	wg.Wait()
 }
 
-// The test truncates a log while a response of it is being sent, and appends the records of the
-// next leader there. The response ends with what the truncation left, to followers and consumers
-// alike; and if its bytes were on their way already, the follower stores none of the newer epoch.
+// A log is truncated while a fetch response is being sent from it. The next leader's records are
+// then appended at the same file position. For followers and consumers alike, the response must end
+// at the truncation point. If the new bytes were already being sent, the follower must not store
+// the records of the newer epoch.
 func TestSlowResponseEndsAtATruncation(t *testing.T) {
 	f, old := diskLog(t)
 	common, one, two := logtest.Batch("common"), logtest.Batch("old-1"), logtest.Batch("old-2")
@@ -331,7 +332,8 @@ func TestSlowResponseEndsAtATruncation(t *testing.T) {
 	}
 }
 
-// The response is so slow that a sweep considers the segment's file idle.
+// A fetch response is so slow that the periodic cleanup considers its segment file idle. If the log
+// is then truncated, the response must still end at the truncation point.
 func TestSlowResponseOfASweptSegmentEndsAtATruncation(t *testing.T) {
 	l := newFixture(t).open()
 	for _, v := range []string{"common", "old"} {

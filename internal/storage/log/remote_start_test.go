@@ -45,7 +45,8 @@ func TestRestartKeepsTheRemotePartWhateverFileIsLost(t *testing.T) {
 					n.losePower(n.settle().disk.Crash(nil))
 				}
 				mishap(n)
-				// The second start has only what a provisional log has written.
+				// Start twice without supplying the topic's settings. The second start depends on
+				// the files that the log wrote without knowing those settings.
 				for range 2 {
 					n.start()
 					n.retain()
@@ -55,7 +56,8 @@ func TestRestartKeepsTheRemotePartWhateverFileIsLost(t *testing.T) {
 				n.start()
 				defer n.stop()
 				n.l.SetConfig(tieredConfig())
-				n.l.EndOffsetForEpoch(0) // compares the epochs with the records
+				// This call makes the log verify its leader epoch cache against its records.
+				n.l.EndOffsetForEpoch(0)
 				n.wantStarts(1, 8)
 				n.wantEpochs("[{0 1} {1 2} {2 4} {3 6} {4 8} {5 10}]")
 				n.wantOpenTransaction()
@@ -105,8 +107,8 @@ func TestCheckpointHasTheStartOfEveryTieredLogForKafka(t *testing.T) {
 func TestLogWithoutTieringGetsNoRemotePartFromACrash(t *testing.T) {
 	small := func(cfg *log.Config) { cfg.RetentionBytes = 200 }
 	for name, c := range map[string]struct {
-		start int64       // in the checkpoint
-		then  *log.Config // after the crash
+		start int64       // the log start offset in the checkpoint file
+		then  *log.Config // the log's configuration after the crash
 	}{
 		"an old start in the checkpoint": {1, tieredConfig(settingsLost)},
 		"tiering is switched on":         {0, tieredConfig()},
@@ -286,8 +288,9 @@ func TestCrashAfterTheStartHasRisenLeavesNoGapBeforeTheEpochs(t *testing.T) {
 	}
 }
 
-// A version without tiered storage lets the log begin with its first segment, and leaves the note
-// alone.
+// A gregor release without tiered storage has opened a tiered log. It checkpointed the first local
+// offset as the log start offset, but left the gregor-remote-part file unchanged. After an upgrade,
+// the log must include its remote records again.
 func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 	for name, checkpoint := range map[string]string{"without a line": "0\n0\n", "with a line": "0\n1\nt 0 8\n"} {
 		t.Run(name, func(t *testing.T) {
@@ -302,8 +305,9 @@ func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 	}
 }
 
-// As a follower, that version takes the first local offset of its leader for the start, and deletes
-// the segments below it.
+// A gregor release without tiered storage has run as a follower. It adopted the leader's local log
+// start offset as its log start offset, and may have deleted the segments below it. After an
+// upgrade, the log must include its remote records again.
 func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *testing.T) {
 	for name, c := range map[string]struct{ before, after int64 }{
 		"the segments are still there": {4, 4},
@@ -356,8 +360,8 @@ func TestRecordsThatWereDeletedOnAFullDiskStayDeleted(t *testing.T) {
 	}
 }
 
-// keepNote returns a function that puts the present note back, as if another program had made the
-// changes in between.
+// keepNote saves the log's gregor-remote-part file, and returns a function that restores it. This
+// simulates a program that changes the log without updating that file.
 func (n *tieredNode) keepNote() (putBack func()) {
 	path := tieredDir + "/" + logfile.RemoteNoteFile
 	note, err := logio.ReadFile(n.disk, path)
@@ -382,7 +386,9 @@ func TestRemotePartThatKafkaHasDeletedStaysDeleted(t *testing.T) {
 	}
 }
 
-// A missing epoch would let a follower pass that has other records in the one before.
+// The gregor-remote-part file is outdated, and lacks the newest leader epochs. The log must recover
+// them from its records. Otherwise the preceding epoch would seem longer than it is, and a
+// follower's divergence could go unnoticed.
 func TestEpochThatTheNoteLacksIsReadFromTheRecords(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	putBack := n.keepNote()

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A throttle that was removed while the broker was down ends with the first image. The manager is
-// created earlier, when the broker has only its own old copy of the metadata.
+// A throttle was removed while the broker was down. The replica manager is created from the
+// broker's stale local metadata, so it starts with that throttle. The first metadata update must
+// remove it.
 func TestFirstImageSetsRates(t *testing.T) {
 	f := newFixture(t)
 	rates := DefaultRates()

@@ -8,7 +8,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// spanningFixture leads t-0, whose leadership spans epochs, with broker 2 as a follower.
+// spanningFixture returns a broker that leads t-0, with broker 2 as a follower. The topic is
+// treated like a coordinator's topic: a new leader epoch with the same leader does not interrupt
+// the leadership.
 func spanningFixture(t *testing.T) (*fixture, CoordinatorLog) {
 	f := newFixture(t)
 	f.manager.o.SpansEpochs = func(topic string) bool { return topic == "t" }

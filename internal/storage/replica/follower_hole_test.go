@@ -9,8 +9,8 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// worldWithHole has t with the segments 0, 2, 4 and 6 on each broker. Broker 1 is stopped, and
-// lacks some of them.
+// worldWithHole creates topic t, whose segments have the base offsets 0, 2, 4 and 6 on every
+// replica. It then stops broker 1, and deletes that broker's segments with the given base offsets.
 func worldWithHole(t *testing.T, replicas []int32, removed ...int64) (w *world, all []string) {
 	w = worldWithDirs(t, replicas...)
 	for _, id := range replicas {
@@ -54,7 +54,8 @@ func TestFollowerWithAHoleFetchesOnlyWhatIsMissing(t *testing.T) {
 	}
 }
 
-// Only what the leader still has is copied.
+// A follower is missing some segments, and the leader has already deleted some or all of those
+// records. The follower fetches only the remaining ones, and rejoins the ISR.
 func TestHoleIsFilledOnlyWithRecordsThatTheLeaderStillHas(t *testing.T) {
 	for _, leaderStart := range []int64{4, 6} {
 		w, all := worldWithHole(t, []int32{1, 2}, 2, 4)
@@ -89,8 +90,8 @@ func TestRecordsAfterAHoleAreSetAsideIfTheLeaderHasOthers(t *testing.T) {
 	}
 }
 
-// A leader that the metadata names may be dead. Then the log stays, is reported with its hole, and
-// is served if it is elected.
+// A follower is missing a segment, and its leader is dead. The follower must keep its incomplete
+// log, and report the gap to the controller. If it is elected, it serves the records that it has.
 func TestLogWithAHoleStaysUntilALeaderAnswers(t *testing.T) {
 	w, all := worldWithHole(t, []int32{1, 2}, 2)
 	w.publish(elect("t", 2, 2))
@@ -107,7 +108,8 @@ func TestLogWithAHoleStaysUntilALeaderAnswers(t *testing.T) {
 	w.wantHole(1, false)
 }
 
-// A copy on another disk would not know of the hole.
+// A log with missing segments is moved to another directory only after the missing records have
+// been fetched again. The new copy would not record that anything is missing.
 func TestMoveWaitsUntilTheHoleIsFilled(t *testing.T) {
 	for _, removed := range []int64{0, 2} {
 		w, all := worldWithHole(t, []int32{1, 2}, removed)

@@ -2,8 +2,8 @@ package replica
 
 import "testing"
 
-// The mover does not give a future log the topic's retention, because the future log would keep it
-// when the mover pauses or ends.
+// During a move between log directories, the future log must not get the topic's retention
+// settings. They would stay in effect after the move is paused or stopped.
 func TestMoverGivesFutureLogNoRetention(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

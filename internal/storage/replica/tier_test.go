@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// offloadedWorld is a tieredWorld with nine records, of which the first four are only remote.
+// offloadedWorld returns a test cluster with a tiered partition of nine records. The first four
+// exist only in the remote store.
 func offloadedWorld(t *testing.T) (*world, *Partition) {
 	w := tieredWorld(t)
 	w.fillTo(1, 9)
@@ -51,7 +52,9 @@ func TestReadBelowTheLocalStartNeverWaits(t *testing.T) {
 	})
 }
 
-// A consumer resets its position after OFFSET_OUT_OF_RANGE, and fails after CORRUPT_MESSAGE.
+// Every error from the remote store is reported as ErrTierUnavailable. Passing the cause on would
+// mislead consumers: they reset their position after OFFSET_OUT_OF_RANGE, and fail after
+// CORRUPT_MESSAGE.
 func TestErrorOfTheTierSaysNothingAboutThePartition(t *testing.T) {
 	w, p := offloadedWorld(t)
 	for _, cause := range []error{log.ErrOffsetOutOfRange, log.ErrCorrupt, log.ErrClosed, kerr.UnknownTopicOrPartition} {
@@ -247,7 +250,7 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	_, err = p.AppendMarker(log.Marker{ProducerID: tieredProducer}, NoEpoch)
 	w.must(err)
 
-	w.must(p.Resume(log.Resumption{After: &state}, 5)) // a repetition drops nothing
+	w.must(p.Resume(log.Resumption{After: &state}, 5)) // calling Resume again loses no records
 	w.publish(config("t", "remote.log.restore", ""))
 	w.fillTo(1, 6)
 	w.settle()

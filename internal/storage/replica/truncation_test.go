@@ -7,8 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The counterexamples that the KIPs about truncation open with. Each of them lost or rewrote
-// records before.
+// These tests reproduce the motivating scenarios of the KIPs on log truncation. Each scenario lost
+// or changed records in Kafka before its KIP.
 
 // KIP-101, scenario 1: high watermark truncation followed by an immediate leader election. The
 // follower B has m2 and has not learned that it is committed. It restarts, and before it can fetch,
@@ -24,7 +24,9 @@ func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w.produce(1, "t", AcksAll, func(err error) { acked = err }, "m2")
 	w.fetch(2, 1) // has m2
 	req := w.brokers[2].manager.NextFetch(1)
-	w.brokers[1].manager.Serve(serialized(t, req)) // tells the leader; the answer, with the high watermark, is lost
+	// This fetch tells the leader that the follower has m2. The response, which carries the new
+	// high watermark, is dropped.
+	w.brokers[1].manager.Serve(serialized(t, req))
 	if acked != nil {
 		t.Fatalf("m2 is on both replicas: %v", acked)
 	}
@@ -41,9 +43,10 @@ func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w.same("t", []string{"m1@0", "m2@0"}, 1, 2)
 }
 
-// KIP-101, scenario 2: replica divergence on restart after multiple hard failures. Both lose what
-// they had not synced; B comes up first, leads, and writes another record at the offset that A has.
-// With truncation to the high watermark A would keep its own.
+// This is scenario 2 of KIP-101: replica divergence on restart after multiple hard failures.
+// Brokers A and B crash and lose their unsynced records. B restarts first and becomes the leader.
+// It writes a new record at an offset where A still has an old one. If A truncated only to its high
+// watermark, it would keep the old record.
 func TestKIP101LogsConvergeAfterHardFailures(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -65,7 +68,7 @@ func TestKIP101LogsConvergeAfterHardFailures(t *testing.T) {
 		b.cut(nil)
 	}
 	w.change(elect("t", metadata.NoLeader))
-	w.change(elect("t", 2, 2)) // B comes first: an unclean election
+	w.change(elect("t", 2, 2)) // B restarts first and wins an unclean election
 	w.brokers[2].start()
 	w.same("t", []string{"m1@0"}, 2)
 	w.produce(2, "t", AcksLeader, nil, "m3")
@@ -75,9 +78,9 @@ func TestKIP101LogsConvergeAfterHardFailures(t *testing.T) {
 	w.same("t", []string{"m1@0", "m3@2"}, 1, 2)
 }
 
-// KIP-279: log divergence when leaders change fast. A leads in epoch 0, B in 1, A in 2, each with
-// records that the other does not get. An answer to "where does your epoch 1 end" by A, which never
-// had epoch 1, has to name epoch 0.
+// KIP-279: logs diverge after fast leader changes. A leads in epoch 0, B in epoch 1, and A again in
+// epoch 2. Each writes records that the other does not fetch. B then asks A where epoch 1 ends. A
+// never had epoch 1, so it must answer with the end of epoch 0.
 func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -87,7 +90,7 @@ func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w.change(elect("t", 2, 2))                     // unclean, as A is cut off
 	w.deliver(2)
 	w.produce(2, "t", AcksLeader, nil, "b1", "b2", "b3")
-	w.change(elect("t", 1, 1)) // and back, before A has heard of B's epoch
+	w.change(elect("t", 1, 1)) // A leads again, without having fetched from B
 	w.deliver(1)
 	w.produce(1, "t", AcksLeader, nil, "a3")
 	w.settle()
@@ -95,8 +98,8 @@ func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// KIP-279, with more epochs: the logs share nothing of the latest two epochs of either, so that one
-// answer is not enough.
+// This extends the KIP-279 scenario. Two brokers lead in turn for several epochs without fetching
+// from each other. The follower then needs several round trips to find where the logs diverge.
 func TestTruncationTakesSeveralSteps(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -104,10 +107,10 @@ func TestTruncationTakesSeveralSteps(t *testing.T) {
 	w.settle()
 	for i := range 3 {
 		w.produce(1, "t", AcksLeader, nil, fmt.Sprint("a", i), fmt.Sprint("A", i))
-		w.change(elect("t", 2, 2)) // A does not hear of it
+		w.change(elect("t", 2, 2)) // broker 1 is not told of this election
 		w.deliver(2)
 		w.produce(2, "t", AcksLeader, nil, fmt.Sprint("b", i))
-		w.change(elect("t", 1, 1)) // nor B of this
+		w.change(elect("t", 1, 1)) // broker 2 is not told of this election
 		w.deliver(1)
 	}
 	rounds := 0
@@ -121,16 +124,17 @@ func TestTruncationTakesSeveralSteps(t *testing.T) {
 	}
 }
 
-// KIP-320: a fetch of a follower that works in an older leader epoch is fenced, and one in a newer
-// epoch waits: neither moves what the leader believes of the follower. Else a leader that is
-// deposed could commit, and a fetch under way across a change of leaders could say that the
-// follower has what it is about to cut off.
+// KIP-320: a follower's fetch with an older leader epoch gets FENCED_LEADER_EPOCH, and one with a
+// newer epoch gets UNKNOWN_LEADER_EPOCH. Neither may update the follower's position on the leader.
+//
+// Otherwise a deposed leader could commit records. A fetch from before a leader change could also
+// confirm records that the follower is about to truncate.
 func TestKIP320FetchOfAnotherEpochIsFenced(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)
 	w.produce(1, "t", AcksLeader, nil, "a")
 	w.fetch(2, 1)
-	old := serialized(t, w.brokers[2].manager.NextFetch(1)) // "I have all up to 1", in epoch 0
+	old := serialized(t, w.brokers[2].manager.NextFetch(1)) // a fetch from offset 1 in leader epoch 0
 	w.brokers[2].manager.FetchBroken(1)
 	w.change(elect("t", 1))
 	w.deliver(1)
@@ -150,17 +154,17 @@ func TestKIP320FetchOfAnotherEpochIsFenced(t *testing.T) {
 	w.isr("t", 1, 2, 3)
 }
 
-// A leader that never wrote in its epoch leaves an entry at the end of its log. Following another
-// one it must lose it, or it would be told for ever that it diverges.
+// A leader that writes no record still adds its epoch to its leader epoch cache. When it becomes a
+// follower, it must remove that entry. Otherwise every fetch would report a diverging epoch.
 func TestEmptyEpochDoesNotDivergeForEver(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "a")
 	w.settle()
-	w.publish(elect("t", 2)) // writes nothing
-	w.change(elect("t", 1))  // 1
+	w.publish(elect("t", 2)) // broker 2 writes no record in epoch 1
 	w.change(elect("t", 1))
-	w.deliver(1) // has not seen epoch 1 as a follower
+	w.change(elect("t", 1))
+	w.deliver(1) // broker 1 never fetched during epoch 1
 	w.settle()
 	w.produce(1, "t", AcksLeader, nil, "b")
 	w.settle()
@@ -168,7 +172,8 @@ func TestEmptyEpochDoesNotDivergeForEver(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// The leader's log starts behind the follower's end: retention took what it lacks.
+// The leader has deleted records that the follower has not fetched yet. The follower must restart
+// its log at the leader's log start offset.
 func TestFollowerStartsAnewAtTheLeadersStart(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -191,8 +196,8 @@ func TestFollowerStartsAnewAtTheLeadersStart(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// The same over a connection that breaks at every point, or while the metadata takes the partition
-// away and back.
+// A follower has fallen behind the leader's log start offset, and must restart its log there. That
+// must work even if the connection breaks or the leader epoch changes at any step.
 func TestFollowerStartsAnewOverABadConnection(t *testing.T) {
 	for broken := range 6 {
 		for _, again := range []bool{false, true} {
@@ -226,8 +231,8 @@ func TestFollowerStartsAnewOverABadConnection(t *testing.T) {
 	}
 }
 
-// The leader's log ends before the follower's, and it knows no epoch that could tell where they
-// part.
+// The leader has lost its log, so it is behind its follower and shares no leader epoch with it. The
+// follower must still truncate its log to match.
 func TestFollowerBeyondTheLeadersEndIsTruncated(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -235,7 +240,8 @@ func TestFollowerBeyondTheLeadersEndIsTruncated(t *testing.T) {
 	w.produce(1, "t", AcksLeader, nil, "c")
 	w.settle()
 	w.brokers[1].kill()
-	if err := w.brokers[1].fs.RemoveAll("/d/t-0"); err != nil { // its disk was wiped, and the operator makes it the leader
+	// Broker 1 loses its log, and then wins an unclean election.
+	if err := w.brokers[1].fs.RemoveAll("/d/t-0"); err != nil {
 		t.Fatal(err)
 	}
 	w.change(electUncleanly("t", 1))
@@ -246,8 +252,8 @@ func TestFollowerBeyondTheLeadersEndIsTruncated(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// A wait for a commit in an epoch that is over is not answered by what took the place of the
-// records.
+// A record is truncated after a leader change, and a different record is committed at its offset.
+// Waiting for the commit of the original record must fail with ErrNotLeader.
 func TestAwaitedOffsetIsRewritten(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)

@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// lifeOfSegments returns the records of segments that mostly are deleted again. Some records are
-// missing, and some come twice or late.
+// lifeOfSegments returns the metadata records for eight remote segments, from upload to deletion.
+// At random, some records are omitted, duplicated or late.
 func lifeOfSegments(random *rand.Rand, p tiered.Partition) (records []Record) {
 	for i := range int64(8) {
 		s := tiered.Segment{Partition: p, ID: metadata.UUID{1, byte(i)}, First: 10 * i, Last: 10*i + 9}

@@ -27,7 +27,7 @@ func (*stateCatalog) Sync(context.Context, tiered.Partition) error { return nil 
 
 func (c *stateCatalog) View(p tiered.Partition) (catalog.View, error) { return c.State.View(p), nil }
 
-// scene is a cluster with segments.
+// scene is the test fixture for a cluster that has segments in the remote store.
 type scene struct {
 	*site
 	bucket        *layout.Bucket
@@ -106,7 +106,7 @@ func (s *scene) start() broker {
 func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 	for _, c := range []struct {
 		name               string
-		inCatalog, inStore int64 // numbers of segments
+		inCatalog, inStore int64 // the number of segments in the remote log metadata, and in the store
 		copiedBy           int32
 		reader             bool
 		writers            []Cluster // clusters that wrote backups, oldest first
@@ -148,7 +148,7 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 	}
 }
 
-// withSegment runs a test with a cluster that has copied one segment, and does not run.
+// withSegment runs a test on a stopped cluster that has uploaded one segment to the remote store.
 func withSegment(t *testing.T, test func(t *testing.T, s *scene)) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := newScene(t)

@@ -158,7 +158,8 @@ func (l *testLog) expectCommitted(maxBytes int) {
 
 func TestAbortedTransactionsAreFoundWhereverTheyEnd(t *testing.T) {
 	for seed := range kit.Size[uint64](12, 500) {
-		// With the smallest cache of indexes, a search never has two segments at once.
+		// Some seeds use an index cache so small that it never holds the indexes of two segments at
+		// once.
 		run(t, setup{plugin: seed%2 == 0, reader: Options{IndexCacheBytes: int64(seed % 3)}}, func(w *world) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			l := w.newLog("t", 0)
@@ -171,7 +172,8 @@ func TestAbortedTransactionsAreFoundWhereverTheyEnd(t *testing.T) {
 					l.write(1, 10, producer)
 				}
 				if step < 55 && random.IntN(5) == 0 {
-					// Leaders roll their segments at different offsets, so that copies overlap.
+					// Different leaders roll their segments at different offsets, so remote
+					// segments can overlap.
 					next := l.localEnd
 					l.copyRange([]int64{first, next}[random.IntN(2)], l.end)
 					first = next

@@ -24,14 +24,15 @@ import (
 	"gregor/test/kit"
 )
 
-// world is a Reader with a store in memory and a catalog, on a simulated clock.
+// world is the test fixture. It has a Reader, an in-memory remote store and the remote segment
+// metadata, and runs on a simulated clock.
 type world struct {
 	t      *testing.T
 	store  *storetest.Memory
 	bucket *layout.Bucket
 	board  *health.Board
 	reader *Reader
-	plugin bool // segments are stored without checksums, as the plugin does
+	plugin bool // store segments without checksums, as Aiven's plugin does
 
 	mu    sync.Mutex
 	state catalog.State
@@ -57,7 +58,8 @@ func run(t *testing.T, s setup, test func(w *world)) {
 	})
 }
 
-// withBothWriters runs a test on segments of gregor, and on segments of the plugin.
+// withBothWriters runs a test twice: on remote segments written by gregor, and on segments in the
+// format of Aiven's tiered storage plugin.
 func withBothWriters(t *testing.T, s setup, test func(w *world)) {
 	for name, plugin := range map[string]bool{"gregor": false, "plugin": true} {
 		s.plugin = plugin
@@ -108,7 +110,7 @@ type testLog struct {
 	batches         []record.Batch
 	aborted         []logfile.AbortedTxn
 	open            map[int64]int64 // the first offset of each producer's transaction
-	beforeAborted   func()          // is called once, before LocalAborted looks
+	beforeAborted   func()          // a hook that runs once, at the start of LocalAborted
 }
 
 func (w *world) newLog(topic string, index int32) *testLog {
@@ -186,7 +188,7 @@ func (l *testLog) truncate(offset int64) {
 	l.localEnd = min(l.localEnd, offset)
 }
 
-// between returns the batches that end at or after from, and begin below end.
+// between returns the batches that overlap the offset range [from, end).
 func (l *testLog) between(from, end int64) []record.Batch {
 	return slices.DeleteFunc(slices.Clone(l.batches), func(b record.Batch) bool { return b.LastOffset() < from || b.BaseOffset() >= end })
 }
@@ -245,7 +247,8 @@ func (l *testLog) store(s tiered.Segment, c *log.SegmentCopy, records []byte) {
 	l.w.record(catalog.UpdateSegment, l.upload(s, c, records), tiered.CopyFinished)
 }
 
-// upload leaves a whole copy that is not recorded as finished.
+// upload writes a complete segment to the remote store, but leaves its metadata in the state
+// CopyStarted.
 func (l *testLog) upload(s tiered.Segment, c *log.SegmentCopy, records []byte) tiered.Segment {
 	w := l.w
 	c.Records = io.NopCloser(bytes.NewReader(records))
@@ -261,7 +264,8 @@ func (l *testLog) upload(s tiered.Segment, c *log.SegmentCopy, records []byte) t
 	return s
 }
 
-// fill writes and seals segments of count batches.
+// fill writes the given number of remote segments. The count argument is the number of batches in
+// each.
 func (l *testLog) fill(segments, count, size int) []tiered.Segment {
 	var sealed []tiered.Segment
 	for range segments {
@@ -287,7 +291,8 @@ func (l *testLog) read(q log.RemoteRead) ([]record.Batch, []logfile.AbortedTxn, 
 		if err := log.Await(ctx, got.Pending); err != nil {
 			l.w.t.Fatalf("the read of offset %d makes no progress", q.Offset)
 		}
-		time.Sleep(time.Nanosecond) // all jobs that end at this instant do so first
+		// Let all background jobs that are due at this simulated instant finish first.
+		time.Sleep(time.Nanosecond)
 	}
 }
 
@@ -306,8 +311,8 @@ func (l *testLog) batchesOf(slice log.Slice) []record.Batch {
 	return batches
 }
 
-// expectNext compares batches with those of the log from an offset on, and returns the offset after
-// them.
+// expectNext checks that got matches the log's batches starting at offset. It returns the offset
+// that follows the last batch.
 func (l *testLog) expectNext(offset int64, got []record.Batch) int64 {
 	l.w.t.Helper()
 	i, _ := slices.BinarySearchFunc(l.batches, offset, func(b record.Batch, offset int64) int { return int(b.LastOffset() - offset) })
@@ -318,8 +323,8 @@ func (l *testLog) expectNext(offset int64, got []record.Batch) int64 {
 	return got[len(got)-1].NextOffset()
 }
 
-// consume reads from an offset to the local start, or to the first error, and returns how far it
-// came.
+// consume reads remote records from the given offset, until it reaches the local log or gets an
+// error. It returns the offset that it has reached.
 func (l *testLog) consume(offset int64, maxBytes int) (int64, error) {
 	l.w.t.Helper()
 	for offset < l.localEnd {
@@ -339,7 +344,7 @@ func (l *testLog) mustConsume(offset int64, maxBytes int) {
 	}
 }
 
-// forget lets the time pass after which the reader has nothing in its caches.
+// forget sleeps until everything in the reader's caches has expired.
 func (w *world) forget() { time.Sleep(segmentIdleTime + 2*sweepInterval) }
 
 func (w *world) expectProblems(want ...health.Kind) {

@@ -15,7 +15,8 @@ import (
 
 var orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{9}}
 
-// lineage takes pairs of an epoch and its start.
+// lineage builds the leader epoch history of a log. The pairs argument alternates between a leader
+// epoch and its start offset.
 func lineage(start, end int64, pairs ...int64) catalog.Lineage {
 	l := catalog.Lineage{Start: start, End: end}
 	for i := 0; i < len(pairs); i += 2 {

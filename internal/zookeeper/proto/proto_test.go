@@ -16,7 +16,7 @@ var (
 	}
 )
 
-// requests are one of each that a client may send.
+// requests returns an example of each request type that a client may send.
 func requests() []Request {
 	return []Request{
 		&CreateRequest{Type: OpCreate, Path: "/a", Data: []byte("x"), ACL: someACL, Flags: 3},
@@ -108,7 +108,7 @@ func TestHostileLengthsAreRefused(t *testing.T) {
 			t.Errorf("%s: %v allocations", name, allocated)
 		}
 	}
-	// A null or negative vector is an empty one to Java, and so it is here.
+	// As in the Java server, a vector with a negative length is decoded as empty.
 	if r, err := DecodeRequest(OpSetACL, append(append(append([]byte{}, path...), negative...), 0, 0, 0, 1)); err != nil ||
 		len(r.(*SetACLRequest).ACL) != 0 {
 		t.Errorf("%+v, %v", r, err)
@@ -225,7 +225,8 @@ func TestTxnsRoundTrip(t *testing.T) {
 		b := AppendTxn(nil, h, txn, nil)
 		for n := range b {
 			_, got, _, err := DecodeTxn(b[:n:n])
-			whole := op == OpCreate && n == len(b)-4 || op == OpCloseSession && n == TxnHeaderSize // what older versions wrote
+			// Two of the truncated forms are valid, because older ZooKeeper versions wrote them.
+			whole := op == OpCreate && n == len(b)-4 || op == OpCloseSession && n == TxnHeaderSize
 			if whole != (err == nil) || err != nil && !errors.Is(err, ErrMalformed) {
 				t.Errorf("%s cut to %d of %d bytes: %+v, %v", op, n, len(b), got, err)
 			}

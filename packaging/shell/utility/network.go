@@ -38,7 +38,7 @@ func hostname(args []string) error {
 	return err
 }
 
-// dial returns a connection that ends after the timeout.
+// dial opens a TCP connection, and uses the timeout as its deadline.
 func dial(host, port, timeout string) (net.Conn, error) {
 	d, err := duration(cmp.Or(timeout, "900"))
 	if err != nil {

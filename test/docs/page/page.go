@@ -16,8 +16,9 @@ type Page struct {
 	left []Command
 }
 
-// Open installs gregor for the page at the given repository path. If a program in needs is missing,
-// the test is skipped. With GREGOR_MANUAL=1, which CI sets, the test fails instead.
+// Open prepares to test the commands on a documentation page, and installs gregor for them. The
+// name argument is the page's path in the repository. If a program in needs is missing, the test is
+// skipped. With GREGOR_MANUAL=1, which CI sets, the test fails instead.
 func Open(t *testing.T, name string, needs ...string) *Page {
 	t.Helper()
 	need(t, needs...)
@@ -45,7 +46,8 @@ func need(t *testing.T, programs ...string) {
 	}
 }
 
-// Before runs the commands before the next one that contains part.
+// Before runs the page's commands up to, but not including, the next command that contains the
+// given substring.
 func (p *Page) Before(part string) {
 	p.t.Helper()
 	for i, c := range p.left {
@@ -85,14 +87,15 @@ func (p *Page) Start(part string) *Job {
 	return p.startNext()
 }
 
-// Run runs a command, which must succeed and print each of the texts.
+// Run runs the page's commands up to and including the next one that contains part. That command
+// must succeed, and its output must contain every string in prints.
 func (p *Page) Run(part string, prints ...string) *Job {
 	p.t.Helper()
 	return p.Start(part).Exits(0).Prints(prints...)
 }
 
-// Await repeats a command until it succeeds and prints each of the texts. It is for commands that
-// look at a changing state.
+// Await is like [Page.Run], but repeats the command until it succeeds and its output contains every
+// string in prints. Use it for commands whose output changes over time.
 func (p *Page) Await(part string, prints ...string) *Job {
 	p.t.Helper()
 	return p.Start(part).Until(prints...)

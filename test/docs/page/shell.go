@@ -49,8 +49,8 @@ func (s *Site) start(origin, text string) *Job {
 	return j
 }
 
-// launch gives each command a shell of its own. Variables and the directory reach the later
-// commands through a file.
+// launch runs a command in a new shell. Variable assignments and directory changes are saved in a
+// file, which the shells of later commands load.
 func (s *Site) launch(origin, text string) *Job {
 	s.t.Helper()
 	script, err := s.localCommand(text)
@@ -120,7 +120,8 @@ func (j *Job) Exits(want int) *Job {
 	return j
 }
 
-// Prints waits until the command has printed each of the texts, which are localized.
+// Prints waits until the command has printed each of the texts. Example ports, hosts and paths in
+// the texts are first replaced with those that the test really uses.
 func (j *Job) Prints(texts ...string) *Job {
 	j.site.t.Helper()
 	kit.Eventually(j.site.t, func() error {

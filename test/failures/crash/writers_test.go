@@ -23,7 +23,7 @@ type place struct {
 
 func (p place) String() string { return fmt.Sprintf("%s-%d", p.topic, p.partition) }
 
-// number is what a writer wrote into a record.
+// number returns the sequence number in a record's key, or -1 if the key is not a number.
 func number(r *kgo.Record) int {
 	n, err := strconv.Atoi(string(r.Key))
 	if err != nil {
@@ -32,11 +32,11 @@ func number(r *kgo.Record) int {
 	return n
 }
 
-// writers is one idempotent producer a partition, each with its own codec, that numbers its
-// records.
+// writers runs one idempotent producer per partition. Each producer numbers its records, and uses
+// its own compression codec.
 type writers struct {
 	mu     sync.Mutex
-	acked  []int // by place
+	acked  []int // the number of acknowledged records per partition
 	failed error
 	paused chan struct{} // closed when the pause ends; nil: there is none
 	change chan struct{}
@@ -67,7 +67,8 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 		record := &kgo.Record{
 			Topic: p.topic, Partition: p.partition, Key: strconv.AppendInt(nil, int64(i), 10), Value: payload[:i*31%len(payload)],
 		}
-		// The producer's context is not the loop's: what was begun is to be finished.
+		// Do not pass ctx, because records in flight must still be delivered after the loop is
+		// cancelled.
 		c.Produce(context.Background(), record, func(r *kgo.Record, err error) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -94,9 +95,9 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 	}
 }
 
-// pause has the writers begin no new record until the next waitFor; those that they have begun are
-// still sent, and repeated. So the number of records in the gate does not grow with the time that a
-// restart and its checks take. The soak does not pause.
+// pause stops the writers from producing new records until the next call of waitFor. Records in
+// flight are still sent and retried. This keeps the record count independent of how long a restart
+// and its checks take. In soak runs, pause does nothing.
 func (w *writers) pause() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -141,8 +142,9 @@ func (w *writers) total() (n int) {
 	return n
 }
 
-// waitFor waits until so many records are acknowledged. It does not poll, so that the seed decides
-// after which record the kill comes.
+// waitFor waits until the number of acknowledged records reaches total. It wakes on
+// acknowledgements instead of polling. That way the seed, not the timing, decides after which
+// record the broker is killed.
 func (w *writers) waitFor(t *testing.T, total int) {
 	t.Helper()
 	w.resume()

@@ -18,7 +18,8 @@ import (
 	"gregor/test/kit"
 )
 
-// load is producers that never stop and a group that reads what they write.
+// load is a workload of continuously running producers, and a consumer group that reads their
+// records.
 type load struct {
 	t       testing.TB
 	c       *cluster
@@ -37,12 +38,14 @@ type writer struct {
 	id     int
 	client *kgo.Client
 
-	mu     sync.Mutex
-	acked  [partitions][]int64 // numbers by partition, as their acknowledgements came
+	mu sync.Mutex
+	// acked contains the sequence numbers of each partition's records, in the order of their
+	// acknowledgements.
+	acked  [partitions][]int64
 	failed int
 }
 
-// member reads as one of the group and commits what it has read.
+// member is a consumer in the group. It commits the offsets of the records that it has read.
 type member struct {
 	client *kgo.Client
 	mu     sync.Mutex
@@ -52,7 +55,7 @@ type member struct {
 const (
 	writersCount = 3
 	membersCount = 2
-	inFlight     = 200 // records of a writer that wait for their acknowledgement
+	inFlight     = 200 // the maximum number of unacknowledged records per writer
 )
 
 // pause is the time between two records of a writer.
@@ -117,7 +120,8 @@ func (l *load) read(m *member) {
 		fetches.EachRecord(func(r *kgo.Record) { m.seen[string(r.Value)]++ })
 		m.mu.Unlock()
 		ctx, cancel := context.WithTimeout(l.ctx, 5*time.Second)
-		_ = m.client.CommitUncommittedOffsets(ctx) // what is not committed is read again by the next owner
+		// If the commit fails, the partition's next owner reads the records again.
+		_ = m.client.CommitUncommittedOffsets(ctx)
 		cancel()
 	}
 }
@@ -157,8 +161,8 @@ func (l *load) finish() {
 
 func (l *load) check() { l.readBack() }
 
-// readBack reads every partition and holds it against what was acknowledged. It returns every
-// acknowledged value.
+// readBack reads every partition, and compares its records with the acknowledged ones. It returns
+// every acknowledged value.
 func (l *load) readBack() (acknowledged []string) {
 	t := l.t
 	t.Helper()
@@ -228,7 +232,7 @@ func (l *load) unread(values []string) string {
 
 func (l *load) groupMoves() { groupMoves(l.t, l.c, groupName) }
 
-// groupMoves waits until the group's committed offsets have moved.
+// groupMoves waits until the group's committed offsets have advanced.
 func groupMoves(t testing.TB, c *cluster, group string) {
 	t.Helper()
 	sum := func() (n int64) {

@@ -17,8 +17,8 @@ import (
 // What can happen to a member.
 const (
 	healthy  int32 = iota
-	killed         // its connections close, and another member starts later
-	paused         // it stops between two requests, and then goes on as if nothing had happened
+	killed         // the member's connections close, and a replacement starts later
+	paused         // the member freezes between two requests, and later resumes
 	isolated       // its requests fail
 )
 
@@ -36,10 +36,10 @@ type reader struct {
 	leaders     [partitions]int32
 	epoch       int32
 	owned       []int32
-	finished    [partitions][]int64 // none, or an offset whose acceptance was confirmed
+	finished    [partitions][]int64 // per partition, at most one offset that was successfully accepted
 }
 
-// live returns when the member is killed.
+// live sends heartbeats and consumes records until the member is killed.
 func (r *reader) live() {
 	for r.pause(50*time.Millisecond) && r.fate.Load() != killed {
 		r.locate()
@@ -69,7 +69,8 @@ func (r *reader) hangUp(id int32) {
 	r.conns[id], r.sessions[id] = nil, 0
 }
 
-// ask returns nil if there is no answer within half a second.
+// ask sends a request to the given broker. It returns nil if no response arrives within half a
+// second.
 func ask[R kmsg.Response](r *reader, id int32, req kmsg.Request) (resp R) {
 	for r.fate.Load() == paused && r.pause(10*time.Millisecond) {
 	}
@@ -94,8 +95,8 @@ func ask[R kmsg.Response](r *reader, id int32, req kmsg.Request) (resp R) {
 	return answer.(R)
 }
 
-// locate believes any broker, also one that is cut off. So requests also go to former coordinators
-// and leaders.
+// locate asks a random broker for the group coordinator and the partition leaders. That broker may
+// be isolated and have stale metadata, so former coordinators and leaders get requests too.
 func (r *reader) locate() {
 	id := 1 + r.random.Int32N(brokers)
 	found := ask[*kmsg.FindCoordinatorResponse](r, id, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: r.group})
@@ -221,8 +222,9 @@ func (r *reader) consume(p int32) {
 	}
 }
 
-// share adds a partition to the session with its leader, fetches, and acknowledges. Sessions forget
-// nothing, so members compete.
+// share adds a partition to the share session with the partition's leader. It then fetches and
+// acknowledges records. Partitions are never removed from a session, so several members end up
+// competing for the same partition.
 func (r *reader) share(p int32) {
 	id := max(r.leaders[p], 0)
 	resp := ask[*kmsg.ShareFetchResponse](r, id, &kmsg.ShareFetchRequest{
@@ -244,10 +246,12 @@ func (r *reader) share(p int32) {
 	}
 }
 
-// acknowledge rejects some records, releases some once, and accepts the others. It also repeats an
-// earlier acceptance, which must not make the others fail, and must not succeed without them. The
-// records of one fetch lose their locks together, so a success proves that the member held them
-// all.
+// acknowledge acknowledges the records of one share fetch. It rejects some, releases some on their
+// first delivery, and accepts the rest.
+//
+// The request also accepts an earlier record a second time. That duplicate must not change whether
+// the request succeeds. The locks of one fetch expire together, so a success proves that the member
+// still held all fetched records.
 func (r *reader) acknowledge(id int32, got *kmsg.ShareFetchResponseTopicPartition) {
 	const accept, release, reject = 1, 2, 3
 	var accepted []place

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// underTransactions is what happens to a cluster under transactions, beside what happens to any.
-// Short runs begin with these.
+// underTransactions lists the additional faults for transactional workloads. Short runs inject
+// these first.
 var underTransactions = []fault{
 	{"kill a transaction coordinator", func(s *scene) { s.killed(s.coordinator(1, "copier0")) }},
 	{"kill the group's coordinator", func(s *scene) { s.killed(s.coordinator(0, copyGroup)) }},
@@ -18,8 +18,8 @@ var underTransactions = []fault{
 	{"cut off a transaction coordinator", func(s *scene) { s.cutOff(s.coordinator(1, "copier1")) }},
 }
 
-// coordinator is where a group (kind 0) or a transactional id (1) has its coordinator; 0 if nobody
-// knows.
+// coordinator returns the id of the broker that coordinates a key, or 0 if it is unknown. The kind
+// argument is 0 for a group and 1 for a transactional id.
 func (s *scene) coordinator(kind int8, key string) int {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorType, req.CoordinatorKey, req.CoordinatorKeys = kind, key, []string{key}
@@ -33,7 +33,8 @@ func (s *scene) coordinator(kind int8, key string) int {
 	return max(0, int(resp.NodeID))
 }
 
-// transactionRounds is how many rounds the flag asks for on each of the two kinds of clusters.
+// transactionRounds splits the requested number of fault injection rounds between a KRaft cluster
+// and a ZooKeeper cluster.
 func transactionRounds() (quorum, zooKeeper int) {
 	n := *txRounds
 	if n < 0 {
@@ -42,8 +43,8 @@ func transactionRounds() (quorum, zooKeeper int) {
 	return n - n/2, n / 2
 }
 
-// TestFaultsUnderTransactions plays faults while records are copied and money is moved in
-// transactions.
+// TestFaultsUnderTransactions injects faults during two transactional workloads. One copies
+// records, and the other transfers money between accounts.
 func TestFaultsUnderTransactions(t *testing.T) {
 	n, _ := transactionRounds()
 	all := slices.Concat(underTransactions, faults)
@@ -56,8 +57,8 @@ func TestFaultsUnderTransactions(t *testing.T) {
 	}, startCluster, func(t testing.TB, c *cluster) workload { return startTransactions(t, c) })
 }
 
-// TestFaultsOnZooKeeperUnderTransactions is the same with the metadata in ZooKeeper, and takes that
-// away, too.
+// TestFaultsOnZooKeeperUnderTransactions injects faults into a cluster in ZooKeeper mode while
+// transactions run. The faults include ZooKeeper outages.
 func TestFaultsOnZooKeeperUnderTransactions(t *testing.T) {
 	_, n := transactionRounds()
 	playRounds(t, plan{

@@ -35,7 +35,8 @@ func awaitVoters(t *testing.T, want ...*node) {
 	})
 }
 
-// autoJoined starts one voter, and two nodes with the given roles that add themselves.
+// autoJoined starts a standalone voter and two more nodes with the given roles. It waits until
+// those two have joined the quorum automatically.
 func autoJoined(t *testing.T, roles string) []*node {
 	t.Helper()
 	nodes := newNodes(t, 3)
@@ -50,8 +51,9 @@ func autoJoined(t *testing.T, roles string) []*node {
 	return nodes
 }
 
-// A voter with an empty disk replaces its old self. It does so again when the disk proves to have
-// been unmounted, and is back.
+// A voter starts with an empty directory, because its disk is not mounted. It automatically
+// replaces its old entry in the voter set. It does the same when the original disk is mounted
+// again.
 func TestVoterWithANewDiskJoinsByItself(t *testing.T) {
 	t.Parallel()
 	nodes := autoJoined(t, combined)
@@ -108,8 +110,8 @@ func TestRemovedVoterJoinsOnlyAfterARestart(t *testing.T) {
 	awaitVoters(t, append(nodes, later)...)
 }
 
-// Nobody joins a static quorum. After its upgrade the setting works, also for a voter that still
-// has controller.quorum.voters.
+// A controller cannot auto-join a static quorum. After the upgrade to kraft.version 1, auto-join
+// works, even for a voter that still sets controller.quorum.voters.
 func TestAutoJoinWaitsForADynamicQuorum(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t, autoJoin)

@@ -29,9 +29,9 @@ func TestMetadataDiskIsNotMounted(t *testing.T) {
 	orders.expectWorking(n)
 }
 
-// The partitions of a data disk that is missing stay offline, while the other disk is served. They
-// do not begin again at offset 0, also not after another restart, and they are whole when the disk
-// is back.
+// One of two data disks is missing. The broker serves the other disk, and keeps the missing
+// partitions offline. It must not recreate them empty, even after another restart. When the disk is
+// back, they have all their records.
 func TestDataDiskIsMissing(t *testing.T) {
 	t.Parallel()
 	for name, takeAway := range map[string]func(n *node, first, second string) (putBack func()){
@@ -75,8 +75,9 @@ func TestDataDiskIsMissing(t *testing.T) {
 	}
 }
 
-// A broker whose disk is mounted while it waits for the controller does not go on with what it has
-// decided without that disk.
+// A broker starts with one disk unmounted. The disk is mounted while the broker waits for the
+// controller. The broker's view of its directories is then outdated, so it must exit without
+// modifying that disk.
 func TestDiskIsMountedWhileBrokerWaits(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -101,8 +102,8 @@ func TestDiskIsMountedWhileBrokerWaits(t *testing.T) {
 	orders.expectWorking(b)
 }
 
-// A node whose log.dirs were reordered, so that its metadata log is not in the first, refuses to
-// start and names the setting that helps.
+// log.dirs is reordered, so the metadata log is no longer in the first directory. The node refuses
+// to start, and suggests setting metadata.log.dir.
 func TestLogDirsAreReordered(t *testing.T) {
 	t.Parallel()
 	n, first, second := singleWithTwoDisks(t)

@@ -41,8 +41,9 @@ func (n *node) expectMetadataFiles(want map[string]string) {
 	}
 }
 
-// Static voters whose controller.quorum.voters was replaced by controller.quorum.bootstrap.servers
-// refuse to start, and name the old setting. With it the cluster has all its records.
+// The operator replaces controller.quorum.voters with controller.quorum.bootstrap.servers in a
+// static quorum. Each voter refuses to start, and prints the old setting. Once that setting is
+// restored, the cluster works and has lost no records.
 func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -57,9 +58,9 @@ func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// A single node that is made the broker of a new controller is refused, also if that controller was
-// formatted with the same cluster id. It keeps its metadata log, and has all its records with the
-// old properties.
+// The only node of a cluster is reconfigured as a broker of a newly formatted controller. It must
+// not join, even if the cluster ids match. It keeps its metadata log, and serves all its records
+// once its old configuration is restored.
 func TestSingleNodeBecomesBrokerOfNewController(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ clusterID, refusal string }{
@@ -92,8 +93,8 @@ func TestSingleNodeBecomesBrokerOfNewController(t *testing.T) {
 	}
 }
 
-// A controller that becomes a broker only, in a cluster whose other voters go on, follows them and
-// serves its records.
+// One of three combined nodes is reconfigured as a plain broker. It follows the two remaining
+// voters, and still serves its records.
 func TestVoterBecomesBrokerOfItsCluster(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

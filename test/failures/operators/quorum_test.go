@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// grownQuorum starts node 1 as the only voter of a quorum that has its voters in the log, and adds
-// two nodes with the given roles.
+// grownQuorum starts node 1 as the only voter of a dynamic quorum. It then adds two more voters
+// with the given roles.
 func grownQuorum(t *testing.T, roles string) []*node {
 	t.Helper()
 	nodes := newNodes(t, 3)
@@ -23,7 +23,7 @@ func grownQuorum(t *testing.T, roles string) []*node {
 	return nodes
 }
 
-// growQuorum starts all nodes but the first, which runs, and makes them voters.
+// growQuorum starts nodes[1:] and adds them as voters. nodes[0] must already be running.
 func growQuorum(t *testing.T, nodes []*node, roles string) {
 	t.Helper()
 	for _, n := range nodes[1:] {
@@ -49,8 +49,8 @@ func (n *node) dumpMetadata() (text string) {
 	return text
 }
 
-// The first node of a quorum that has grown serves again with properties that name only itself as a
-// voter.
+// A quorum grows from one voter to three. The first node then restarts, and its
+// controller.quorum.voters still lists only itself. It must work normally.
 func TestGrownQuorumWithOldProperties(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)
@@ -66,8 +66,8 @@ func TestGrownQuorumWithOldProperties(t *testing.T) {
 	orders.expectWorking(first)
 }
 
-// When two of three voters come back empty, the survivor keeps its log and names the command. After
-// it the cluster serves again.
+// Two of three voters restart with empty disks. The third keeps its log, and suggests gregor
+// recover. After that command, the cluster works again.
 func TestTwoVotersComeBackEmpty(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -86,8 +86,8 @@ func TestTwoVotersComeBackEmpty(t *testing.T) {
 	orders.expectWorking(nodes[1])
 }
 
-// Two voters that were formatted again elect a leader among themselves. It does not overwrite the
-// survivor's metadata log, whether its epoch is the same or higher.
+// Two of three voters are reformatted, and elect a leader between them. That leader must not
+// overwrite the third voter's metadata log, even if its epoch is equal or higher.
 func TestTwoVotersAreFormattedAgain(t *testing.T) {
 	t.Parallel()
 	for _, starts := range []int{1, 4} {
@@ -119,8 +119,8 @@ func TestTwoVotersAreFormattedAgain(t *testing.T) {
 	}
 }
 
-// The first voter's endpoint has the port of the listener with its name, wherever that stands in
-// listeners.
+// A controller with two listeners is formatted with --standalone. Its CONTROLLER endpoint in the
+// voter set must have that listener's port, even though the other listener is listed first.
 func TestFirstVoterHasTwoListeners(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -139,8 +139,8 @@ func TestFirstVoterHasTwoListeners(t *testing.T) {
 	}
 }
 
-// A voter reaches another one at the endpoint that has the name of its own listener, not at the
-// first.
+// A voter advertises two endpoints. Another voter must connect to the endpoint that matches its own
+// controller listener name, even if that is not the first one.
 func TestVoterIsDialledByListenerName(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -175,7 +175,7 @@ func TestControllerComesBackOnNewAddress(t *testing.T) {
 	createTopic(t, nodes[0], "orders", "1")
 }
 
-// A broker learns from the metadata log that the voters are stored there.
+// A broker learns from the metadata log that the quorum is dynamic, and reports kraft.version 1.
 func TestBrokerKnowsKRaftVersion(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)

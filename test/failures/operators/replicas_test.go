@@ -9,8 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// diskMistakes are what can happen to the disk of a stopped broker that has partition 0 of the
-// topic orders. older is a copy of the disk that lacks the newest records.
+// diskMistakes returns functions that each damage the disk of a stopped broker in one way. The
+// broker must have a replica of orders-0. The older argument is the path of a backup that lacks the
+// newest records.
 func diskMistakes() map[string]func(n *node, older string) {
 	return map[string]func(*node, string){
 		"empty":    func(n *node, _ string) { kit.Must(n.t, os.RemoveAll(n.dataDir())) },
@@ -37,8 +38,8 @@ func fillAfterBackup(t *testing.T, n *node, assignment string, config ...string)
 	return orders, older
 }
 
-// The broker that stopped last is the only one in the ISR. If it comes back with fewer records, a
-// fuller replica leads.
+// The broker that stopped last is the only member of the ISR. If it has lost records when it
+// restarts, a replica with more records must become the leader.
 func TestLastStoppedBrokerComesBackWithLess(t *testing.T) {
 	t.Parallel()
 	for name, mistake := range diskMistakes() {
@@ -67,8 +68,8 @@ func TestPowerFailsAndOneDiskIsLost(t *testing.T) {
 	orders := createTopic(t, nodes[0], "orders", "3:1:2", "min.insync.replicas=2")
 	crash(nodes...)
 	kit.Must(t, os.RemoveAll(nodes[2].dataDir()))
-	// While its port is open, the controller does not fence the third node. So that one stays in
-	// the ISR longest.
+	// Listen on the third node's port, so that the controller does not notice that the node is
+	// dead. The node with the empty disk then stays in the ISR the longest.
 	port, err := net.Listen("tcp", nodes[2].addr)
 	kit.Must(t, err)
 	up(nodes[:2]...)
@@ -99,7 +100,8 @@ func TestOnZooKeeperLeaderComesBackWithLess(t *testing.T) {
 	}
 }
 
-// A broker that stopped cleanly is an eligible leader only for the replicas that it still has.
+// A broker stops cleanly, and restarts without one of its disks. It must not be elected as an
+// eligible leader replica for the partitions that were on that disk.
 func TestEligibleLeaderStartsWithoutOneDisk(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)

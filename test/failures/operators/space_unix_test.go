@@ -25,7 +25,8 @@ func TestCrashedLeaderKeepsNoRecordsThatWereNeverCommitted(t *testing.T) {
 	defer client.Close()
 	kit.Produce(t, client, &kgo.Record{Topic: "events"}) // the client gets its metadata while all brokers answer
 	kit.Must(t, follower.process.Cmd.Process.Signal(syscall.SIGSTOP))
-	for range 50 { // more than the fetches that are on their way can take
+	// Write more records than the paused follower's pending fetches can return.
+	for range 50 {
 		kit.Produce(t, client, &kgo.Record{Topic: "events", Value: make([]byte, 1000)})
 	}
 	crash(leader)

@@ -23,9 +23,11 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMoveToControllersKilledAtEachStep: wherever the command is killed, its next run gives the
-// same result as one that was not killed. That holds for the move, for a rollback of half a move,
-// and for a rollback after the controllers have run.
+// gregor migrate is killed at each of its steps, and then run again. The result must equal that of
+// an uninterrupted run. The test covers:
+//   - the migration from ZooKeeper to KRaft
+//   - the rollback of a partial migration
+//   - the rollback after the KRaft controllers have run
 func TestMoveToControllersKilledAtEachStep(t *testing.T) {
 	t.Parallel()
 	c := startTutorialCluster(t)
@@ -42,10 +44,14 @@ func TestMoveToControllersKilledAtEachStep(t *testing.T) {
 	c.topics[1].expectWorking(c.brokers[1])
 }
 
-// killAtEachStep stops the cluster. From that state it kills the move at its first step, then at
-// its second, and so on, and calls finish each time. The directories must always be the same
-// afterwards. The cluster is started with fileName and checked after the last time, and after some
-// others; in the soak after all.
+// killAtEachStep stops the cluster and backs up its directories. For each step of the migration, it
+// then:
+//  1. restores the backup
+//  2. runs the migration, and kills it at that step
+//  3. calls finish, which must leave the same files every time
+//
+// After some of the steps, including the last, it also starts the cluster from the properties file
+// fileName and checks it. A soak run does that after every step.
 func (c *tutorialCluster) killAtEachStep(move doomedMove, fileName string, finish func()) {
 	t := c.t
 	all := append(slices.Clone(c.brokers), c.zooKeeper)
@@ -95,8 +101,8 @@ func (c *tutorialCluster) killAtEachStep(move doomedMove, fileName string, finis
 	c.expectEverything(fileName)
 }
 
-// usedFiles returns the content of the brokers' directories, without what a start ignores or writes
-// again.
+// usedFiles returns the contents of the files in the brokers' data directories. It omits files that
+// a broker ignores or rewrites at startup.
 func (c *tutorialCluster) usedFiles() map[string]string {
 	ignored := regexp.MustCompile(`__cluster_metadata-0\.|\.tmp$|gregor-metadata.checkpoint$`)
 	content := map[string]string{}
@@ -104,18 +110,21 @@ func (c *tutorialCluster) usedFiles() map[string]string {
 		maps.Copy(content, contentOf(c.t, n.dataDir()))
 		meta, err := logfile.ReadMetaProperties(vfs.OS{}, n.dataDir())
 		kit.Must(c.t, err)
-		content[filepath.Join(n.dataDir(), "meta.properties")] = fmt.Sprint(*meta) // the file also has the time
+		// Compare only the parsed values, because the file also contains a timestamp.
+		content[filepath.Join(n.dataDir(), "meta.properties")] = fmt.Sprint(*meta)
 	}
 	maps.DeleteFunc(content, func(path, _ string) bool { return ignored.MatchString(path) })
 	return content
 }
 
-// doomedMoveVariable makes the test program run a doomedMove instead of the tests.
+// doomedMoveVariable is an environment variable. If it is set, the test binary runs no tests.
+// Instead it starts a migration and kills itself partway through.
 const doomedMoveVariable = "GREGOR_DOOMED_MOVE"
 
-// doomedMove is a process that does what the command does, and kills itself at one step. The steps
-// are each rename and removal of a file, and the moments before and after each write to ZooKeeper.
-// In the soak, every change of a file is one.
+// doomedMove describes a child process that does the work of gregor migrate, and kills itself at
+// step number KillAt. These count as steps:
+//   - each rename or removal of a file (in soak tests, every change to a file)
+//   - the moments before and after each write to ZooKeeper
 type doomedMove struct {
 	Files    []string
 	Voters   string
@@ -183,7 +192,8 @@ func (d doomedMove) execute(ctx context.Context) error {
 	return err
 }
 
-// steppingConn calls step before and after it sends a multi to ZooKeeper.
+// steppingConn calls the step function before and after it sends a multi request (a transaction) to
+// ZooKeeper.
 type steppingConn struct {
 	net.Conn
 	step func()

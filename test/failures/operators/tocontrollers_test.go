@@ -16,8 +16,8 @@ import (
 
 const fastElections = "controller.quorum.election.timeout.ms=300"
 
-// TestMoveMachineByMachine: each broker moves by itself, one of them late, and none can start on
-// the side that it is not on.
+// The brokers are migrated from ZooKeeper to KRaft separately, one of them late. At each stage, a
+// broker must refuse to start in the wrong one of the two modes.
 func TestMoveMachineByMachine(t *testing.T) {
 	t.Parallel()
 	zooKeeper, nodes := onZooKeeper(t, 4, fastElections)
@@ -65,7 +65,8 @@ func TestMoveMachineByMachine(t *testing.T) {
 	orders.expectWorking(nodes[3])
 }
 
-// atOnce runs the command for each node in a process of its own, as a tool for many machines does.
+// atOnce runs gregor migrate for all nodes concurrently, with one process per node, as a deployment
+// tool would.
 func atOnce(nodes []*node, options string) {
 	t := nodes[0].t
 	t.Helper()
@@ -85,8 +86,8 @@ func addUser(zooKeeper *node, name string) []string {
 	return []string{"--zookeeper", zooKeeper.addr + "/kafka", "--alter", "--user", name, "--add-config", "SCRAM-SHA-256=[password=secret]"}
 }
 
-// movedWithStaleVoter returns a stopped cluster on controllers. Its first voter lacks the topic,
-// which is on the others.
+// movedWithStaleVoter returns a stopped cluster that was migrated from ZooKeeper to KRaft, and a
+// topic. The first voter was down when the topic was created, so its metadata log lacks the topic.
 func movedWithStaleVoter(t *testing.T) ([]*node, *topic) {
 	_, nodes := onZooKeeper(t, 3, fastElections)
 	stop(nodes...)
@@ -99,8 +100,8 @@ func movedWithStaleVoter(t *testing.T) ([]*node, *topic) {
 	return nodes, orders
 }
 
-// TestRollbackWaitsForMostVoters: neither a stale voter nor one that has lost its log opens
-// ZooKeeper.
+// A rollback from KRaft to ZooKeeper needs the metadata logs of a majority of the voters. A stale
+// voter plus a voter that has lost its log are not enough to complete it.
 func TestRollbackWaitsForMostVoters(t *testing.T) {
 	t.Parallel()
 	nodes, orders := movedWithStaleVoter(t)
@@ -115,8 +116,8 @@ func TestRollbackWaitsForMostVoters(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// TestRollbackWithoutMostVoters: if the voters that a rollback waits for have lost their logs,
-// gregor recover ends it.
+// A rollback from KRaft to ZooKeeper cannot finish, because most voters have lost their metadata
+// logs. gregor recover must bring the cluster back.
 func TestRollbackWithoutMostVoters(t *testing.T) {
 	t.Parallel()
 	nodes, orders := movedWithStaleVoter(t)
@@ -129,8 +130,8 @@ func TestRollbackWithoutMostVoters(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// TestMoveChecksFirst: each slip is refused before anything is changed, and the move of a single
-// broker works afterwards.
+// gregor migrate detects various operator mistakes, and refuses to run before it changes anything.
+// Once the mistakes are fixed, migrating the single broker succeeds.
 func TestMoveChecksFirst(t *testing.T) {
 	t.Parallel()
 	zooKeeper, nodes := onZooKeeper(t, 1)
@@ -179,7 +180,8 @@ func TestMoveChecksFirst(t *testing.T) {
 	kit.MustTool(t, "configs", addUser(zooKeeper, "ann")...)
 	expectNoMove(nodes, quorum, "changes that no controller has applied")
 	up(n)
-	kit.MustTool(t, "configs", addUser(zooKeeper, "bob")...) // it waits until both are applied
+	// The tool waits until the controller has applied this user, and so also the earlier user ann.
+	kit.MustTool(t, "configs", addUser(zooKeeper, "bob")...)
 	stop(n)
 
 	migrate(nodes, quorum+" --execute", 0, "2 SCRAM credentials")
@@ -195,8 +197,8 @@ func TestMoveChecksFirst(t *testing.T) {
 	expectNoMove(nodes, "--rollback", "differ in authorizer.class.name;")
 }
 
-// TestMoveOfSecuredCluster: the controllers ask for the certificate, the login and the permissions
-// that the brokers have asked for.
+// A secured cluster is migrated from ZooKeeper to KRaft. The new controllers must require the same
+// client certificates, SASL logins and ACLs as the brokers.
 func TestMoveOfSecuredCluster(t *testing.T) {
 	t.Parallel()
 	const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="secret";`

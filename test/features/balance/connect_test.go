@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// That is what happens when a user decommissions the broker that --bootstrap-server names.
+// When the bootstrap broker dies, the client switches to another broker. This is needed when a user
+// decommissions the broker that --bootstrap-server names.
 func TestAnotherBrokerAnswersWhenTheFirstHasDied(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Nodes: 1})
@@ -21,7 +22,8 @@ func TestAnotherBrokerAnswersWhenTheFirstHasDied(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // it takes connections, and never answers
 	kit.Must(t, err)
 	defer silent.Close()
-	seeds := kit.Size([]string{second.Addr}, []string{silent.Addr().String(), second.Addr}) // the silent one costs 3 s
+	// Only soak runs include the unresponsive address, because it adds 3 seconds.
+	seeds := kit.Size([]string{second.Addr}, []string{silent.Addr().String(), second.Addr})
 	client := connect.Through(kit.Client(t, second.Addr, kgo.SeedBrokers(seeds...), kgo.RequestTimeoutOverhead(2*kit.Patience)))
 	ask := func(broker int32) error {
 		_, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(kit.Context(t), client(broker))

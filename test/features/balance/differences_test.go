@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// awaitDifferences waits until a broker reports exactly these settings as different.
+// awaitDifferences waits until a broker's health report lists exactly the settings in want as
+// differing between brokers.
 func (c *cluster) awaitDifferences(t *testing.T, broker int, want string) {
 	t.Helper()
 	kit.Eventually(t, func() error {

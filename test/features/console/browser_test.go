@@ -93,7 +93,8 @@ func (b *browser) eval(function string, args ...any) string {
 	return result
 }
 
-// flaws is what no page may have.
+// flaws is a JavaScript function that lists the defects of the current page, such as injected
+// markup or inputs without labels.
 const flaws = `() => Object.entries({
 	"markup of a user": window.injected || document.querySelector("main img, main script, #injected"),
 	"something from elsewhere": performance.getEntriesByType("resource").some(r => !r.name.startsWith(location.origin)),
@@ -112,7 +113,7 @@ func (b *browser) check() {
 	}
 }
 
-// navigate does something that loads a page, and checks that page.
+// navigate performs a browser action that loads a page, and then checks the new page.
 func (b *browser) navigate(action chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, kit.Patience)
@@ -135,7 +136,7 @@ func (b *browser) open(path string) {
 	b.navigate(chromedp.Navigate(b.base + path))
 }
 
-// follow clicks the first link with a text.
+// follow clicks the first link that has the given text.
 func (b *browser) follow(text string) {
 	b.t.Helper()
 	b.see("a", text)
@@ -170,20 +171,22 @@ func (b *browser) refused(reason, form string, fields ...string) {
 	}
 }
 
-// destroy runs an action that must ask for a name.
+// destroy submits the form of a destructive action, which the user must confirm by typing a name.
+// It first checks that a wrong name is refused.
 func (b *browser) destroy(form, name string, fields ...string) {
 	b.t.Helper()
 	b.refused("to confirm", form, append(fields, "confirm=wrong")...)
 	b.act(form, append(fields, "confirm="+name)...)
 }
 
-// text is that of all elements that a selector finds, with single spaces.
+// text returns the text of all elements that match a CSS selector, with whitespace collapsed.
 func (b *browser) text(selector string) string {
 	b.t.Helper()
 	return strings.Join(strings.Fields(b.eval(`s => [...document.querySelectorAll(s)].map(e => e.innerText).join(" ")`, selector)), " ")
 }
 
-// see waits for texts, without loading the page again.
+// see waits until the elements that match a CSS selector contain all the texts. It does not reload
+// the page.
 func (b *browser) see(selector string, texts ...string) {
 	b.t.Helper()
 	kit.Eventually(b.t, func() error {
@@ -197,7 +200,7 @@ func (b *browser) see(selector string, texts ...string) {
 	})
 }
 
-// count waits until a selector finds so many elements.
+// count waits until a CSS selector matches exactly the wanted number of elements.
 func (b *browser) count(selector string, want int) {
 	b.t.Helper()
 	kit.Eventually(b.t, func() error {
@@ -208,7 +211,8 @@ func (b *browser) count(selector string, want int) {
 	})
 }
 
-// screenshot looks at a page on a wider screen, in light or dark.
+// screenshot checks the page at desktop width, in the "light" or "dark" colour scheme. If the
+// screenshots flag is set, it also saves an image in docs/console.
 func (b *browser) screenshot(name, scheme string) {
 	b.t.Helper()
 	if b.text("#pause") != "" {
@@ -234,7 +238,7 @@ func (b *browser) screenshot(name, scheme string) {
 	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }
 
-// review writes a picture of the page for -review.
+// review saves a screenshot of the page, if the -review flag names a directory.
 func (b *browser) review(name string) {
 	b.t.Helper()
 	if *reviewDir == "" {

@@ -34,7 +34,8 @@ func TestThreeThousandTopics(t *testing.T) {
 	kit.CreateTopic(t, addr, "wide", 40)
 	kit.Produce(t, plain, &kgo.Record{Topic: "events-777", Value: make([]byte, 900<<10)})
 
-	// The first view has a producer that wrote once, also without JavaScript.
+	// A producer that has written only once appears on the first page load, even without
+	// JavaScript.
 	_, body := get(t, b.base)
 	if !strings.Contains(body, "Unnamed producers") || !strings.Contains(body, "events-777") {
 		t.Errorf("the first view lacks the producer of events-777: %s", body)
@@ -75,7 +76,8 @@ func checkLists(b *browser) {
 	b.see(top, "events-2999", "billing")
 	b.screenshot("topics", "light")
 	b.follow("Size on disk")
-	b.see("#status", "Live") // an update has kept the order
+	// Wait for a live update, which must preserve the sort order.
+	b.see("#status", "Live")
 	b.see(top, "events-777", "KiB")
 	b.follow("Topic")
 	b.submit("filter", "filter=events")

@@ -48,7 +48,8 @@ func TestScale(t *testing.T) {
 	c := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	kit.Produce(t, c, records...)
 	kit.Eventually(t, func() error { return kadm.NewClient(c).CommitAllOffsets(kit.Context(t), "readers", offsets) })
-	pace := time.Tick(200 * time.Millisecond) // a person's, so that the console's limits add no wait
+	// Load pages at a human pace, so that the console's rate limits add no delay.
+	pace := time.Tick(200 * time.Millisecond)
 	for _, path := range []string{
 		"/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers",
 	} {

@@ -10,7 +10,7 @@ import (
 
 const alertCases = "testdata/alerts.yml"
 
-// writtenAlerts returns the alerts that are not generated from the kinds of problems.
+// writtenAlerts returns the part of the alert rules file that precedes the generated rules.
 func writtenAlerts(t *testing.T) string {
 	written, _, _ := strings.Cut(readFile(t, problemAlertsFile), problemAlertsBegin)
 	return written

@@ -20,7 +20,7 @@ const configDir = "../../../config/"
 
 var shippedDashboards = []string{configDir + "grafana/cluster.json", configDir + "grafana/groups.json"}
 
-// dashboard is what the tests need of a dashboard of Grafana.
+// dashboard contains the fields of a Grafana dashboard that the tests use.
 type dashboard struct {
 	Templating struct{ List []variable }
 	Panels     []panel
@@ -91,8 +91,8 @@ func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
 	}
 }
 
-// A wrong name makes an alert silent. In a panel that shows "none" when all is well, it would look
-// like good news.
+// Dashboards and alert rules may use only metrics that a node exports. With a misspelled metric, an
+// alert would never fire, and a panel that lists problems would always look healthy.
 func TestDashboardsAndRulesUseOnlyMetricsThatANodeHas(t *testing.T) {
 	t.Parallel()
 	n := node{kit.Start(t, withTiering(t)), t}
@@ -121,7 +121,8 @@ var (
 // chosen has the values of a dashboard's variables.
 type chosen map[string]string
 
-// expand leaves a variable that does not exist, so that its query finds nothing.
+// expand substitutes the dashboard variables in a query. It leaves an unknown variable unchanged,
+// so that the query returns no data.
 func (c chosen) expand(text string) string {
 	return variableUse.ReplaceAllStringFunc(text, func(use string) string {
 		if value, ok := c[use[1:]]; ok {
@@ -164,9 +165,9 @@ func (p prometheus) options(v variable, values chosen) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// fills waits until each query of a dashboard returns data, and returns the number of its panels. A
-// variable has its value in wanted, which must be among its options. Otherwise it is All, or its
-// first option.
+// fills waits until every query of a dashboard returns data, and returns the number of panels. The
+// wanted map sets dashboard variables, and each value must be one that the dashboard offers. Other
+// variables are set to All if possible, or else to their first option.
 func (p prometheus) fills(path string, wanted chosen) int {
 	p.t.Helper()
 	d := readDashboard(p.t, path)
@@ -203,8 +204,9 @@ func (p prometheus) fills(path string, wanted chosen) int {
 	return len(panels)
 }
 
-// The series of an error begins with its first burst, so it has no rate yet. A node that Prometheus
-// scrapes for the first time has old errors, which are no burst.
+// The time series of an error code appears only with the first errors, so rate() misses them. The
+// dashboard must show them anyway. It must not show the old errors of a node that Prometheus
+// scrapes for the first time.
 func TestPrometheusShowsTheFirstErrorsOfAKind(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()

@@ -72,7 +72,8 @@ func writeFile(t *testing.T, path, text string) {
 	}
 }
 
-// kubernetesJob is the job that prometheus-kubernetes.yml makes of the pods of [discovered].
+// kubernetesJob is the job label that prometheus-kubernetes.yml assigns to the fake pods of this
+// test.
 const kubernetesJob = "gregor/shop/events"
 
 // discovered returns the targets that Prometheus finds in Kubernetes for a pod of the chart: one
@@ -127,8 +128,8 @@ func startPrometheus(t *testing.T, nodes []node) prometheus {
 	return prometheus{t, "http://" + address}
 }
 
-// TestPrometheus lets Prometheus scrape a cluster with the files of config/, and asks it what the
-// dashboards and the alerts ask.
+// TestPrometheus has Prometheus scrape a cluster, using the configuration files in config/. It then
+// runs the queries of the dashboards and the alerts.
 func TestPrometheus(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()
@@ -145,15 +146,18 @@ func TestPrometheus(t *testing.T) {
 	}
 	p.hasWhatStrimziSelects("gregor", "gregor")
 	p.hasWhatStrimziSelects("shop", "events")
-	p.holds(`absent(ALERTS{alertname!="DiskAlmostFull"})`) // that depends on the machine
+	// No alert may fire, except DiskAlmostFull, which depends on the test machine.
+	p.holds(`absent(ALERTS{alertname!="DiskAlmostFull"})`)
 
 	nodes[1].Kill()
 	p.holds(`count(count by (job, alertname) (ALERTS{alertstate="firing", alertname=~"NodeDown|UnderReplicatedPartitions"})) == 4`)
 }
 
-// hasWhatStrimziSelects asks for each metric of Strimzi's dashboards with all labels that any of
-// their panels selects by. Those dashboards are not in this repository. GREGOR_STRIMZI_DASHBOARDS
-// names a directory that has them, and then each panel is asked.
+// hasWhatStrimziSelects checks that Prometheus has every metric that Strimzi's dashboards use, with
+// all the labels that they filter on.
+//
+// Those dashboards are not in this repository. If GREGOR_STRIMZI_DASHBOARDS names a directory that
+// contains them, the check also runs the queries of every panel.
 func (p prometheus) hasWhatStrimziSelects(namespace, cluster string) {
 	p.t.Helper()
 	labels := fmt.Sprintf(

@@ -222,7 +222,9 @@ func TestABadRegistryRefusesTheStartBeforeAnythingIsWritten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := node.Check(v); (err == nil) != (setting == busy) { // the check may run beside the broker that has the port
+		// node.Check accepts a port that is in use, because the broker itself may be running during
+		// the check.
+		if err := node.Check(v); (err == nil) != (setting == busy) {
 			t.Errorf("%s: the check returns %v", setting, err)
 		}
 	}

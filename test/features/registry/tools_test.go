@@ -16,14 +16,14 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestTools runs the stories of testdata/tools, each with a broker and a registry of its own.
-// Nothing listens at $NOWHERE.
-//
-//	schemas COMMAND OPTION...           gregor schemas
-//	produce TOOL TOPIC WORD...          kafka-TOOL-producer; a word that is no option is a property
-//	consume TOOL TOPIC COUNT WORD...    kafka-TOOL-consumer, from the beginning
-//	put PATH BODY                       a request to the registry
-//	windows FILE                        saves it with CRLF and a byte-order mark, as utf8-FILE and utf16-FILE
+// TestTools runs the test scripts in testdata/tools, each with its own broker and schema registry.
+// In a script, $NOWHERE is a URL on which nothing listens. These commands are available:
+//   - "schemas COMMAND OPTION..." runs gregor schemas.
+//   - "produce TOOL TOPIC ARG..." runs kafka-TOOL-producer. An ARG that is not an option is passed
+//     as a property.
+//   - "consume TOOL TOPIC COUNT ARG..." runs kafka-TOOL-consumer from the beginning of the topic.
+//   - "put PATH BODY" sends a PUT request to the registry.
+//   - "windows FILE" writes the copies utf8-FILE and utf16-FILE, with CRLF and a byte-order mark.
 func TestTools(t *testing.T) {
 	t.Parallel()
 	stories, err := filepath.Glob("testdata/tools/*.txtar")
@@ -81,7 +81,7 @@ func consoleToolLine(ts *testscript.TestScript, tool, topic string, words []stri
 	return line
 }
 
-// storyRun leaves the way in which the tool has ended in the file "exit".
+// storyRun runs a gregor command for a test script, and writes its exit status to the file "exit".
 func storyRun(ts *testscript.TestScript, mustFail bool, args []string) {
 	err := ts.Exec(ts.Getenv("GREGOR"), args...)
 	if (err != nil) != mustFail {

@@ -17,7 +17,7 @@ var fileProvider = []string{
 	"config.providers=file", "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
 }
 
-// secret is the value of a provider.
+// secret is a file with a value that the broker reads through a config provider.
 type secret struct {
 	t    *testing.T
 	path string
@@ -36,7 +36,7 @@ func (s secret) remove() {
 	}
 }
 
-// awaitAdmin waits until admin gets in at a listener with this password.
+// awaitAdmin waits until the user "admin" can log in on the listener with the given password.
 func (b *broker) awaitAdmin(listener, with string) {
 	b.t.Helper()
 	kit.Eventually(b.t, func() error { return b.enter(listener, nil, password("admin", with)) })
@@ -50,8 +50,9 @@ func (b *broker) mustConfigure(args ...string) {
 	}
 }
 
-// TestReferenceThroughAController: a controller cannot resolve the reference of another node. That
-// node then closes its only listener, and the controller takes the repair, also after a restart.
+// A broker setting is changed through a controller, which cannot check the config provider
+// reference in it. The broker fails to resolve the reference, and closes its only listener. The
+// operator can still fix the setting through the controller, even after a restart.
 func TestReferenceThroughAController(t *testing.T) {
 	t.Parallel()
 	const key = "listener.name.admin.plain.sasl.jaas.config"
@@ -97,8 +98,9 @@ func TestReferenceThroughAController(t *testing.T) {
 	b.awaitAdmin("ADMIN", "static")
 }
 
-// TestReferenceOfTheControllerListener: the only node starts although its controller listener is
-// closed, and takes the repair.
+// A setting of the controller listener has a config provider reference that cannot be resolved, so
+// the listener rejects all logins. The single-node cluster must still start, so that the operator
+// can fix the setting.
 func TestReferenceOfTheControllerListener(t *testing.T) {
 	t.Parallel()
 	const key = "listener.name.controller.plain.sasl.jaas.config"
@@ -116,7 +118,8 @@ func TestReferenceOfTheControllerListener(t *testing.T) {
 	kit.Eventually(t, func() error { return logIn(b.connect("CONTROLLER", nil), password("node", "p")) })
 }
 
-// TestReferenceOnZooKeeper: the reference is stored, and resolved at each start.
+// In ZooKeeper mode, a dynamic setting contains a config provider reference. The cluster stores the
+// reference rather than its value, and the broker resolves it at every start.
 func TestReferenceOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	s, clients := newSecret(t, "first"), freeAddr(t)
@@ -140,8 +143,9 @@ func TestReferenceOnZooKeeper(t *testing.T) {
 	b.awaitAdmin("CLIENTS", "static")
 }
 
-// TestUnresolvedTrustStore: the trust store that the setting overrides opens nothing but the health
-// check, and a rolling restart does not go on.
+// A dynamic setting overrides the trust store with a config provider reference, which cannot be
+// resolved after a restart. A client that only the original trust store accepts must reach nothing
+// but /health. /ready must fail, so that a rolling restart stops.
 func TestUnresolvedTrustStore(t *testing.T) {
 	t.Parallel()
 	company, admins := issue(t, nil, "company"), issue(t, nil, "admins")

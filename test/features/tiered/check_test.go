@@ -89,8 +89,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile: the tool may run on another machine, which
-// lacks that file.
+// gregor tiered check prefers the AWS keys in its environment to the credentials file in the
+// broker's configuration. The tool may run on another machine, which lacks that file.
 func TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile(t *testing.T) {
 	onlyOurs(t)
 	var signed atomic.Bool

@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit/seaweed"
 )
 
-// storeDown: while the store throttles or hangs, local records are written, read and kept, and the
-// broker stops and starts. Remote reads wait. Afterwards all is copied.
+// storeDown tests a remote store that throttles or hangs. The broker must still accept, serve and
+// retain local records, and must be able to restart. Reads of remote records wait. When the store
+// recovers, all pending segments are uploaded.
 func storeDown(t *testing.T, s3 *seaweed.Server) {
 	between := startProxy(t, s3)
 	c := &cluster{store: store{s3: s3, prefix: "down"}}
@@ -43,7 +44,8 @@ func storeDown(t *testing.T, s3 *seaweed.Server) {
 	p.wantRecordsFrom(0)
 }
 
-// wrongBucketOrKey: the log of the start names the cause, and no key.
+// wrongBucketOrKey starts brokers with a wrong bucket name or wrong credentials. Each broker must
+// log the cause, and must not log the secret key.
 func wrongBucketOrKey(t *testing.T, s3 *seaweed.Server) {
 	const wrongSecret = "not-the-secret"
 	for _, c := range []struct{ bucket, env, cause string }{

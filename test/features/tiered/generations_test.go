@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestADamagedClusterDoesNotSpoilTheBackup: the only broker loses its disk, and goes on without its
-// offsets and schemas.
+// The only broker loses its disk, and keeps running without its committed offsets and schemas. The
+// backup in the remote store must still preserve them.
 func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -59,8 +59,9 @@ func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	schemas.wantID(t, "double", afterLoss+100_001)
 }
 
-// TestRestoreFromBeforeAMistake: records are deleted, and older versions of the objects are put
-// back.
+// An operator deletes records by mistake, and then puts the deleted objects back into the remote
+// store, as bucket versioning allows. gregor tiered restore --at must restore the state before the
+// deletion.
 func TestRestoreFromBeforeAMistake(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -98,15 +99,17 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 	if !s.hasSaved(t, func(l backup.Log) bool { return l.LeaderEpoch > 100 }) {
 		t.Error("the restore has ended before the store knows which history it has chosen")
 	}
-	schemas.wantID(t, "int", 1) // the lost cluster had no registry
+	// Schema ids start at 1, because the original cluster had no schema registry.
+	schemas.wantID(t, "int", 1)
 	events := old.in(c, copiedEnd)
 	events.wantRecordsFrom(0)
 	events.wantCommitted("billing", 30)
 	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
 }
 
-// hasSaved reports whether the latest backup of some broker has a log that fits. It reads the store
-// as a restore does, because a broker's first backup is only a generation for a moment.
+// hasSaved reports whether the latest backup of any broker has a log entry that satisfies the given
+// predicate. It uses backup.Load, as a restore does, because a broker's first backup briefly exists
+// only under generations/.
 func (s store) hasSaved(t *testing.T, fits func(backup.Log) bool) bool {
 	directory, err := objstore.OpenDirectory(vfs.OS{}, s.dir)
 	kit.Must(t, err)
@@ -122,7 +125,9 @@ func TestADeletionOfRecordsIsSavedAtOnce(t *testing.T) {
 	c := startSingle(t, store{dir: t.TempDir()}, "remote.log.backup.interval.ms=600000")
 	p := c.newTopic(t, "events", onlyFirst)
 	p.offload()
-	for _, start := range []int64{1, 2, 3} { // the creation of the topics may still cause the first backups
+	// Delete records three times, because the first backups might have been triggered by the topic
+	// creation instead.
+	for _, start := range []int64{1, 2, 3} {
 		p.deleteBefore(start)
 		kit.Until(t, "the backup has the new start", func() bool {
 			return c.store.hasSaved(t, func(l backup.Log) bool { return l.Start == start })

@@ -10,12 +10,13 @@ import (
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
-// testCase runs on a cluster, and leaves it whole.
+// testCase is a test that runs on a shared cluster. It must leave the cluster healthy.
 type testCase struct {
 	name string
 	run  func(*testing.T, *cluster)
-	// everywhere says that the gate also runs it on ZooKeeper and with TLS and ACLs, both with S3.
-	// The others depend on no store, controller or login, and only the soak repeats them.
+	// If everywhere is true, a normal test run repeats this case on two more clusters with S3: one
+	// in ZooKeeper mode, and one with TLS and ACLs. The other cases do not depend on these
+	// differences, so only soak runs repeat them.
 	everywhere bool
 }
 
@@ -48,13 +49,13 @@ var clusterCases = []testCase{
 	{"restart", restartAll, false},
 }
 
-// TestOnADirectory runs all cases.
+// TestOnADirectory runs all tiered storage cases with a local directory as the remote store.
 func TestOnADirectory(t *testing.T) {
 	onlyOurs(t)
 	runCases(t, startWithOwnController(t, store{dir: t.TempDir()}), true)
 }
 
-// TestOnS3 has all cases that share one SeaweedFS.
+// TestOnS3 runs the S3 cases, which share one SeaweedFS server.
 func TestOnS3(t *testing.T) {
 	onlyOurs(t)
 	s3 := seaweed.Start(t)
@@ -81,7 +82,8 @@ func onlyOurs(t *testing.T) {
 	t.Parallel()
 }
 
-// runCases runs all cases that a cluster is large enough for, or only those that run everywhere.
+// runCases runs test cases on a cluster. If all is true, it runs every case for which the cluster
+// has enough brokers. Otherwise it runs only the cases whose everywhere field is set.
 func runCases(t *testing.T, c *cluster, all bool) {
 	tests := map[string]func(*testing.T){}
 	for _, each := range topicCases {
@@ -97,8 +99,8 @@ func runCases(t *testing.T, c *cluster, all bool) {
 	}
 }
 
-// atOnce runs subtests and waits for them. They mostly wait themselves, so they do not count for
-// the limit of parallel tests.
+// atOnce runs subtests concurrently, and waits for them. It avoids t.Parallel and its limit,
+// because the subtests are mostly idle.
 func atOnce(t *testing.T, tests map[string]func(*testing.T)) {
 	var running sync.WaitGroup
 	for name, test := range tests {

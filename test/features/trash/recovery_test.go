@@ -27,7 +27,8 @@ func TestNoTransactionHangsInATopicWhoseDeletionARecoveryForgets(t *testing.T) {
 	c.loseController()
 	c.must(os.RemoveAll(metadataOf(broker)))
 	c.abortAsPlanned(c.recoverAndStart("--from", broker.Dir, "--with-stray-logs"))
-	c.wantRecords("t", "0:kept 1:a") // the coordinator still has the commit
+	// Record "a" is visible, because the coordinator still knows that its transaction committed.
+	c.wantRecords("t", "0:kept 1:a")
 }
 
 func TestARecoverySeesADeletionInTheLogOfAnotherPartition(t *testing.T) {
@@ -142,7 +143,8 @@ func (c *cluster) recoverAndStart(options ...string) (plan string) {
 	return plan
 }
 
-// abortAsPlanned runs the command that a plan has for the topic t.
+// abortAsPlanned aborts the open transactions of topic "t", by running the command that the given
+// output of gregor recover suggests.
 func (c *cluster) abortAsPlanned(plan string) {
 	c.awaitWaitingTopic()
 	c.run("recover --topic t", "t-0: its open transactions")

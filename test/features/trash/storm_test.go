@@ -51,8 +51,9 @@ func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testi
 	}
 }
 
-// keepWriting returns when some records are acknowledged. Between the noted ones it writes others
-// for compaction to remove.
+// keepWriting starts a background producer, and returns once some records are acknowledged. Records
+// with unique keys are added to the acknowledged map. They alternate with records that share one
+// key, so that compaction has something to remove.
 func (c *cluster) keepWriting(topic, prefix string, acknowledged map[int64]string) (stop func()) {
 	client := c.client()
 	ctx, cancel := context.WithCancel(c.t.Context())

@@ -17,15 +17,15 @@ import (
 
 const abortSoon = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100"
 
-// begin writes the record "a" in a transaction. commit returns when the coordinator has completed
-// it.
+// begin starts a transaction and writes the record "a". The returned function commits the
+// transaction, and waits until the coordinator has completed it.
 func (c *cluster) begin(topic string) (commit func()) {
 	producer := c.transactional(kversion.Stable(), "a", topic)
 	return func() { c.end(producer, kgo.TryCommit) }
 }
 
-// transactional returns a producer whose open transaction has written its transactional id to some
-// topics.
+// transactional returns a producer with an open transaction. The transaction has written one record
+// to each topic, with the transactional id as its value.
 func (c *cluster) transactional(versions *kversion.Versions, id string, topics ...string) *kgo.Client {
 	producer := c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
 	c.must(producer.BeginTransaction())
@@ -55,7 +55,8 @@ func (c *cluster) awaitWaitingTopic() {
 	}
 }
 
-// addToNext begins the next transaction of x with the topic t, without writing to that.
+// addToNext starts a new transaction for the transactional id "x". It adds partition t-0 to the
+// transaction, but writes no record.
 func (c *cluster) addToNext(producer *kgo.Client) {
 	id, epoch, err := producer.ProducerID(kit.Context(c.t))
 	c.must(err)
@@ -112,8 +113,10 @@ func TestATopicRefusesTheMarkerForAnotherOneOfItsName(t *testing.T) {
 	}
 }
 
-// Nobody can tell the killed broker from one that is cut off, and that takes the second transaction
-// too.
+// A topic with an open transaction is deleted while its broker is down. The producer commits, and
+// begins a second transaction. The broker might only have been isolated, and might have records of
+// that second transaction too. So the outcome of its records is unknown, and restoring the topic
+// requires --accept-loss.
 func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	t.Parallel()
 	c := start(t, 2, []string{"broker.session.timeout.ms=3000"}, keepADay, "broker.heartbeat.interval.ms=200")

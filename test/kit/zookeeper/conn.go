@@ -29,7 +29,7 @@ type Hello struct {
 	Password  []byte // nil: sixteen zeros
 }
 
-// ErrSessionExpired is the answer to a session that is no longer there.
+// ErrSessionExpired means that the session to resume no longer exists.
 var ErrSessionExpired = errors.New("session expired")
 
 // Dial connects, and creates or resumes a session. With ErrSessionExpired it also returns the

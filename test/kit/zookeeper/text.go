@@ -33,8 +33,9 @@ func (n *Names) zxid(z int64) string {
 	return fmt.Sprint(z)
 }
 
-// time describes whether ms is the timestamp of transaction zxid. The first timestamp seen for a
-// zxid is taken as correct.
+// time formats the timestamp of transaction zxid so that it is the same in every run. It returns
+// "now" if the timestamp is recent and matches the first one seen for that zxid. Otherwise it
+// describes the discrepancy.
 func (n *Names) time(ms, zxid int64) string {
 	if ms == 0 || zxid == 0 {
 		return fmt.Sprint(ms)
@@ -61,8 +62,8 @@ func (n *Names) stat(s Stat) string {
 		s.Cversion, s.Aversion, n.owner(s.EphemeralOwner), s.DataLength, s.NumChildren)
 }
 
-// owner formats a node's ephemeralOwner, which encodes no owner, a session, a container or a time
-// to live.
+// owner formats a znode's ephemeralOwner field. The field is zero, a session id, or a special value
+// for a container or TTL node.
 func (n *Names) owner(id int64) string {
 	switch {
 	case id == 0:

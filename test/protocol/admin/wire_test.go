@@ -17,29 +17,32 @@ import (
 	"gregor/test/kit"
 )
 
-// script plays a scene and writes down the answers.
+// script sends the requests of a test scenario, and records the responses as text.
 type script struct {
 	*kit.Conn
 	t    *testing.T
 	addr string
 	text strings.Builder
-	ids  map[string]string // topic ids by their hex form
-	// stretch is how many times longer than by default the broker's quota windows are.
+	ids  map[string]string // maps a topic id in hex to its placeholder in the transcript
+	// stretch is the length of the broker's quota window, as a multiple of the default.
 	stretch int
 }
 
-// newScript connects to a broker. Scripts that share ids give the same names to what they see.
+// newScript connects to a broker. The ids map holds the placeholders that replace topic ids in the
+// transcript. Scripts that share the map use the same placeholders.
 func newScript(t *testing.T, addr string, ids map[string]string) *script {
 	t.Helper()
 	var conn net.Conn
-	kit.Eventually(t, func() (err error) { // Kafka opens its listeners one after the other, and only the first has been waited for
+	// Retry, because Kafka opens its listeners one by one, and the test has waited only for the
+	// first.
+	kit.Eventually(t, func() (err error) {
 		conn, err = net.Dial("tcp", addr)
 		return err
 	})
 	return &script{Conn: kit.Over(t, conn), t: t, addr: addr, ids: ids, stretch: 1}
 }
 
-// say asks and writes the answer down.
+// say sends a request, and appends the response to the transcript.
 func (s *script) say(what string, version int16, req kmsg.Request) kmsg.Response {
 	s.t.Helper()
 	resp := s.Ask(version, req)
@@ -50,7 +53,8 @@ func (s *script) say(what string, version int16, req kmsg.Request) kmsg.Response
 	return resp
 }
 
-// hide replaces what differs from one broker to the next.
+// hide replaces values that differ between brokers, such as hosts, ports and ids, with
+// placeholders.
 func (s *script) hide(text string) string {
 	host, port, _ := net.SplitHostPort(s.addr)
 	text = strings.NewReplacer(`"Host":"`+host+`"`, `"Host":"H"`, `"Port":`+port, `"Port":P`, ":"+port, ":P").Replace(text)
@@ -74,8 +78,8 @@ var hidden = []struct {
 	{regexp.MustCompile(`"(TotalBytes|UsableBytes)":[0-9]{3,}`), `"$1":N`},
 }
 
-// lines writes an answer with each element of its lists, and of their lists of configurations, on a
-// line of its own.
+// lines formats a response as lines of JSON. Each element of a top-level list gets its own line,
+// and so does each config entry within such an element.
 func lines(t *testing.T, answer map[string]any) []string {
 	var all []string
 	add := func(v any) {
@@ -126,7 +130,8 @@ func toAny(t *testing.T, v any) any {
 	return a
 }
 
-// tidy leaves out what says nothing, names error codes, and puts lists without an order into one.
+// tidy normalizes a response for comparison. It drops empty and irrelevant fields, replaces error
+// codes with their names, and sorts unordered lists.
 func tidy(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -142,7 +147,9 @@ func tidy(v any) any {
 				}
 				continue
 			case "TopicID":
-				if text := idText(e); strings.Trim(text, "0") != "" { // hide names those that are known
+				// Keep only nonzero topic ids. The hide method later replaces the known ones with
+				// names.
+				if text := idText(e); strings.Trim(text, "0") != "" {
 					out[k] = text
 				}
 				continue

@@ -22,12 +22,14 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers to testdata")
 
-// referenceEnv is the address of an Apache Kafka that runs already; else the tests start one.
+// referenceEnv names the environment variable with the address of a running Apache Kafka broker. If
+// it is not set, the tests start their own.
 const referenceEnv = "KAFKA_REFERENCE_BOOTSTRAP"
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
-// settings are those of both brokers: coordinators of few partitions are ready sooner.
+// settings apply to both Kafka and gregor. With one partition per internal topic, the coordinators
+// are ready sooner.
 var settings = []string{
 	"offsets.topic.num.partitions=1",
 	"transaction.state.log.num.partitions=1",
@@ -51,8 +53,8 @@ func TestRecordings(t *testing.T) {
 	playAll(t, apache(t), recorded)
 }
 
-// skipRecordings leaves a test to the soak that only compares Apache Kafka with its own recorded
-// answers.
+// skipRecordings skips the test, except in soak runs and with -rewrite. It is for tests that only
+// compare Apache Kafka with its own recorded responses.
 func skipRecordings(t *testing.T) {
 	t.Helper()
 	if !*rewrite {
@@ -60,7 +62,8 @@ func skipRecordings(t *testing.T) {
 	}
 }
 
-// recorded compares Apache Kafka's answers with the file, or writes them there.
+// recorded compares Apache Kafka's responses with a golden file. If the rewrite flag is set, it
+// updates the file instead.
 func recorded(t *testing.T, file, got string) {
 	t.Helper()
 	if !*rewrite {
@@ -88,7 +91,8 @@ func apache(t *testing.T) string {
 	return node.Addr
 }
 
-// kafka is the release to start; the test is skipped if it is not asked for.
+// kafka returns the Apache Kafka release to compare with. It skips the test unless GREGOR_INTEROP
+// is set.
 func kafka(t *testing.T) *reference.Kafka {
 	t.Helper()
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -101,8 +105,8 @@ func kafka(t *testing.T) *reference.Kafka {
 	return k
 }
 
-// playAll plays the scenes and gives their answers to done. whole is false if some were left out
-// with -run.
+// playAll runs each scenario, and passes its transcript to the done function. It returns false if
+// -run has excluded any scenario.
 func playAll(t *testing.T, addr string, done func(t *testing.T, file, got string)) (whole bool) {
 	t.Helper()
 	played := 0
@@ -119,8 +123,8 @@ func playAll(t *testing.T, addr string, done func(t *testing.T, file, got string
 	return played == len(scenes)
 }
 
-// compare shows the lines that one of them has and the other has not, after recorded lines went
-// through change.
+// compare compares a transcript with a golden file, and reports the lines that appear in only one
+// of them. It first applies the change function to each line of the file.
 func compare(t *testing.T, file, who, got string, change func(string) string) {
 	t.Helper()
 	recorded, err := os.ReadFile(file)
@@ -147,7 +151,8 @@ func compare(t *testing.T, file, who, got string, change func(string) string) {
 	if len(lines) == 0 {
 		lines = append([]string{"the same lines in another order"}, have...)
 	}
-	// Most of what is wrong is wrong in many versions.
+	// Group the lines by test step, because the same difference usually appears in many API
+	// versions.
 	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(step(a), step(b)) })
 	if len(lines) > shown {
 		lines = append(lines[:shown], fmt.Sprintf("and %d lines more", len(lines)-shown))
@@ -158,7 +163,8 @@ func compare(t *testing.T, file, who, got string, change func(string) string) {
 // shown is how many lines of a comparison are shown.
 const shown = 60
 
-// step is what a line says after its version, up to the answer.
+// step returns the description of the request in a transcript line, which is the text between the
+// API version and the colon.
 func step(line string) string {
 	_, line, _ = strings.Cut(line, " v")
 	_, line, _ = strings.Cut(line, " ")
@@ -166,7 +172,8 @@ func step(line string) string {
 	return line
 }
 
-// eachVersion writes a line that begins with "v3-7" as five lines, one after the other by version.
+// eachVersion expands version ranges. For example, a line that starts with "v3-7" becomes five
+// lines, from "v3" to "v7". The result is sorted by version.
 func eachVersion(text string) (lines []string) {
 	byVersion := map[int][]string{}
 	last := 0

@@ -16,7 +16,8 @@ import (
 
 var steps = flag.Int("steps", kit.Size(500, 1000), "how many random requests")
 
-// TestRandom asks both brokers the same at random. What it finds belongs into a scene.
+// TestRandom sends the same random requests to Apache Kafka and to gregor, and compares the
+// responses. If it finds a difference, add that case to one of the fixed scenarios.
 func TestRandom(t *testing.T) {
 	t.Parallel() // Java takes its time to start
 	theirs := apache(t)
@@ -35,7 +36,7 @@ func TestRandom(t *testing.T) {
 		want, got := play(theirs), play(ours)
 		for i := range want {
 			if want[i] != got[i] {
-				// What follows may differ because of it.
+				// Stop at the first difference, because later ones may only be its consequences.
 				t.Fatalf("GREGOR_SEED=%d\nkafka %s\nours  %s", kit.Seed(), want[i], got[i])
 			}
 		}
@@ -43,9 +44,9 @@ func TestRandom(t *testing.T) {
 	t.Run("broken payloads", func(t *testing.T) { brokenPayloads(t, run(theirs), run(ours)) })
 }
 
-// brokenPayloads changes one byte of records and makes the checksum fit. Our broker must not write
-// what Kafka refuses: Java's consumers would fail on it. It may refuse more, since Kafka skips over
-// much of what is compressed.
+// brokenPayloads produces batches with one corrupted byte and a recomputed checksum. gregor must
+// reject every batch that Kafka rejects, because Java consumers would fail on it. gregor may reject
+// more, because Kafka does not fully validate compressed records.
 func brokenPayloads(t *testing.T, theirs, ours *script) {
 	r := rand.New(rand.NewPCG(kit.Seed(), 1))
 	there, here := theirs.topic("broken", 1), ours.topic("broken", 1)
@@ -67,14 +68,15 @@ func brokenPayloads(t *testing.T, theirs, ours *script) {
 	}
 }
 
-// randomScene is a few random requests that are the same each time.
+// randomScene sends random requests generated from fixed seeds, so they are the same in every run.
 func randomScene(s *script) {
 	for seed := range uint64(4) {
 		s.random(seed+1, 100)
 	}
 }
 
-// random asks for what two brokers with the same records answer alike.
+// random sends a sequence of random requests. It uses only requests to which any two brokers with
+// the same records must give the same response.
 func (s *script) random(seed uint64, steps int) {
 	s.t.Helper()
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -82,7 +84,8 @@ func (s *script) random(seed uint64, steps int) {
 	topics := []string{
 		s.topic(name("plain"), 2),
 		s.topic(name("compacted"), 2, "cleanup.policy", "compact"),
-		s.topic(name("opened"), 2, "compression.type", "uncompressed"), // no codec, so that sizes are the same
+		// Store the batches uncompressed, so that they have the same size in Kafka and in gregor.
+		s.topic(name("opened"), 2, "compression.type", "uncompressed"),
 		s.topic(name("small"), 2, "max.message.bytes", "300", "segment.bytes", "1048576"),
 		"no-such-topic",
 	}
@@ -123,8 +126,9 @@ func (s *script) random(seed uint64, steps int) {
 			s.say("v%d Produce %d: %s", v, i, s.produce(v, []int16{-1, 1}[r.IntN(2)], to{topic, partition, batch}))
 		case kind < 7:
 			v := pick(fetchFrom, fetchTo)
-			// Where there are several, Kafka counts the front of a batch that is cut through, and
-			// so gives others less.
+			// Use a small response size limit only when fetching a single partition. Kafka counts a
+			// partial batch against the limit, so it would return less than gregor for the other
+			// partitions.
 			parts, limit := 1+r.IntN(3), int32(50<<20)
 			if parts == 1 {
 				limit = int32(1 + r.IntN(1000))

@@ -13,7 +13,8 @@ import (
 
 type consumerBeat = kmsg.ConsumerGroupHeartbeatRequest
 
-// enter joins with the range assignor, whose result is the same everywhere.
+// enter builds the heartbeat with which a member joins. It selects the range assignor, which gives
+// the same result in Kafka and in gregor.
 func (s *script) enter(member string) *consumerBeat {
 	return &consumerBeat{
 		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000,
@@ -128,7 +129,8 @@ func consumerRegex(s *script) {
 	}
 	s.consume("bad", subscribe("["))
 	s.consume("lookahead", subscribe("(?!a)"))
-	s.until("the topics", func() bool { // Kafka resolves in the background, with one more epoch
+	// Kafka resolves the regular expression asynchronously, which takes an extra group epoch.
+	s.until("the topics", func() bool {
 		r := quietly[*kmsg.ConsumerGroupHeartbeatResponse](s, 1, subscribe(s.group+"-."))
 		for _, t := range r.Assignment.Topics {
 			s.note("own topic: %t, %d partitions", t.TopicID == s.topicID, len(t.Partitions))
@@ -194,7 +196,8 @@ func consumerMigration(s *script) {
 	all := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: s.topic, Partitions: []int32{0, 1, 2, 3}}}}
 	s.do("old", "sync", 5, s.sync(old, 1, old, string(all.AppendTo(nil))))
 	s.commitAs("commit", 8, old, 1, 0)
-	// A static member comes first for the range assignor.
+	// Join as a static member. The range assignor sorts those first, which makes the assignment
+	// predictable.
 	n := s.consume("upgrade", with(s.enter("n"), func(r *consumerBeat) { r.InstanceID = new("i") }))
 	s.describeConsumers(1)
 	s.do("old", "heartbeat", 4, s.heartbeat(old, 1, nil))
@@ -219,7 +222,8 @@ func consumerMigration(s *script) {
 	s.fetchAs("offset is kept", nil, -1)
 }
 
-// otherKinds asks a group of each kind with the requests of the others.
+// otherKinds creates a consumer group, a share group and a streams group. It sends each group the
+// requests that are meant for other group types.
 func otherKinds(s *script) {
 	joins := map[string]func(){
 		"consumer": func() { s.consume("consumer", s.enter("a")) },
@@ -250,8 +254,8 @@ func otherKinds(s *script) {
 		s.do("a", "leave", 5, s.leave(who("a", nil)))
 		s.list(5, nil, nil)
 		s.do("a", "join", 9, s.join(joinOptions{}))
-		// Kafka answers that join before its records are committed, and lists only what is. A leave
-		// waits for them.
+		// Kafka answers the JoinGroup above before its records are committed, but ListGroups shows
+		// only committed state. Send a dummy LeaveGroup, which waits for the commit.
 		quietly[*kmsg.LeaveGroupResponse](s, 5, &kmsg.LeaveGroupRequest{
 			Group: s.group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}},
 		})

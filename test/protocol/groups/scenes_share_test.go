@@ -24,7 +24,8 @@ func (s *script) startOffsets(version int16, topics ...kmsg.DescribeShareGroupOf
 	})
 }
 
-// lag leaves out the start offset: Kafka stores it one acknowledgement later than we do.
+// lag records the share group's lag. It omits the start offset, because Kafka stores that one
+// acknowledgement later than gregor.
 func (s *script) lag() {
 	r := quietly[*kmsg.DescribeShareGroupOffsetsResponse](s, 1, &kmsg.DescribeShareGroupOffsetsRequest{
 		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.group}},
@@ -142,7 +143,8 @@ func shareDeadLetters(s *script) {
 func shareIsolation(s *script) {
 	a, _ := s.queue([]string{"share.isolation.level=read_committed"})
 	producer := kit.Client(s.t, s.addr, kgo.TransactionalID(s.group))
-	for i := range 3 { // aborted, committed, open
+	// The first transaction aborts, the second commits, and the third stays open.
+	for i := range 3 {
 		err := producer.BeginTransaction()
 		kit.Produce(s.t, producer, &kgo.Record{Topic: s.topic})
 		if i < 2 {

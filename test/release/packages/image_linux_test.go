@@ -10,7 +10,7 @@ import (
 
 const started = "Transitioning from RECOVERY to RUNNING"
 
-// image is an archive as skopeo has read it, with the library of podman.
+// image is a container image archive, as read by skopeo. skopeo uses the same library as podman.
 type image struct {
 	layer  string
 	Config struct {
@@ -72,7 +72,7 @@ func TestImage(t *testing.T) {
 	next.consume(local, "old")
 }
 
-// The tests below set the variables that the examples of Apache Kafka's image set.
+// These environment variables come from the examples for Apache Kafka's Docker image.
 const (
 	everyNode = ` CLUSTER_ID=4L6g3nShT-eMCtK--X86sw KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS=0
 		KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1 KAFKA_TRANSACTION_STATE_LOG_MIN_ISR=1 KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1
@@ -80,15 +80,17 @@ const (
 	onlyNode = everyNode + `KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@broker:29093 `
 )
 
-// Testcontainers starts a shell that waits for a script, copies the script in when it knows the
-// port, and waits for a line of the log.
+// The test starts the image the way that the Testcontainers libraries do:
+//  1. Start a shell that waits for a startup script.
+//  2. Copy that script into the container once the mapped port is known.
+//  3. Wait for the broker's startup message.
 func TestTestcontainers(t *testing.T) {
 	begin(t)
 	i := loadImage(t, dist())
 	for _, library := range []struct{ script, runner, steps string }{
-		{"/tmp/testcontainers_start.sh", "", "/etc/kafka/docker/run \n"}, // Java
+		{"/tmp/testcontainers_start.sh", "", "/etc/kafka/docker/run \n"}, // Testcontainers for Java
 		{"/usr/sbin/testcontainers_start.sh", "bash", `d=/etc/confluent/docker; source $d/bash-config
-			sed -i /ZOOKEEPER/d $d/configure; echo kafka-storage format >>$d/configure; echo >$d/ensure; $d/configure; $d/launch`}, // Go
+			sed -i /ZOOKEEPER/d $d/configure; echo kafka-storage format >>$d/configure; echo >$d/ensure; $d/configure; $d/launch`}, // Testcontainers for Go
 	} {
 		m := i.container(t, "broker", onlyNode+`KAFKA_BROKER_ID=1 KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:29093
 			KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT KAFKA_INTER_BROKER_LISTENER_NAME=BROKER
@@ -106,7 +108,8 @@ func TestTestcontainers(t *testing.T) {
 	}
 }
 
-// TestComposeSecured has key stores, a login file and a mounted properties file.
+// TestComposeSecured runs the container image with key stores, a JAAS file and a mounted properties
+// file.
 func TestComposeSecured(t *testing.T) {
 	begin(t)
 	i := loadImage(t, dist())
@@ -133,8 +136,8 @@ func TestComposeSecured(t *testing.T) {
 	m.consume("localhost:9094 --command-config /opt/kafka/config/consumer.properties", "a")
 }
 
-// TestComposeCluster has three controllers and three brokers. Compose gives a container without a
-// host name a random one.
+// TestComposeCluster runs three controllers and three brokers. The containers get meaningless host
+// names, as they do by default in Docker Compose.
 func TestComposeCluster(t *testing.T) {
 	begin(t)
 	i := loadImage(t, dist())
@@ -168,7 +171,8 @@ func startAll(nodes []*machine, command []string) (all []*process) {
 	return all
 }
 
-// TestComposeOfManual runs the variables and the health check of the page.
+// TestComposeOfManual runs the image with the environment variables and the health check from the
+// Compose example in docs/containers.md.
 func TestComposeOfManual(t *testing.T) {
 	begin(t)
 	i, page := loadImage(t, dist()), "../../../docs/containers.md"

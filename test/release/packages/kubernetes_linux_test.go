@@ -25,8 +25,8 @@ func TestManifests(t *testing.T) {
 	} {
 		host(t, "", `! helm template my "$1" --set "$2"`, chart, value)
 	}
-	// Kubernetes refuses another number of controllers in the StatefulSet, but takes the other
-	// objects. So they must not depend on it.
+	// If a Helm upgrade changes the number of controllers, Kubernetes rejects the StatefulSet but
+	// still applies the other objects. So those objects must not depend on that number.
 	others := func(controllers string) string {
 		return host(t, "",
 			`helm template my "$1" --set controllers="$2" -s templates/configmap.yaml -s templates/services.yaml -s templates/disruptionbudget.yaml`,
@@ -62,7 +62,8 @@ type podContainer struct {
 	VolumeMounts []struct{ Name, MountPath string }
 }
 
-// variables resolves fields and references as Kubernetes does.
+// variables returns the container's environment. It resolves fieldRef values and $(NAME) references
+// as Kubernetes does.
 func (c podContainer) variables(pod string) (all string) {
 	fields := map[string]string{"metadata.name": pod, "metadata.namespace": "test"}
 	var references []string
@@ -105,8 +106,8 @@ func (r rendered) pods(t *testing.T) (pods []*machine, c podContainer) {
 	return pods, c
 }
 
-// TestPods starts the pods of the chart, three controllers and one more broker, and restarts them
-// as an update does.
+// TestPods starts the pods of the Helm chart: three combined nodes and one broker. It then restarts
+// them one by one, as a rolling update does.
 func TestPods(t *testing.T) {
 	begin(t)
 	var r rendered
@@ -119,7 +120,7 @@ func TestPods(t *testing.T) {
 	}
 	pods, c := r.pods(t)
 	first := pods[0].start(c.Command...)
-	c.LivenessProbe.await(pods[0]) // while it waits for the others
+	c.LivenessProbe.await(pods[0]) // must pass even before the other pods start
 	pods[0].start(c.Lifecycle.PreStop.Exec.Command...).wait(0)
 	running := append([]*process{first}, startAll(pods[1:], c.Command)...)
 	c.ReadinessProbe.await(pods[0])
@@ -129,7 +130,7 @@ func TestPods(t *testing.T) {
 		running[n].stop(0)
 		other.produce(local, fmt.Sprint(n))
 		held := other.start(c.Lifecycle.PreStop.Exec.Command...).await("(?s)not in sync.*not in sync")
-		if n == 1 { // it has lost its volume
+		if n == 1 { // simulate the loss of this pod's volume
 			pods[n].sh("rm -r /var/lib/kafka/data/*")
 		}
 		running[n] = pods[n].start(c.Command...)

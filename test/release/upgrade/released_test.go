@@ -11,14 +11,14 @@ import (
 	"gregor/test/kit"
 )
 
-// release is a version whose data must open.
+// release is an earlier gregor release, whose data the current build must be able to read.
 type release struct {
 	number, commit string
-	// oldFormat says that it writes format 1 of docs/upgrade.md, and refuses to start once the
-	// features are raised.
+	// oldFormat is true if the release writes data format 1, as described in docs/upgrade.md. Such
+	// a release refuses to start after the cluster's feature levels have been raised.
 	oldFormat bool
-	// hasTiering says that it has tiered storage. The schema registry and the move to controllers
-	// came with the same release.
+	// hasTiering is true if the release supports tiered storage. Such a release also has the schema
+	// registry and the migration from ZooKeeper to KRaft.
 	hasTiering bool
 	binary     string
 }
@@ -54,7 +54,8 @@ func fromReleases(t *testing.T, test func(t *testing.T, old release)) {
 func withTiering(r release) bool    { return r.hasTiering }
 func withoutTiering(r release) bool { return !r.hasTiering }
 
-// fromSomeReleases is for a test of what only some versions have, or lack.
+// fromSomeReleases runs a test for each released version for which the applies function returns
+// true.
 func fromSomeReleases(t *testing.T, applies func(release) bool, test func(t *testing.T, old release)) {
 	t.Parallel()
 	for _, old := range releases {

@@ -16,8 +16,8 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// TestZooKeeper changes the version in both directions, after a stop and after a kill, while a
-// session with a watch is open.
+// TestZooKeeper upgrades and downgrades the ZooKeeper server, both after a clean stop and after a
+// kill. A client session with a watch stays open throughout.
 func TestZooKeeper(t *testing.T) { fromReleases(t, zooKeeperServer) }
 
 func zooKeeperServer(t *testing.T, old release) {
@@ -85,7 +85,7 @@ func fillTree(t *testing.T, c *zk.Conn, root string) {
 	ok(c.Multi(&zk.DeleteRequest{Path: root + "/queue/item-0000000024"}, &zk.SetDataRequest{Path: root, Data: []byte("changed")}))
 }
 
-// tree has a line for a node and for each below it.
+// tree returns one line of text for the given znode and for each of its descendants.
 func tree(c *zk.Conn, at string) ([]string, error) {
 	content, stat, err := c.Get(at)
 	if err != nil {

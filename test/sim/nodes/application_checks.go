@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// mustWork reports whether the application must be able to commit, which requires that all its
-// partitions must serve. There are two exceptions. A broker with a slow disk remains leader, and
-// its synced writes can exceed the application's timeout. And a leader that no broker can reach
-// still accepts records, but as in Kafka, a transaction needs connections in both directions
-// between its coordinator and its leaders.
+// mustWork reports whether the application's transactions are expected to commit now. They are if
+// all partitions involved are expected to be available, except in two cases:
+//   - A broker has a slow disk. It stays the leader, but its fsyncs can exceed the application's
+//     timeout.
+//   - Other brokers cannot connect to a leader. It still accepts records. But as in Kafka, a
+//     transaction needs connections in both directions between the coordinator and the leaders.
 func (a *application) mustWork() bool {
 	if a.world.known.leaderStays {
 		return false

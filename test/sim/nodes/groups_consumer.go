@@ -22,7 +22,7 @@ type consumerMember struct {
 	owned    []task // includes revoked partitions that are not released yet
 
 	subscribed *subscription // the subscription last sent; nil after an error
-	reported   bool          // owned has been sent to the coordinator
+	reported   bool          // the coordinator has been told the owned partitions
 }
 
 func (m *consumerMember) step() time.Duration {

@@ -17,7 +17,8 @@ import (
 // retryPause is how long a member waits after an error.
 const retryPause = 200 * time.Millisecond
 
-// member is one run of a consumer. It has a goroutine and connections of its own.
+// member is a simulated consumer process, from its start to its exit. It has its own goroutine and
+// connections.
 type member struct {
 	world    *groupWorld
 	group    *group
@@ -26,8 +27,10 @@ type member struct {
 	instance *string // the instance id; nil unless the member is static
 
 	subscription atomic.Pointer[subscription]
-	paused       atomic.Bool // a share consumer stays out of its group, but keeps its sessions
-	idle         atomic.Bool // the member has paused, or has exited
+	// While paused is true, a share consumer stays out of its group but keeps its share sessions
+	// open.
+	paused atomic.Bool
+	idle   atomic.Bool // the member has paused, or has exited
 
 	port      *port
 	client    *groupClient
@@ -37,7 +40,7 @@ type member struct {
 	hasExited chan struct{}
 }
 
-// behaviour is a member's side of one protocol.
+// behaviour is the client side of one group protocol.
 type behaviour interface {
 	// step sends the requests that are due, and returns the time until the next step.
 	step() time.Duration
@@ -128,8 +131,9 @@ func (w *groupWorld) awaitEnd(m *member) {
 	w.pause(maxDelay)
 }
 
-// mustRejoin reports whether an error says that the group does not know the member. Any other
-// refusal fails the world, unless it comes from a broker that may have been deposed.
+// mustRejoin reports whether the coordinator has definitely refused a request, so that the member
+// must join again. An unexpected error code also fails the simulation, unless the broker may no
+// longer be the coordinator.
 func (m *member) mustRejoin(err error, alsoExpected ...error) bool {
 	if isUndecided(err) {
 		return false

@@ -21,7 +21,8 @@ type refusal struct {
 // noGroup is what describeGroup says of a group that does not exist.
 const noGroup = "no group"
 
-// withoutProtocols is the one refusal that leaves an empty group where there was none, as in Kafka.
+// withoutProtocols names the only invalid request that has a side effect. As in Kafka, it creates
+// an empty group if the group does not exist.
 const withoutProtocols = "a classic member without protocols"
 
 var refusals = []refusal{
@@ -99,8 +100,8 @@ func tooManyTopics() (names []string) {
 	return names
 }
 
-// sendRefusedRequest sends one request to a group that is changing. The other checks show whether
-// it did any harm.
+// sendRefusedRequest sends a random invalid request for a group that may be rebalancing. Later
+// checks detect any harm to the group.
 func (w *groupWorld) sendRefusedRequest(g *group) {
 	r := pick(w.world, refusals)
 	if r.name == withoutProtocols && g.kind == shareKind {
@@ -108,7 +109,8 @@ func (w *groupWorld) sendRefusedRequest(g *group) {
 		// share consumers cannot take over.
 		return
 	}
-	if w.impaired == nil { // otherwise the operator might wait long
+	// While a machine is down or unreachable, the request could block for a long time.
+	if w.impaired == nil {
 		_ = w.send(g, r)
 	}
 }

@@ -9,16 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Each streams application has two subtopologies. The first has no state, so that its topic may
-// grow. It writes to a repartition topic of a fixed size, from which the second one fills a store.
+// Each streams application has two subtopologies. The first is stateless, so its source topic may
+// gain partitions. It writes to a repartition topic with a fixed partition count. The second reads
+// that topic into a state store.
 const (
 	statelessSubtopology = "0"
 	statefulSubtopology  = "1"
 	statefulTasks        = 3
 )
 
-// largeTopology is how many more subtopologies without state a large application has. Its tasks are
-// assigned outside the event loop.
+// largeTopology is the number of extra stateless subtopologies in a large streams application. With
+// that many, the coordinator computes the assignment outside its event loop.
 const largeTopology = 100
 
 // statelessSubtopologies returns the ids of the subtopologies that read the source topic.
@@ -30,8 +31,8 @@ func (g *group) statelessSubtopologies() []string {
 	return ids
 }
 
-// streamsMember speaks StreamsGroupHeartbeat. In version 1 it reports offsets, so that tasks warm
-// up before they move to it.
+// streamsMember is a group member that uses StreamsGroupHeartbeat. With version 1 of that API it
+// reports task offsets, so the coordinator can let it warm up a task before making it the owner.
 type streamsMember struct {
 	*member
 	version int16

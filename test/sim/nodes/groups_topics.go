@@ -22,7 +22,7 @@ import (
 // created and deleted.
 var topicNames = []string{"a0", "a1", "b0", "b1"}
 
-// maxPartitions is the size from which a topic no longer grows.
+// maxPartitions is the partition count at which the simulation stops adding partitions to a topic.
 const maxPartitions = 6
 
 // task is what a member can be assigned: a partition of a topic, or a task of a subtopology.
@@ -180,8 +180,8 @@ func (v view) topic(name string) groupTopic {
 	}
 }
 
-// drawReplicas returns the replicas of new partitions. They are on all brokers, whether those serve
-// or not.
+// drawReplicas returns a replica assignment for new partitions. Each partition gets all brokers in
+// random order, including brokers that are down.
 func (w *groupWorld) drawReplicas(partitions int32) (replicas [][]int32) {
 	for range partitions {
 		replicas = append(replicas, nodeIDs(shuffled(w.world, w.brokers())))
@@ -207,8 +207,8 @@ func (w *groupWorld) createGroupTopic(name string) {
 			t.id = id
 			return err
 		}
-		// An earlier attempt has succeeded without an answer. Only a broker with current metadata
-		// knows the id.
+		// An earlier attempt created the topic, but its response was lost. Wait until the brokers
+		// have current metadata, and then look up the topic id.
 		w.settle()
 		v, err := w.admin.client.describe(addr)
 		t.id = v.topicIDs[name]

@@ -34,8 +34,8 @@ func (w *lastCopyWorld) loseLogs(meanwhile func()) {
 	w.recoverLeaderless()
 }
 
-// replaceDisk gives a broker an empty disk, at a moment when other brokers have the positions of
-// groups and the list of remote segments.
+// replaceDisk gives a broker an empty disk. It first waits until __consumer_offsets and
+// __remote_log_metadata are fully replicated, so that their records survive.
 func (w *lastCopyWorld) replaceDisk(meanwhile func()) {
 	disks := w.disksThat(func(p place) bool { return p.machine.isBroker() && !p.hasVotersLog() })
 	if len(disks) == 0 || w.settings["offsets.topic.replication.factor"] == "1" {
@@ -56,8 +56,8 @@ func (w *lastCopyWorld) electionOptions() recovery.ElectionOptions {
 	return recovery.ElectionOptions{Bootstrap: shuffled(w.world, w.bootstrap.list()), Ask: recovery.AskOver(w.clientPort.dial)}
 }
 
-// recoverLeaderless runs gregor recover --bootstrap-server after the loss of files. All brokers
-// run, so it must cost no further record.
+// recoverLeaderless runs gregor recover --bootstrap-server to elect leaders after log files were
+// lost. It acts only if all brokers are up, so the elections must not lose any more records.
 func (w *lastCopyWorld) recoverLeaderless() (hasElected bool) {
 	if !w.census.hadLoss || w.nodesAgree() != nil || slices.ContainsFunc(w.brokers(), w.isFenced) {
 		return false
@@ -71,7 +71,8 @@ func (w *lastCopyWorld) recoverLeaderless() (hasElected bool) {
 	return plan.Execute(w.failed, w.history) == nil
 }
 
-// electStaleReplica lets a replica fall behind, and elects it while the others are away.
+// electStaleReplica stops a replica so that it falls behind. It then kills the other replicas, and
+// elects the stale one as leader.
 func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
 	name, release := w.pickPartition()
 	defer release()
@@ -106,8 +107,9 @@ func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
 	w.alter(metadata.TopicConfig, name.topic, map[string]string{key: "false"})
 }
 
-// leaveToStore allows the loss of the local copies of some records. Records that are in the store
-// must remain readable for as long as the store has them.
+// leaveToStore tells the checks to tolerate the loss of the selected records from the brokers'
+// disks. Those that are also in the remote store must remain readable for as long as they are
+// there.
 func (w *lastCopyWorld) leaveToStore(h holdings, why string, isMeant func(promise) bool) {
 	for _, p := range w.promises() {
 		if isMeant(p) {
@@ -122,8 +124,9 @@ var (
 	announcedDivergence = regexp.MustCompile(`written after the last one of broker (\d+),`)
 )
 
-// confirmElection runs gregor recover for a partition. It gives up the records that the tool
-// announces as lost, unless the store has them.
+// confirmElection elects a leader for a partition with gregor recover. The tool lists the records
+// that will be lost. The checks then tolerate the loss of those records, unless they are in the
+// remote store.
 func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	o := w.electionOptions()
 	o.Topic = name.topic
@@ -136,7 +139,8 @@ func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	plan.Print(w.history)
 	first := int64(math.MaxInt64)
 	if groups := announcedLoss.FindStringSubmatch(fmt.Sprint(plan.Losses)); groups != nil {
-		first, _ = strconv.ParseInt(groups[1], 10, 64) // 0 for all records
+		// If all records are lost, the message contains no offset, and first becomes 0.
+		first, _ = strconv.ParseInt(groups[1], 10, 64)
 	}
 	h := w.takeCensus()
 	var later []*ackedRecord
@@ -150,8 +154,9 @@ func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	return plan.Execute(w.failed, w.history)
 }
 
-// afterLastOf returns the records that were acknowledged after the last record of a log. The log
-// contains values, starting at localStart.
+// afterLastOf returns the acknowledged records that are newer than the last record in a replica's
+// log. The values argument is the set of record values in that log, and localStart is its first
+// local offset.
 func (l *ledger) afterLastOf(name partitionName, values map[string]bool, localStart int64) (later []*ackedRecord) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -187,7 +192,7 @@ func (w *lastCopyWorld) loseMetadata(meanwhile func()) {
 	w.bringServersBack()
 }
 
-// awaitImages waits until has returns true for the metadata of every serving broker.
+// awaitImages waits until the metadata image of every serving broker satisfies the given predicate.
 func (w *lastCopyWorld) awaitImages(what string, has func(*metadata.Image) bool) {
 	w.await("the brokers do not get "+what, func() error {
 		err := errors.New("no broker serves")

@@ -23,8 +23,8 @@ const (
 
 	// dataRoot is the parent of all directories of a machine's server.
 	dataRoot = "/data"
-	// diskBytes is so small that a broker keeps no ballast file, which would take longer to write
-	// than a whole world to run.
+	// diskBytes is the size of a simulated disk. On such a small disk, a broker creates no ballast
+	// file to reserve space. Writing that file would take longer than the whole simulation.
 	diskBytes = 12 << 20
 )
 
@@ -46,10 +46,11 @@ type machine struct {
 	// suspect means that the operator has made a mistake for which this node may refuse to start,
 	// or exit.
 	suspect atomic.Bool
-	// foreign means that the operator has made this node a cluster of its own. Clients and checks
-	// leave it alone.
+	// foreign is true if the operator has turned this node into a separate cluster. Clients and
+	// checks ignore it.
 	foreign atomic.Bool
-	// wrongBucket means that the next process gets another bucket than the others have.
+	// wrongBucket makes this machine's next process use a different tiered storage bucket from the
+	// other brokers.
 	wrongBucket atomic.Bool
 }
 
@@ -112,7 +113,7 @@ func (m *machine) setRoles(roles string) {
 	}
 }
 
-// roles returns the value for setRoles that the machine has now.
+// roles returns the machine's process.roles, or "broker" if that is not set.
 func (m *machine) roles() string {
 	if roles := m.settings["process.roles"]; roles != "" {
 		return roles

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// faultsOnly makes no mistake: servers end in any way and at any moment, are cut off, or stall.
+// faultsOnly is the scenario without operator mistakes. Servers stop, crash, lose their network or
+// stall at random moments.
 func faultsOnly(w *world) {
 	for range 1 + w.random.IntN(3) {
 		some := shuffled(w, w.machines)[:1+w.random.IntN(len(w.machines))]
@@ -60,8 +61,8 @@ func (w *world) stall(m *machine) {
 	w.isolate()
 }
 
-// killDuringStart restarts a server, and kills it between two changes of its disk. Half of the time
-// the power fails then.
+// killDuringStart restarts a server, and interrupts its startup between two disk writes. The
+// interruption is a kill or a power failure, with equal probability.
 func (w *world) killDuringStart(m *machine) {
 	w.halt(m)
 	w.startToBeKilled(m)
@@ -80,7 +81,8 @@ func earlyStart(w *world) {
 	w.startInAnyOrder()
 }
 
-// clockStep steps wall clocks by hours. That must fence no broker, and keep no silent broker alive.
+// clockStep makes the wall clocks jump by hours. A jump must not get a healthy broker fenced, and
+// must not prevent the fencing of a dead one.
 func clockStep(w *world) {
 	before := w.leaderEpochs()
 	w.stepClocks()
@@ -127,8 +129,9 @@ func (w *world) leaderEpochs() (epochs string) {
 	return epochs
 }
 
-// fewDescriptors gives a broker too few file descriptors, while topics of one name come and go.
-// When it has enough again, a topic of that name must work, with or without a restart.
+// fewDescriptors lowers a broker's file descriptor limit, and meanwhile creates and deletes a
+// topic. After the limit is lifted, a new topic with the same name must work, with or without a
+// restart.
 func fewDescriptors(w *world) {
 	m := pick(w, w.brokers())
 	disk := m.process.disk
@@ -140,8 +143,8 @@ func fewDescriptors(w *world) {
 	t.replicas = slices.Repeat(t.replicas, 3)
 	for range 1 + w.random.IntN(2) {
 		pause := w.upTo(time.Second)
-		// Nothing is written to these topics, and they may stay if the broker exits. So the ledger
-		// does not know them.
+		// These topics are not registered for the simulation's checks. They get no records, and
+		// their deletion may fail if the broker exits.
 		_, err := w.client.createTopic(m.brokerAddress(), t)
 		w.logf("create topic %s: %v", t.name, err)
 		w.pause(pause)

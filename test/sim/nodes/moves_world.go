@@ -16,16 +16,18 @@ import (
 )
 
 const (
-	// bulkBytes is the size of a partition of the topic that makes moves take time, at moveThrottle
-	// bytes per second.
+	// bulkBytes is the size of each partition of the large test topic. Moves are throttled to
+	// moveThrottle bytes per second, so moving a partition takes about a second.
 	bulkBytes    = 8 << 10
 	moveThrottle = 8 << 10
 )
 
-// moveWorld is a world in which replicas move.
+// moveWorld is a simulation in which replicas move between brokers and between log directories.
 type moveWorld struct {
 	*world
-	leaving  *machine // the broker being decommissioned, whose cordon refuses new topics, or nil
+	// leaving is the broker that is being decommissioned, or nil. New topics cannot be placed on
+	// it.
+	leaving  *machine
 	watch    *moveWatch
 	bulk     *topic
 	settings map[metadata.ConfigResource]map[string]string // as the operator has set them
@@ -37,7 +39,9 @@ type moveWorld struct {
 // beginMoves adds a topic with more partitions and bytes than the others have, and begins to watch
 // the metadata.
 func (w *world) beginMoves() *moveWorld {
-	w.waitsForFailover = false // the ledger does not know where the replicas move; moveWatch checks the ISRs instead
+	// Turn off the failover checks, because they assume fixed replica assignments. moveWatch checks
+	// the ISRs instead.
+	w.waitsForFailover = false
 	m := &moveWorld{world: w}
 	factor := max(1, min(len(w.brokers()), 3)-w.random.IntN(2))
 	m.bulk = w.newTopicWith(factor)
@@ -125,7 +129,8 @@ func (w *world) setSettings(kind metadata.ConfigKind, name string, values map[st
 	})
 }
 
-// alterRequest deletes the settings whose values are empty.
+// alterRequest builds an IncrementalAlterConfigs request that sets the given values. An empty value
+// deletes the setting.
 func alterRequest(kind metadata.ConfigKind, name string, values map[string]string) kmsg.Request {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(kind), ResourceName: name}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -159,7 +164,7 @@ func (w *moveWorld) addBroker() *machine {
 	return m
 }
 
-// end stops or kills a server for a longer time.
+// end shuts a server down or kills it, at random. The server stays down until the caller starts it.
 func (w *moveWorld) end(m *machine) {
 	w.watch.excuse(m, w.isNeededByAll(m))
 	if w.oneIn(2) {
@@ -169,7 +174,8 @@ func (w *moveWorld) end(m *machine) {
 	}
 }
 
-// isNeededByAll reports whether other brokers may be fenced when this server ends.
+// isNeededByAll reports whether stopping this server may get other brokers fenced. That is true for
+// ZooKeeper, and for a controller that the quorum needs for its majority.
 func (w *moveWorld) isNeededByAll(m *machine) bool {
 	running := w.machinesThat(func(c *machine) bool { return c != m && c.isController() && c.isRunning() })
 	return m.isZooKeeper || m.isController() && 2*len(running) <= len(w.controllers())
@@ -196,7 +202,10 @@ func (w *moveWorld) failServer() {
 // between its directories.
 func (w *moveWorld) failPower() {
 	if len(w.machinesThat((*machine).isRunning)) < len(w.machines) {
-		w.failServer() // a partition would rightly wait for the dead broker, which may then have more records
+		// Another server is already down, so inject a different fault. After a power failure, that
+		// server might have the most records, and a partition would correctly stay offline until it
+		// returns.
+		w.failServer()
 		return
 	}
 	candidates := w.machinesThat(hasFutureLog)
@@ -218,7 +227,8 @@ func hasFutureLog(m *machine) bool {
 	return slices.ContainsFunc(m.logDirs(), func(dir string) bool { return slices.ContainsFunc(subdirectories(m.disk, dir), isFuture) })
 }
 
-// deleteBulk deletes the topic that moves most, and half of the time creates another of its name.
+// deleteBulk deletes the large topic that provides most of the data for replica moves. Half of the
+// time, it then creates a new topic with the same name.
 func (w *moveWorld) deleteBulk() {
 	via := pick(w.world, w.machinesThat(isServingBroker))
 	w.deleteTopicVia(w.bulk, via)
@@ -263,8 +273,9 @@ func (w *moveWorld) reassignTo(name partitionName, replicas []int32) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// awaitFirstMove returns shortly after the number of reassignments exceeds before or a copy between
-// directories begins, or when ctx ends.
+// awaitFirstMove waits until a reassignment or a move between log directories starts, or until ctx
+// ends. It then pauses for a short random time. The before argument is the number of reassignments
+// that had started earlier.
 func (w *moveWorld) awaitFirstMove(ctx context.Context, before int) {
 	_ = w.within(patience, func() error { // a later check reports the failure
 		if w.watch.begun() == before && ctx.Err() == nil && !slices.ContainsFunc(w.brokers(), hasFutureLog) {

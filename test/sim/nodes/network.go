@@ -17,20 +17,22 @@ import (
 )
 
 const (
-	// silenceLimit is how long a connection survives a network cut or the peer's power failure, as
-	// with peer.NoticeLoss.
+	// silenceLimit is how long a connection survives a network partition or a power failure of the
+	// peer. It imitates the timeout that peer.NoticeLoss sets on real sockets.
 	silenceLimit = 4 * time.Second
-	// oneWaySilenceLimit replaces silenceLimit for a one-way link, over which heartbeats still
-	// arrive. On such a link a failover begins only when the connection ends, so the limit is
-	// scaled to the short simulated sessions, as 4 s is to the default session of 9 s.
+	// oneWaySilenceLimit is how long a connection survives when packets are lost in only one
+	// direction. Heartbeats still arrive over such a connection, so a failover starts only after it
+	// closes. The limit is half the simulated session timeout, which mirrors the real values of 4 s
+	// and 9 s.
 	oneWaySilenceLimit = sessionTimeout / 2
-	// redialAfter is how often a dial tries again while the other machine is silent.
+	// redialAfter is the interval between connection attempts while the other machine does not
+	// respond.
 	redialAfter = time.Second
 )
 
-// network is TCP in memory. Its addresses look like loopback addresses, so that code which ignores
-// the hooks of a node cannot reach another computer. A write never blocks, and a dial blocks only
-// while the other machine is silent.
+// network is an in-memory simulation of TCP. It uses loopback addresses, so code that accidentally
+// opens a real socket cannot reach another computer. A write never blocks. A dial blocks only while
+// the other machine is unreachable.
 type network struct {
 	seed uint64
 
@@ -49,7 +51,7 @@ func newNetwork(seed uint64) *network {
 		cut: map[string]bool{}, stalled: map[string]bool{}, dials: map[[2]string]uint64{}}
 }
 
-// port is the access of one process to the network.
+// port is one process's attachment to the simulated network. It is not a TCP port.
 type port struct {
 	network *network
 	host    string
@@ -58,7 +60,7 @@ type port struct {
 	foreign bool // the process belongs to another cluster, and clients stay away from it
 }
 
-// boot gives a host power before it has a process.
+// boot marks a host as powered on, before any process runs on it.
 func (n *network) boot(host string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -99,14 +101,16 @@ func (p *port) close(powerLost bool) {
 	}
 }
 
-// oneWay is a fault of one direction between a host and all other servers. The zero value is no
-// fault.
+// oneWay is a network fault that blocks either the inbound or the outbound traffic between one host
+// and all other servers. The zero value means no fault.
 type oneWay struct {
 	host    string
 	inbound bool
-	// byConnection makes the fault act like a firewall: connections that were opened in the other
-	// direction still work. If it is not set, all packets in this direction are lost, and data
-	// flows the other way on open connections until they time out for lack of acknowledgements.
+	// If byConnection is true, the fault acts like a firewall: connections that were opened in the
+	// opposite direction still work.
+	//
+	// If it is false, all packets in the blocked direction are lost. Open connections still carry
+	// data the other way, until they time out for lack of TCP acknowledgements.
 	byConnection bool
 }
 
@@ -139,7 +143,7 @@ func (n *network) loses(from, to string, senderHasDialed bool) bool {
 	return from == n.oneWay.host
 }
 
-// separated reports whether a connection between two hosts loses the packets of any direction.
+// separated reports whether a connection between two hosts loses packets in at least one direction.
 func (n *network) separated(a, b string, firstHasDialed bool) bool {
 	return n.loses(a, b, firstHasDialed) || n.loses(b, a, !firstHasDialed)
 }
@@ -211,8 +215,8 @@ func (p *port) connect(to netip.AddrPort) (*conn, error) {
 	if l == nil || l.port.foreign && p.host == clientHost {
 		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	}
-	// Each connection draws its delays by itself, so that they do not depend on the order in which
-	// goroutines run.
+	// Each connection has its own random source for its delays, so that they do not depend on the
+	// order in which goroutines run.
 	route := [2]string{p.host, to.String()}
 	n.dials[route]++
 	name := fnv.New64a()
@@ -227,7 +231,8 @@ func (p *port) connect(to netip.AddrPort) (*conn, error) {
 	return near, nil
 }
 
-// listen implements the hook Listen of nodes and of ZooKeeper.
+// listen opens a listener on the simulated network. Nodes and ZooKeeper use it instead of
+// net.Listen.
 func (p *port) listen(_ context.Context, addr string) (net.Listener, error) {
 	n := p.network
 	n.mu.Lock()

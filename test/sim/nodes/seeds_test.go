@@ -28,8 +28,8 @@ var (
 	tries        = flag.Int("nodes.tries", 1, "simulate each world up to so many times, until it fails")
 )
 
-// hangLimit is the real time after which a world counts as hung. A bubble's clock stands still
-// while a goroutine is busy, so nothing inside the world can notice that.
+// hangLimit is the real time after which a simulation counts as hung. The synctest clock stands
+// still during a busy loop, so a timeout inside the simulation would never fire.
 const hangLimit = 2 * time.Minute
 
 func isSet(name string) (set bool) {
@@ -61,9 +61,9 @@ func names(t *testing.T, list string, known []string) []string {
 	return chosen
 }
 
-// simulate runs one world on one processor, and collects garbage only before it. So goroutines run
-// in an order that depends only on the runtime's own random choices and on its preemption. See
-// runtimeChanges for those.
+// simulate runs one simulation with GOMAXPROCS=1 and without garbage collection, to make it more
+// repeatable. The order of goroutines then depends only on the runtime's random choices and on
+// preemption. With -nodes.exact, the patches in runtimeChanges make those deterministic too.
 func simulate(t *testing.T, seed uint64, o Options) (result Result) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
@@ -79,11 +79,12 @@ func simulate(t *testing.T, seed uint64, o Options) (result Result) {
 	return result
 }
 
-// TestSeeds simulates worlds. A seed that fails prints its history, and the command that replays
-// it.
+// TestSeeds runs one cluster simulation per seed. For a failing seed, it prints the events of the
+// run and a command that replays it.
 func TestSeeds(t *testing.T) { checkSeeds(t, kit.Size(70, 600), optionsFromFlags(t)) }
 
-// TestGroups simulates worlds in which groups of all types meet changes of the cluster.
+// TestGroups simulates groups of all types while topics change, partitions are reassigned and
+// servers fail.
 func TestGroups(t *testing.T) {
 	o := optionsFromFlags(t)
 	o.Groups = true
@@ -97,15 +98,16 @@ func TestTiered(t *testing.T) {
 	checkSeeds(t, kit.Size(8, 200), o)
 }
 
-// TestLastCopy simulates worlds in which tiering, moves, recoveries, copies of the cluster, full
-// disks and the trash overlap.
+// TestLastCopy simulates many concurrent ways to lose the last copy of a record: tiered storage,
+// reassignments, gregor recover, cloned clusters, full disks and topic deletion.
 func TestLastCopy(t *testing.T) {
 	o := optionsFromFlags(t)
 	o.LastCopy = true
 	checkSeeds(t, kit.Size(4, 50), o)
 }
 
-// checkSeeds simulates so many worlds, unless the flags ask for others.
+// checkSeeds runs the given number of simulations, with consecutive seeds. The flags -nodes.seeds
+// and -nodes.seed override that number.
 func checkSeeds(t *testing.T, count int, o Options) {
 	if isSet("nodes.seeds") {
 		count = *seedCount
@@ -124,8 +126,9 @@ func checkSeeds(t *testing.T, count int, o Options) {
 	}
 }
 
-// TestSeedsThatFailed replays worlds that have found a fault which few seeds find. A change of the
-// operator's choices gives a seed another world.
+// TestSeedsThatFailed replays seeds that have exposed rare bugs. Each comment describes the
+// original failure. If the simulation's random choices change, a seed may no longer produce the
+// same scenario.
 func TestSeedsThatFailed(t *testing.T) {
 	if ranRebuilt(t) {
 		return
@@ -135,108 +138,131 @@ func TestSeedsThatFailed(t *testing.T) {
 	}
 	// A voter with a new disk could not be added to a quorum that was upgraded to kraft.version 1.
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
-	// The operator placed a new topic on the broker that was being decommissioned.
+	// False alarm: the operator assigned a new topic to a broker that was being decommissioned,
+	// which the controller correctly refused.
 	checkSeed(t, 503823833390, Options{})
-	// The check began while the brokers still disagreed on which disks were full.
+	// False alarm: a check started while the brokers still disagreed on which disks were full.
 	checkSeed(t, 1514, Options{})
-	// A coordinator with one other replica stayed on a disk that had no space at all.
+	// A coordinator's partition had only two replicas, and the leader's disk was completely full.
+	// The controller did not move the leadership, so groups and transactions stalled.
 	checkSeed(t, 7763, Options{})
-	// The checks took a controller for a broker, because it had been one for a while.
+	// False alarm: the checks treated a controller as a broker, because it had temporarily had the
+	// broker role.
 	checkSeed(t, 13666, Options{})
 	checkSeed(t, 13781, Options{})
-	// A broker stayed fenced, because formatted voters had given it the epoch of its previous
-	// process.
+	// Reformatted controllers gave a restarted broker the same broker epoch that its previous
+	// process had. The broker then stayed fenced forever.
 	checkSeed(t, 180254814144, Options{})
-	// A broker that had been cut off took up a filling that its successor had ended.
+	// A broker was cut off from the network while it ran automatic balancing, and another broker
+	// ended that run. The first broker later resumed the run from its stale in-memory state.
 	checkSeed(t, 774558205799, Options{})
-	// Voters refused each other for what they had seen before a recovery.
+	// After gregor recover, voters rejected each other. Each still required a metadata batch that
+	// it had seen before the recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
-	// The only controller took a metadata log from before a topic that was created less than a
-	// second before its end.
+	// The only controller stopped less than a second after a topic was created. It was restarted
+	// with an older metadata log, and did not notice that the topic was missing.
 	checkSeed(t, 9072, withoutMoves)
-	// A former voter that had moved just before a recovery was not taken back.
+	// A voter changed its address just before gregor recover ran. It was not added back to the
+	// quorum afterwards.
 	checkSeed(t, 10029, withoutMoves)
-	// A power failure took a recovered directory, which a killed run of gregor recover had created.
+	// gregor recover was killed after it had created a directory. The next run did not sync that
+	// directory, so it was lost in a power failure.
 	checkSeed(t, 13326, withoutMoves)
-	// A voter that had been a broker for a while did not recognize the leader of an idle quorum.
+	// A voter ran as a plain broker for a while, and then became a voter again. It kept its
+	// outdated epoch, so it did not recognize the leader of an idle quorum.
 	checkSeed(t, 16539, withoutMoves)
-	// A returning follower never reached the local part of a tiered log, because its questions
-	// waited behind long polls.
+	// A returning follower of a tiered partition never caught up. Its offset queries to the leader
+	// were queued behind long-poll fetches, and the leader's local log start offset kept advancing
+	// meanwhile.
 	checkSeed(t, 371987660750, Options{Tiered: true})
-	// A check wrote with a producer whose last record a power failure had taken.
+	// False alarm: a power failure destroyed a producer's last record, and a check then continued
+	// to write with that producer.
 	checkSeed(t, 19582105115, Options{Tiered: true})
-	// Each retry of a large deletion began anew, and the store failed again before its end.
+	// A large deletion in the remote store never finished. Each retry started from the first
+	// object, and the store always failed again before the last.
 	checkSeed(t, 753812256555, Options{Tiered: true})
-	// The operator's malformed JoinGroup took the name of a share group before its first member
-	// came.
+	// False alarm: the simulation sent an invalid JoinGroup for a share group that had no members
+	// yet. That created an empty classic group, which blocked the group id.
 	checkSeed(t, 769888689996, Options{Groups: true})
-	// After a long cut a broker avoided the active controller for six seconds.
+	// After a long network partition had healed, a broker still avoided the active controller for
+	// six seconds.
 	checkSeed(t, 395247226042, Options{})
-	// The operator expected a protected topic to inherit its retention after a recovery.
+	// False alarm: after gregor recover, the simulation expected a protected topic to still use the
+	// brokers' default retention. The recovery deliberately sets retention.ms=-1.
 	checkSeed(t, 1050139869885, Options{LastCopy: true})
-	// The plan said to delete that retention, although a replica had moved to a broker that keeps
-	// less.
+	// gregor recover set a topic's retention.ms, and advised deleting that override later. By then
+	// a replica had moved to a broker with a shorter default retention, so the advice lost records.
 	checkSeed(t, 670325462289, Options{LastCopy: true})
-	// A check took the filling of a broker that had been replaced during a long fault for the
-	// relief of a full disk.
+	// False alarm: a broker was down so long that automatic balancing moved its replicas away, and
+	// later moved replicas back. A check mistook those moves for the reaction to a full disk.
 	checkSeed(t, 637904742017, Options{})
-	// A stray log outlasted its retention, because its broker had no replica of a topic that
-	// inherited its policy.
+	// A broker kept a stray log beyond the topic's retention. The topic used the brokers' default
+	// retention settings. This broker had no replica of it, and did not know the other brokers'
+	// defaults.
 	checkSeed(t, 900149, Options{Mistakes: []string{"automatic-balancing"}})
-	// The ledger still owed records that the operator had given up, because their logs had stayed
-	// beside the metadata.
+	// False alarm: the operator accepted the loss of some records with gregor recover. The checks
+	// still expected them, because their files remained in the directory that also held the
+	// metadata log.
 	checkSeed(t, 516569990981, Options{})
-	// A new topic got the records of a deleted one of its name, whose id a power failure had taken.
+	// A log lost its topic id in a power failure. The topic was then deleted and recreated, and the
+	// new topic inherited the old records.
 	checkSeed(t, 629734949097, Options{Groups: true})
-	// A new controller fenced its silent predecessor a quarter of a session late.
+	// The node with the active controller stopped responding. The new controller fenced that node's
+	// broker a quarter of a session timeout too late.
 	checkSeed(t, 873500340845, Options{})
-	// A new replica never began while the store throttled, because one failed look made it look at
-	// all copies again.
+	// A new replica never started fetching while the remote store throttled requests. Whenever its
+	// check of one remote segment failed, it checked all segments again.
 	checkSeed(t, 544793205298, Options{Tiered: true})
-	// The first writer of a new claim was killed. The other brokers took themselves for copies, and
-	// left the store to a snapshot.
+	// One broker registered the cluster as the owner of the remote store, and was then killed. The
+	// other brokers wrongly concluded that they were clones of the cluster. A real clone, started
+	// from a disk snapshot, could then take over the store.
 	checkSeed(t, 1038025930295, Options{LastCopy: true})
-	// The only copy of a record in the store was not served, because its leader had died before it
-	// was recorded as finished.
+	// A leader uploaded a replacement for a lost remote segment, and died before it marked the
+	// upload as finished. The replacement was the only copy of its records, but was never served.
 	checkSeed(t, 1038025930302, Options{LastCopy: true})
-	// A broker waited for a silent controller until the next one had fenced it.
+	// A broker waited so long for an unresponsive controller that the new active controller fenced
+	// it.
 	checkSeed(t, 684490286261, Options{})
-	// After a kill, a sole replica whose copies were all deleted waited for a store that hung.
+	// The only replica of a partition restarted after a kill. It waited for a hung remote store,
+	// although all its remote segments had been deleted.
 	checkSeed(t, 348252733757, Options{Tiered: true})
-	// A recovery preferred the empty log of formatted voters, because a power failure had left no
-	// partition.
+	// After a power failure, no directory contained a partition. gregor recover then chose the
+	// empty metadata log of reformatted voters over the log that had the topics.
 	checkSeed(t, 912152511416, Options{})
-	// After a kill the high watermark stayed at 0, so the full follower that could have raised it
-	// never got space.
+	// After a kill, the high watermark stayed at 0. Only a follower with a full disk could have
+	// advanced it, and that follower could not free space until it advanced.
 	checkSeed(t, 844893092622, Options{LastCopy: true})
-	// A new replica insisted on continuing after a lost copy, whose records the leader still had.
+	// A new replica waited forever for the state stored with a lost remote segment. It could have
+	// fetched the records from the leader's disk instead.
 	checkSeed(t, 551200450474, Options{LastCopy: true})
-	// The operator restored a topic while an earlier attempt to delete it was on its way.
+	// False alarm: the operator restored a topic from the trash while an earlier, timed-out request
+	// to delete it was still in flight.
 	checkSeed(t, 756898744910, Options{LastCopy: true})
-	// The ledger expected expired records at their offsets after the operator had erased the last
-	// log that reached so far.
+	// False alarm: the operator erased the last log that had reached certain offsets, so those
+	// offsets were reused. The checks still expected the old, expired records there.
 	checkSeed(t, 756898745181, Options{LastCopy: true})
 	checkSeed(t, 7731200078, Options{LastCopy: true})
-	// The plan of an unclean election named too few lost records, because its winner had missed an
-	// earlier one.
+	// gregor recover understated how many records an unclean election would lose. The chosen
+	// replica had missed an earlier unclean election, so its log had diverged.
 	checkSeed(t, 491270902494, Options{LastCopy: true})
-	// The operator waited for the brokers to remove the objects of a topic that was deleted before
-	// the claim.
+	// False alarm: a topic was deleted before the cluster had registered as the owner of the remote
+	// store. Brokers deliberately keep the objects of such a topic, but the simulation waited for
+	// their removal.
 	checkSeed(t, 536859692227, Options{LastCopy: true})
-	// A recovery made a fourth replica of a stray log, and the operator did not follow the advice
-	// of gregor decommission.
+	// False alarm: gregor recover turned a stray log into a fourth replica. gregor decommission
+	// then asked for a lower replication factor, but the simulated operator ignored that advice.
 	checkSeed(t, 336314399076, Options{LastCopy: true})
-	// The move of a sole replica ended after a power failure had taken the newest record from its
-	// new broker.
+	// A partition's only replica was being reassigned, and the new broker lost the newest record in
+	// a power failure. The reassignment completed anyway, and deleted the last copy of that record.
 	checkSeed(t, 63232498459, Options{LastCopy: true})
-	// The ledger still owed a record that the operator had given up with
-	// remote.log.recovery.timeout.ms=0.
+	// False alarm: the checks still expected a record whose loss the operator had accepted by
+	// setting remote.log.recovery.timeout.ms=0.
 	checkSeed(t, 1723982946, Options{LastCopy: true})
-	// The operator removed the retention.ms of a topic, under which it had moved to a broker with a
-	// short default.
+	// False alarm: a topic with its own retention.ms moved to a broker with a short default
+	// retention. The operator then removed the topic's setting, so its records correctly expired.
 	checkSeed(t, 702341978996, Options{LastCopy: true})
-	// A renewal deleted a copy that only looked damaged, while the same leader deleted the new one
-	// as unfinished.
+	// A remote segment wrongly appeared damaged, so the leader uploaded a replacement and deleted
+	// the original. Meanwhile it also deleted the replacement as an unfinished upload.
 	checkSeed(t, 480483920690, Options{Tiered: true})
 }
 

@@ -18,7 +18,7 @@ import (
 	objects "gregor/internal/tiered/layout"
 )
 
-// The timestamps with which ListOffsets asks for the ends of a log.
+// These special ListOffsets timestamps request the end and the start of a log.
 const (
 	latestOffset   = -1
 	earliestOffset = -2
@@ -28,7 +28,8 @@ const (
 // for the store.
 const localLatency = 400 * time.Millisecond
 
-// allowedStarts has the offset of each partition below which the operator has deleted the records.
+// allowedStarts records, for each partition, the offset up to which the operator has deleted
+// records.
 type allowedStarts struct {
 	mu      sync.Mutex
 	offsets map[partitionName]int64
@@ -53,7 +54,8 @@ func (a *allowedStarts) raise(name partitionName, offset int64) {
 	a.set(name, max(a.get(name), offset))
 }
 
-// giveUp allows the loss of the records of a partition that isLost selects.
+// giveUp marks the partition's records for which isLost returns true. The checks then tolerate
+// their loss.
 func (l *ledger) giveUp(name partitionName, isLost func(*ackedRecord) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,8 +65,8 @@ func (l *ledger) giveUp(name partitionName, isLost func(*ackedRecord) bool) {
 	}
 }
 
-// needed returns the records of a partition that nobody may delete: they are owed, not expired, and
-// not below a start that the operator has set.
+// needed returns the acknowledged records of a partition that must still exist. It excludes records
+// that have expired, that the operator has deleted, or whose loss the checks tolerate.
 func (w *tierWorld) needed(name partitionName) []*ackedRecord {
 	t := w.topicOf(name)
 	if t == nil {
@@ -76,7 +78,7 @@ func (w *tierWorld) needed(name partitionName) []*ackedRecord {
 	})
 }
 
-// listOffset asks the leader of an epoch for the offset of a timestamp.
+// listOffset sends a ListOffsets request for a timestamp, with the given current leader epoch.
 func (c *client) listOffset(addr string, name partitionName, epoch int32, timestamp int64) (int64, error) {
 	wanted := kmsg.NewListOffsetsRequestTopicPartition()
 	wanted.Partition = name.index
@@ -120,7 +122,8 @@ func (w *tierWorld) readerOf(c *client, v view, name partitionName) (leaderReade
 	return leaderReader{tierWorld: w, client: c, name: name, addr: addr, epoch: epoch}, err
 }
 
-// start returns the log start, which must not have passed a record that is needed.
+// start returns the log start offset. It fails the simulation if a record that must still exist is
+// below that offset.
 func (r leaderReader) start() (int64, error) {
 	start, err := r.client.listOffset(r.addr, r.name, r.epoch, earliestOffset)
 	if err != nil {
@@ -135,8 +138,8 @@ func (r leaderReader) start() (int64, error) {
 	return start, nil
 }
 
-// read fetches from an offset below the high watermark, and returns the offset after what it has
-// got.
+// read fetches records and checks them. The offset must be below the high watermark. It returns the
+// offset to fetch next.
 func (r leaderReader) read(offset int64) (next int64, err error) {
 	destructions := r.ledger.destructionCount()
 	batches, _, err := r.client.fetchWithin(r.addr, r.name, r.epoch, offset, time.Second)
@@ -176,8 +179,8 @@ func (r leaderReader) read(offset int64) (next int64, err error) {
 	return next, nil
 }
 
-// search looks a record up by its time. The answer may be an earlier record, because two producers
-// write.
+// search looks up a record by its timestamp with ListOffsets. The result may be an earlier offset,
+// because the timestamps of two producers interleave. It must not be a later one.
 func (r leaderReader) search(wanted *ackedRecord) error {
 	offset, err := r.client.listOffset(r.addr, r.name, r.epoch, wanted.sentAt.UnixMilli())
 	if err == nil && (offset < 0 || offset > wanted.offset) && slices.Contains(r.needed(r.name), wanted) {
@@ -208,7 +211,8 @@ func (w *tierWorld) keepReading(ctx context.Context, random *rand.Rand) {
 	}
 }
 
-// readOne reads one of the needed records of a partition. Errors do not count, only wrong answers.
+// readOne reads one of the partition's records that must still exist. A failed request is
+// tolerated, but wrong data fails the simulation.
 func (w *tierWorld) readOne(c *client, v view, name partitionName, choice uint32) {
 	needed := w.needed(name)
 	r, err := w.readerOf(c, v, name)
@@ -242,8 +246,8 @@ func (w *tierWorld) endFaults() {
 	w.bucket.setFaults(nil)
 }
 
-// checkCluster ends all faults. Then all records must be readable, and the brokers must copy and
-// delete what is due.
+// checkCluster ends all faults. It then checks that all records are readable, and that the brokers
+// complete their pending uploads and deletions.
 func (w *tierWorld) checkCluster() {
 	w.endFaults()
 	w.logf("check the records and the store")
@@ -294,9 +298,9 @@ func (w *tierWorld) checkTieredRecords(name partitionName) {
 	})
 }
 
-// checkRepeatedRecord resends a producer's only record long after it has left the disks, to check
-// deduplication. A replica whose log starts after the remote records knows that producer only from
-// the snapshot in the store.
+// checkRepeatedRecord checks deduplication by resending a producer's only record, which by now
+// exists only in the remote store. A replica that never had the record locally must know the
+// producer from the producer snapshot in the store.
 func (w *tierWorld) checkRepeatedRecord(name partitionName) {
 	w.await("the cluster accepts no records", func() error {
 		v := w.currentView()
@@ -328,7 +332,9 @@ func (w *tierWorld) checkRepeatedRecord(name partitionName) {
 // checkNobodyWaits checks that a write to each partition, and a read of that record, do not wait
 // for the store.
 func (w *tierWorld) checkNobodyWaits() {
-	w.producer.restart() // a power failure may have taken the only copy of its last record, and its sequence number with it
+	// Restart the producer. A power failure may have destroyed its last record, and the leader
+	// would then reject its next sequence number.
+	w.producer.restart()
 	v := w.currentView()
 	for _, name := range w.ledger.partitions() {
 		began := time.Now()
@@ -336,8 +342,9 @@ func (w *tierWorld) checkNobodyWaits() {
 		if err == nil {
 			err = w.producer.write(v, name)
 		}
-		// After a crash, a sole replica first reads the catalog. That needs no store, so it must
-		// fit into the same time.
+		// After a crash, a partition's only replica reads __remote_log_metadata before it accepts
+		// writes. That does not involve the remote store, so retry only within the usual latency
+		// limit.
 		replicas := v.partitions[name].Replicas
 		readsCatalog := len(replicas) == 1 && time.Since(w.broker(replicas[0]).process.began) < 10*time.Second
 		for errors.Is(err, kerr.NotLeaderForPartition) && readsCatalog && time.Since(began) < localLatency {
@@ -360,7 +367,8 @@ func (w *tierWorld) localStart(name partitionName, id int32) int64 {
 	return w.firstOffset(m.disk, m.logOf(name))
 }
 
-// remoteSegments returns the segments of a partition whose three objects exist.
+// remoteSegments returns the partition's segments whose log, indexes and manifest all exist in the
+// remote store.
 func (w *tierWorld) remoteSegments(name partitionName) (segments []tiered.Segment) {
 	b := w.bucket
 	t := w.topicOf(name)
@@ -402,8 +410,8 @@ func (w *tierWorld) checkLocalStarts() {
 	}
 }
 
-// awaitCopies waits until all records so far have left the disks, and the store has lost the
-// segments below the log starts.
+// awaitCopies waits until all records written so far have been uploaded and deleted locally. It
+// also waits until the remote segments below each log start offset have been deleted.
 func (w *tierWorld) awaitCopies() {
 	ends := map[partitionName]int64{}
 	starts := map[partitionName]int64{}
@@ -416,7 +424,8 @@ func (w *tierWorld) awaitCopies() {
 		w.await("objects stay in the store", func() error {
 			keys := w.bucket.keysOf(w.topicOf(name))
 			for _, s := range w.remoteSegments(name) {
-				// A leader that was elected since may have an earlier start.
+				// Query the log start offset again, because a newly elected leader may have a lower
+				// one.
 				if s.Last < starts[name] && slices.Contains(keys, w.bucket.layout.Keys(s).Manifest) &&
 					s.Last < w.awaitOffset(name, earliestOffset) {
 					return fmt.Errorf("%v begins at %d, and has the segment %v from %d to %d", name, starts[name], s.ID, s.First, s.Last)

@@ -6,11 +6,11 @@ import (
 	"gregor/test/source/mutants"
 )
 
-// tieredMutation is a fault of tiered storage, the troubles in which it shows, and the check that
-// must find it.
+// tieredMutation is a deliberate bug in the tiered storage code, for mutation testing. It also
+// lists the simulated faults that expose the bug, and the expected failure messages.
 type tieredMutation struct {
 	name     string
-	troubles string   // for -nodes.mistakes
+	troubles string   // the faults to simulate, as a value for -nodes.mistakes
 	findings []string // the failure has one of these texts
 	changes  []mutants.Change
 }

@@ -1,7 +1,7 @@
 package mutants
 
-// protection has mistakes in deletion.protection, and in the positions that groups keep for a topic
-// in the trash.
+// protection lists deliberate bugs for mutation testing. They affect deletion.protection, and the
+// committed offsets of deleted topics that can still be restored.
 var protection = []mutation{
 	{"take an unlimited retention for the shortest", "config/removal.go",
 		"was < 0 || ", "",

@@ -46,7 +46,8 @@ func TestUnquotedValuesAreFound(t *testing.T) {
 	}
 }
 
-// In the text of an expression, these stand for what is only known at run time.
+// When the check converts a string expression to text, these placeholders replace the values that
+// are known only at run time.
 const (
 	unquoted = "‹value›"
 	harmless = "VALUE"
@@ -68,12 +69,13 @@ var (
 			value,
 	}, "|"))
 	verb = regexp.MustCompile(`%[-+# 0-9.]*(?:\[(\d+)\])?([a-zA-Z%])`)
-	// A function with "command" in its name returns one, and is checked where it is written.
+	// quotes matches functions whose results need no further shell quoting. A function with
+	// "command" in its name returns a whole command, and its own body is checked separately.
 	quotes = regexp.MustCompile(`(?i)command|^strconv\.(Itoa|FormatInt)$`)
 )
 
-// unquotedValues looks at all formats and concatenations. If source is nil, it reads the file at
-// path.
+// unquotedValues finds format strings and concatenations that insert an unquoted value into a shell
+// command. If source is nil, it reads the file at path.
 func unquotedValues(t *testing.T, path string, source any) (found []string) {
 	t.Helper()
 	files, file := parse(t, path, source)
@@ -97,7 +99,8 @@ func unquotedValues(t *testing.T, path string, source any) (found []string) {
 	return found
 }
 
-// formatted returns the text of a call that has a format among its arguments.
+// formatted returns the text that a Printf-style call would produce, with placeholders for values
+// that are known only at run time.
 func formatted(call *ast.CallExpr) string {
 	for at, arg := range call.Args {
 		format := textOf(arg)
@@ -145,7 +148,8 @@ func textOf(expr ast.Expr) string {
 	return unquoted
 }
 
-// initialValue returns the expression with which the same file declares a name, or nil.
+// initialValue returns the expression that initializes an identifier. It returns nil if the same
+// file has no such expression.
 func initialValue(name *ast.Ident) ast.Expr {
 	if name.Obj == nil {
 		return nil

@@ -6,8 +6,12 @@ import (
 	"testing"
 )
 
-// quorumOf returns voters with the ids from 1 on, of which 1 leads. Each letter is a voter: it
-// runs, is down, is fenced as a broker, or has never been heard from.
+// quorumOf builds a quorum with one voter for each letter of states. The ids start at 1, and voter
+// 1 is the leader. The letters mean:
+//   - d: down
+//   - f: fenced as a broker
+//   - n: has never fetched
+//   - any other letter: running
 func quorumOf(states string) *members {
 	m := &members{nodes: map[int32]member{}, leader: 1, nowMs: 1_000_000}
 	for i, state := range states {

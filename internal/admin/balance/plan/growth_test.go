@@ -50,11 +50,12 @@ func TestAFourthBrokerGetsSixtyOf240Replicas(t *testing.T) {
 	}
 }
 
-// These clusters are too large for an exhaustive search. But no plan with the same result can copy
-// less than the disks gain, and with racks or several disks none may reach that.
+// These clusters are too large to find the optimal plan by exhaustive search. So the test compares
+// the plan with a lower bound: any plan must copy at least as much data as the receiving disks
+// gain. With racks or multiple disks, even the best plan may exceed that bound.
 func TestANewBrokerCostsLittleMoreThanItsShare(t *testing.T) {
 	shapes := []struct {
-		racks        []string // the last is that of the new broker
+		racks        []string // the rack of each broker; the last broker is the new one
 		factor, dirs int
 	}{
 		{make([]string, 4), 1, 1},
@@ -93,7 +94,8 @@ func TestANewBrokerCostsLittleMoreThanItsShare(t *testing.T) {
 	}
 }
 
-// The new plan is a new search, which may come to other moves than the rest of the first.
+// The test executes part of a balancing plan, and then plans again. The new plan may choose
+// different moves, but must not copy much more than the rest of the old plan would have.
 func TestAnyPartOfAPlanLeavesAboutTheRest(t *testing.T) {
 	for seed := range uint64(kit.Size(4, 60)) {
 		random := rand.New(rand.NewPCG(seed, 3))
@@ -117,7 +119,7 @@ func TestAnyPartOfAPlanLeavesAboutTheRest(t *testing.T) {
 	}
 }
 
-// newPlaces returns the places that a move copies to.
+// newPlaces returns the destinations of a move that do not hold the replica yet.
 func newPlaces(move Move) []Place {
 	return slices.DeleteFunc(slices.Clone(move.To), func(p Place) bool { return slices.Contains(move.From, p) })
 }

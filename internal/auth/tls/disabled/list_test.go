@@ -15,7 +15,7 @@ func TestEntryForbidsOnlyMatchingUses(t *testing.T) {
 	}
 	for _, c := range []struct {
 		use             Use
-		forbids, allows string // entries
+		forbids, allows string // list entries that must forbid this use, and entries that must not
 	}{
 		{Suite(cbc), cbc + ", ECDHE_RSA, ECDHE, rsa, AES_128_CBC, CBC, AES, SHA1, HmacSHA1, TLS_ECDHE_*_SHA",
 			"ECDH, DH, DES, NULL, anon, TLS_RSA_*, AES_128_GCM, RSA keySize < 2048"},
@@ -41,7 +41,8 @@ func TestEntryForbidsOnlyMatchingUses(t *testing.T) {
 	}
 }
 
-// An entry that is not understood might ask for protection, so it is refused, as in Java.
+// An invalid entry in the list of disabled algorithms is an error, as in Java. Ignoring it could
+// leave an unwanted algorithm enabled.
 func TestInvalidEntriesAreRefused(t *testing.T) {
 	for _, entry := range []string{
 		"TLSv1 TLSv1.1", "RSA keySize<2048", "RSA keySize = 2048", "RSA keySize < many",

@@ -18,8 +18,8 @@ import (
 	"gregor/test/kit"
 )
 
-// replacedLog is a former voter's log on a simulated disk, and a leader that has replaced its last
-// record.
+// replacedLog is a fixture with a former voter's metadata log on a simulated disk. The current
+// leader has a different record in place of that log's last record.
 type replacedLog struct {
 	disk   *vfstest.Mem
 	files  map[string]string // files contains the log's files as the voter left them.
@@ -56,7 +56,7 @@ func (r replacedLog) observe(t *testing.T, disk vfs.FS) *watcher {
 	return w
 }
 
-// isIn reports whether a directory has the files as the voter left them.
+// isIn reports whether dir contains an unchanged copy of every file of the voter's original log.
 func (r replacedLog) isIn(disk vfs.FS, dir string) bool {
 	for name, want := range r.files {
 		got, err := vfs.ReadFile(disk, filepath.Join(replacedDir, dir, name), math.MaxInt64)
@@ -67,7 +67,8 @@ func (r replacedLog) isIn(disk vfs.FS, dir string) bool {
 	return true
 }
 
-// dirsEndingIn returns the names of the log and its copies that have a suffix.
+// dirsEndingIn lists the directories of the metadata log and its backups, and returns the names
+// that end in suffix.
 func dirsEndingIn(t *testing.T, disk vfs.FS, suffix string) (names []string) {
 	t.Helper()
 	entries, err := disk.ReadDir(replacedDir)
@@ -82,8 +83,9 @@ func dirsEndingIn(t *testing.T, disk vfs.FS, suffix string) (names []string) {
 	return names
 }
 
-// After a power failure at any step of a takeover, the next start follows the leader. It leaves a
-// complete copy of the voter's log, and no incomplete one.
+// A former voter backs up its diverged metadata log before it follows the leader. The test cuts the
+// power at every step of that. After a restart, the node must follow the leader, have a complete
+// backup, and have no partial one.
 func TestTakeoverSurvivesPowerFailures(t *testing.T) {
 	r := newReplacedLog(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -112,8 +114,8 @@ func TestTakeoverSurvivesPowerFailures(t *testing.T) {
 	}
 }
 
-// An observer that has no space for the copy leaves the log as it is and no part of a copy. It goes
-// on when there is space.
+// An observer must back up its diverged metadata log, but the disk is full. It leaves the log
+// unchanged, and removes the partial backup. It continues when space is available.
 func TestTakeoverWaitsOnFullDisk(t *testing.T) {
 	t.Parallel()
 	r := newReplacedLog(t)
@@ -125,7 +127,8 @@ func TestTakeoverWaitsOnFullDisk(t *testing.T) {
 		return nil
 	}})
 	kit.AwaitText(t, w.said.String, "cannot set a copy of the metadata log aside")
-	err := w.e.do(t.Context(), func() error { // between two attempts
+	// Check on the observer's own goroutine, so that no backup attempt is in progress.
+	err := w.e.do(t.Context(), func() error {
 		if got := dirsEndingIn(t, r.disk, ""); !slices.Equal(got, []string{metalog.TopicDir}) || !r.isIn(r.disk, metalog.TopicDir) {
 			return fmt.Errorf("the disk has %v, want only the unchanged %s", got, metalog.TopicDir)
 		}

@@ -20,8 +20,10 @@ import (
 	"gregor/test/kit"
 )
 
-// knownByLog returns controllers that answer Hello. The first ones are formatted as the voters.
-// Each has an endpoint of another listener first, at which nobody listens.
+// knownByLog creates the controllers of a dynamic quorum, whose voter set is stored in the metadata
+// log. The all argument is the number of controllers, and the voters argument is how many of them
+// are initial voters. Each voter's first endpoint is a decoy: it belongs to another listener, and
+// its port is closed.
 func knownByLog(t *testing.T, all, voters int) []*voterProcess {
 	t.Helper()
 	nodes := cluster(t, all)
@@ -52,8 +54,8 @@ func (p *voterProcess) awaitVoters(t *testing.T, want ...int32) {
 	})
 }
 
-// Voters reach each other at the endpoint of their own listener, and an observer learns the voters
-// from the log.
+// The initial voters are stored only in the bootstrap snapshot. They must connect to each other
+// through the controller listener, and an observer must learn the voter set from the log.
 func TestVotersOfTheFirstSnapshotGetIntoTheLog(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 2)
@@ -65,8 +67,8 @@ func TestVotersOfTheFirstSnapshotGetIntoTheLog(t *testing.T) {
 	nodes[2].awaitVoters(t, 0, 1)
 }
 
-// The leader does not give the place of a running voter to a copy of it, nor to an address at which
-// the voter is not.
+// The leader refuses to change a running voter's endpoints in two cases: a clone of that voter
+// answers at the new address, or a different controller does.
 func TestUpdateOfARunningVoterIsRefused(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 2)
@@ -97,8 +99,8 @@ func TestUpdateOfARunningVoterIsRefused(t *testing.T) {
 	}
 }
 
-// The voters that a recovery has left out vote again when they run. One that an operator removes
-// afterwards does not return.
+// gregor recover has reduced the quorum to one voter. The former voters are added back when they
+// start. A voter that the operator removes afterwards is not added again.
 func TestFormerVotersAreTakenBack(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 1)
@@ -128,13 +130,14 @@ func TestFormerVotersAreTakenBack(t *testing.T) {
 	recovered.awaitVoters(t, 0, 2)
 }
 
-// A controller that the leader cannot reach learns from the log that it was added. Otherwise it
-// would never tell where it is.
+// A controller is added as a voter with a wrong address, so the leader cannot reach it. It must
+// learn from the fetched log that it is a voter. Otherwise it would never report its correct
+// address.
 func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 2)
 	for _, p := range nodes {
-		p.o.Self = Self{} // the leader does not look for the new voter
+		p.o.Self = Self{} // disables the leader's check that a new voter is reachable
 	}
 	for _, p := range nodes[:2] {
 		p.startMember(t)
@@ -147,16 +150,18 @@ func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
 	kit.Until(t, "the added controller votes", added.votes)
 }
 
-// The name of a pod resolves only some time after its start. Its voter must not replace that name
-// with one that follows from listeners.
+// In Kubernetes, a pod's DNS name resolves only some time after the pod starts. Meanwhile the voter
+// must keep that name as its endpoint, and must not replace it with an address derived from the
+// listeners setting.
 func TestStoredAddressThatAnswersLateIsKept(t *testing.T) {
 	t.Parallel()
 	t.Run("as the leader", func(t *testing.T) { checkLateAddressIsKept(t, 0) })
 	t.Run("as a follower", func(t *testing.T) { checkLateAddressIsKept(t, 1) })
 }
 
-// checkLateAddressIsKept lets the stored address of voter 0 answer late. Only one of the two voters
-// can be elected.
+// checkLateAddressIsKept makes the first DNS lookups of voter 0's registered address fail, and
+// checks that the voter keeps that address. The leader argument selects which of the two voters
+// wins the election.
 func checkLateAddressIsKept(t *testing.T, leader int) {
 	nodes := knownByLog(t, 2, 2)
 	nodes[1-leader].o.ElectionTimeout = time.Hour

@@ -41,8 +41,8 @@ func (w *watcher) restart(t *testing.T, controllers ...*voterProcess) {
 	w.start(t)
 }
 
-// expectWaiting checks that the observer runs, names no leader, and has handed over these values
-// only.
+// expectWaiting checks that the observer is still running, reports no leader, and has applied
+// exactly the values in want.
 func (w *watcher) expectWaiting(t *testing.T, want ...string) {
 	t.Helper()
 	w.mu.Lock()
@@ -70,8 +70,8 @@ func (p *voterProcess) seen() journal.Mark {
 	return p.last.Mark()
 }
 
-// An observer keeps its log and waits while its controller is restored from an old copy, and goes
-// on when the right one is back.
+// The controller is restored from an outdated backup. The observer keeps its own log and waits. It
+// resumes when a controller with the current log is back.
 func TestObserverWaitsForItsHistory(t *testing.T) {
 	for name, c := range map[string]struct {
 		restarts, records int
@@ -116,8 +116,8 @@ func TestObserverWaitsForItsHistory(t *testing.T) {
 	}
 }
 
-// A leader that has shown another history does not become the right one when retention has left
-// only its snapshot.
+// An observer has found that the leader's log diverges from its own. Later the leader offers only a
+// snapshot, which hides the divergence. The observer must still refuse to follow it.
 func TestSnapshotDoesNotHideAnotherHistory(t *testing.T) {
 	t.Parallel()
 	w := observerOf(t, journal.Mark{}, soleVoter(t, "", "a", "b"))
@@ -142,8 +142,9 @@ func TestSnapshotDoesNotHideAnotherHistory(t *testing.T) {
 	w.expectWaiting(t, "a", "b")
 }
 
-// An observer without a log stores nothing from a leader that lacks what the node has seen, and
-// finds the right one among others.
+// An observer's log is empty, but gregor-node.json identifies a batch that the node applied
+// earlier. The observer must store nothing from a leader that lacks this batch. Given several
+// controllers, it must follow the one that has it.
 func TestEmptyObserverNeedsWhatWasSeen(t *testing.T) {
 	right, wrong := soleVoter(t, "", "a", "b"), soleVoter(t, "", "x", "y", "z")
 	w := observerOf(t, right.seen(), wrong)
@@ -156,11 +157,13 @@ func TestEmptyObserverNeedsWhatWasSeen(t *testing.T) {
 	w.until(t, []string{"a", "b"})
 }
 
-// An observer whose log lacks what the node has seen hands nothing over until a leader has that. It
-// keeps the log if that is only short, and sets it aside if it is of another history.
+// According to gregor-node.json, the node has applied a batch that is missing from its metadata
+// log. The observer must apply nothing until it finds a leader with that batch. If its log is a
+// prefix of the leader's, it keeps the log. If the logs have diverged, it moves its own to a backup
+// directory.
 func TestObserverWithholdsALogThatLacksWhatWasSeen(t *testing.T) {
 	for name, c := range map[string]struct {
-		other  []string // nil: the log is a prefix of the right one
+		other  []string // the values of a diverged log; nil if the log is merely behind
 		copies int
 	}{
 		"short":            {nil, 0},
@@ -190,8 +193,8 @@ func TestObserverWithholdsALogThatLacksWhatWasSeen(t *testing.T) {
 	}
 }
 
-// An observer that only lags takes the leader's snapshot without a copy or a warning, also after
-// elections.
+// An observer is merely behind the leader, so it installs the leader's snapshot. It must neither
+// back up its old log nor warn, even if it has missed an election.
 func TestObserverThatLagsSaysNothing(t *testing.T) {
 	first := soleVoter(t, "", "a")
 	w := observerOf(t, journal.Mark{}, first)
@@ -208,8 +211,9 @@ func TestObserverThatLagsSaysNothing(t *testing.T) {
 	}
 }
 
-// After gregor recover all nodes follow the recovered voter by themselves, and set their logs
-// aside: a broker, and former voters that are a majority of the old list or have lost their disks.
+// gregor recover has rebuilt the metadata log on one voter. All other nodes must back up their old
+// logs and follow that voter automatically. The test covers a broker and two former voters. Those
+// voters either have empty disks, or could still form a majority of the old quorum.
 func TestNodesFollowARecoveredLog(t *testing.T) {
 	for _, empty := range []bool{false, true} {
 		t.Run(fmt.Sprint("empty=", empty), func(t *testing.T) {
@@ -258,8 +262,8 @@ func TestNodesFollowARecoveredLog(t *testing.T) {
 	}
 }
 
-// A voter that was told of its removal does not vote again because a leader from before the removal
-// still counts it.
+// A voter learns that it was removed from the quorum, and becomes an observer. It must remain one,
+// even if an outdated leader still treats it as a voter.
 func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -286,8 +290,8 @@ func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
 	}
 }
 
-// A controller whose log is of another history than its node has seen sets it aside, fetches the
-// right one, and votes again.
+// A voter's metadata log is swapped for an unrelated one, which contradicts its gregor-node.json.
+// The voter moves that log to a backup directory, fetches the leader's log, and votes again.
 func TestVoterWithAWrongLogVotesAgain(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -331,8 +335,8 @@ func TestObserverReportsLeaderCommitted(t *testing.T) {
 	}
 }
 
-// An observer goes back to a leader that has once failed to answer in time, although the other
-// voters name only that leader.
+// After a timeout, an observer tries the other voters. They all redirect it to the same leader, so
+// it must eventually retry that leader.
 func TestObserverAsksASlowLeaderAgain(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -342,7 +346,8 @@ func TestObserverAsksASlowLeaderAgain(t *testing.T) {
 	write(t, nodes, "a")
 	w := observe(t, nodes)
 	w.until(t, []string{"a"})
-	for i := range 3 { // wherever it is in its list of controllers
+	// Try each position in the observer's list of controllers.
+	for i := range 3 {
 		err := w.e.do(t.Context(), func() error {
 			to := w.e.route.to
 			w.e.noteSlow(to, peer.ErrTimeout)

@@ -32,7 +32,8 @@ func (p *voterProcess) votes() bool {
 	return e != nil
 }
 
-// A voter whose removal is only in its own log stays a voter, however long it hears of no leader.
+// A voter's log has an uncommitted record that removes it from the quorum. It must remain a voter,
+// no matter how long the quorum has no leader.
 func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 3)
@@ -62,7 +63,9 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	if err := e.Start(new(keeper)); err != nil {
 		t.Fatal(err)
 	}
-	e.reportRemoval(0, 0) // a voter whose set is older than the removal
+	// Voter 0 reports a removal at offset 0. Its voter set is outdated, so the report must be
+	// ignored.
+	e.reportRemoval(0, 0)
 	for range 10 * electionTicks {
 		e.Tick()
 		e.Step()
@@ -72,8 +75,8 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	}
 }
 
-// A voter that has its removal in its log learns from the others that it is committed, and follows
-// as an observer.
+// A voter's log contains the record that removes it from the quorum. When the other voters confirm
+// that this record is committed, it becomes an observer.
 func TestCommittedRemovalEndsTheVote(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 3)
@@ -85,7 +88,7 @@ func TestCommittedRemovalEndsTheVote(t *testing.T) {
 	removed.has(t, at)
 	removed.kill()
 	removed.appendRemoval(t)
-	write(t, nodes[:2], "b") // the others know of the stop
+	write(t, nodes[:2], "b") // ensures that the two remaining voters have a leader
 	change(t, nodes[:2], journal.VoterChange{Remove: &journal.VoterKey{ID: 2, DirectoryID: removed.o.DirectoryID}})
 
 	removed.s = listen(t, "127.0.0.1:0")

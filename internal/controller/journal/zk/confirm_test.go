@@ -12,7 +12,8 @@ import (
 
 func promptBroker(context.Context, time.Duration) error { return nil }
 
-// hungBroker lets each wait last until the test ends it.
+// hungBroker is a fake broker whose await method blocks. Each call sends a function on the channel,
+// and the test calls that function to unblock it.
 type hungBroker chan func()
 
 func (b hungBroker) await(ctx context.Context, _ time.Duration) error {
@@ -41,8 +42,9 @@ func (d *desk) renew(p string) {
 	d.succeeds(d.orders.f.write(d.t.Context(), d.orders.f.s.set(p, nil, anyVersion)))
 }
 
-// TestOrdersBesideAHungBroker: no order waits for the confirmation of another one, and an order
-// that is written anew counts anew.
+// After the controller executes an admin request from ZooKeeper, it waits for its local broker to
+// apply the change. Here that broker hangs. The wait must not delay other requests, and a request
+// that is written again must be executed again.
 func TestOrdersBesideAHungBroker(t *testing.T) {
 	d := newDesk(t)
 	broker := make(hungBroker)

@@ -62,7 +62,7 @@ func TestLargeBatchIsCommittedAtomically(t *testing.T) {
 	w.check()
 }
 
-// values returns the values of a snapshot.
+// values returns an iterator over the given strings, for use as the records of a snapshot.
 func values(texts ...string) func(func([]byte, error) bool) {
 	return func(yield func([]byte, error) bool) {
 		for _, v := range texts {
@@ -99,7 +99,7 @@ func TestSnapshotReplacesTheStartOfTheLog(t *testing.T) {
 		w.all(last, l)
 	}
 	w.all(last, a, b)
-	other.link.set(false, true) // it falls behind
+	other.link.set(false, true) // makes the other node fall behind
 	before := w.stat(logPath).NumChildren
 	at := last - 10
 	if err := l.engine.Save(t.Context(), snapshotAt(l, at, state...)); err != nil {
@@ -158,7 +158,7 @@ func TestSnapshotReplacesTheStartOfTheLog(t *testing.T) {
 	w.check()
 }
 
-// An unfinished snapshot is not used, and is deleted with the next one.
+// An unfinished snapshot is ignored. It is deleted when the next snapshot is saved.
 func TestUnfinishedSnapshotIsIgnoredAndDeleted(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
@@ -170,7 +170,7 @@ func TestUnfinishedSnapshotIsIgnoredAndDeleted(t *testing.T) {
 	snap.Values = func(yield func([]byte, error) bool) {
 		for i := range 20 {
 			if i == 10 {
-				a.link.set(true, false) // before the end
+				a.link.set(true, false) // disconnect halfway through the snapshot
 				cancel()
 			}
 			if !yield(make([]byte, 200<<10), nil) {
@@ -225,7 +225,7 @@ func TestDamagedZnodeIsReported(t *testing.T) {
 		"a znode is empty": func(w *world) string {
 			p := entryPath(2)
 			_, _ = w.plain.Set(w.path(p), nil, -1)
-			return "000000000000000000" // the next batch does not follow
+			return "000000000000000000" // the gap in the offsets is detected at a later znode
 		},
 		"the head is no JSON": func(w *world) string { return w.change(headPath, func(b []byte) { b[0] = 'x' }) },
 		"the head goes on":    func(w *world) string { return w.replace(headPath, `"endOffset":`, `"endOffset":1`) },

@@ -9,7 +9,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// TestStrangersLockedOrdersHoldUpNoOther: they never count, not even with the owners' ACL.
+// An unauthorized ZooKeeper user writes admin requests, with ACLs that keep the brokers from
+// deleting them. These requests must not block legitimate ones. They must never be executed, even
+// if they later get the brokers' own ACL.
 func TestStrangersLockedOrdersHoldUpNoOther(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.apply(&metadata.TopicRecord{Name: "u", TopicID: metadata.UUID{2}})
@@ -43,8 +45,9 @@ func TestStrangersLockedOrdersHoldUpNoOther(t *testing.T) {
 	r.want("[1]", protectingPath, false)
 }
 
-// newLockedOrder returns a cluster in which a stranger has locked an order while adminPath was
-// open.
+// newLockedOrder returns a cluster with a topic deletion request that the brokers cannot remove
+// from ZooKeeper. Another ZooKeeper user restricted the ACL of that znode while /admin was open to
+// everyone.
 func newLockedOrder(t *testing.T) protectedRoot {
 	r := newProtectedRoot(t)
 	r.setACL(adminPath, openACL)
@@ -92,7 +95,8 @@ func TestOrderBelowALockedParentDoesNotCountWhenTheProtectionEnds(t *testing.T) 
 			r.unlock(deleteTopicsPath)
 			r.unlock(deleteT)
 			r.succeeds(r.step())
-			r.setACL(adminPath, openACL) // without zookeeper.set.acl, that is the operator's choice
+			// Without zookeeper.set.acl, the operator may leave /admin open to everyone.
+			r.setACL(adminPath, openACL)
 			r.wantOwnersOrderToCount()
 			r.awaitOwners(adminPath, nil)
 		})
@@ -117,7 +121,8 @@ func TestAddedIdentityStaysBesideALockedZnode(t *testing.T) {
 	r.awaitOwners(topicPath("t"), kafkaOwns)
 }
 
-// TestAllIsReplacedBelowALockedChroot: its owner can create any of the cluster's znodes again.
+// Another ZooKeeper user controls the chroot znode, and so could have recreated any znode below it.
+// The ACLs of all those znodes must therefore be replaced.
 func TestAllIsReplacedBelowALockedChroot(t *testing.T) {
 	c := &aclChange{s: &session{c: &Client{chroot: "/kafka"}}}
 	c.note(&c.Locked, "/")

@@ -46,7 +46,8 @@ func TestResultDoesNotDependOnSharedSlices(t *testing.T) {
 	})
 }
 
-// A failover while a target is stored leaves a mix of two assignments.
+// If the coordinator fails while it writes a target assignment, the log has a mix of the old and
+// the new one. A partition may then have two owners. The assignor must give it to exactly one.
 func TestUniformGivesAPartitionThatTwoHadToOne(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members := drawMembers(t)
@@ -77,8 +78,8 @@ func TestWithoutIsTheDifference(t *testing.T) {
 	})
 }
 
-// largeGroups have n members and about 10 n partitions. The first member had all that it subscribes
-// to.
+// largeGroups contains generators for groups with n members and, in most cases, about 10*n
+// partitions. The first member initially owns every partition that it subscribes to.
 var largeGroups = map[string]func(n int) ([]Member, Sizes){
 	"same topics": func(n int) ([]Member, Sizes) {
 		return largeGroup(n, n, 10, func(_ int, all []string) []string { return all })
@@ -112,7 +113,8 @@ func largeGroup(n, topics, partitions int, subscription func(member int, all []s
 	return members, sizes
 }
 
-// isQuadratic reports whether the result itself has each topic for each member.
+// isQuadratic reports whether the assignment gives every member a share of every topic, so that its
+// size alone is quadratic.
 func isQuadratic(assignor, group string) bool {
 	return assignor == "simple" && group == "two subscriptions"
 }

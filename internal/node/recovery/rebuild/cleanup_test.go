@@ -18,8 +18,9 @@ func settingRecords(settings string) (records []metadata.Record) {
 	return records
 }
 
-// ledgerHistory has one broker with one setting in its file, if that is known, and the topic
-// ledger, which also has retention.ms=5.
+// ledgerHistory returns a metadata log with a topic named "ledger". The topic has retention.ms=5
+// and the given settings. The file argument is one "key=value" line of the broker's properties
+// file, or empty if that file is unknown.
 func ledgerHistory(file, settings string) history {
 	h := newHistory()
 	if key, value, isKnown := strings.Cut(file, "="); isKnown {
@@ -40,9 +41,11 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 	keep := Settings{StopRetention: true}
 	internal := Settings{StopRetention: true, StopCompaction: true, Internal: map[string]InternalTopic{"ledger": {}}}
 	for name, c := range map[string]struct {
-		options    Settings
-		file, own  string
-		want, text string // an empty value means that the topic lacks the setting
+		options   Settings
+		file, own string
+		// The want field lists the topic's expected settings, where "key=" means that the key is
+		// not set. The text field is checked against the recovery's report.
+		want, text string
 	}{
 		"none of an unprotected topic": {
 			file: compact, want: unstopped + "retention.bytes= retention.ms=5", text: "!ledger"},

@@ -137,8 +137,8 @@ func TestTheTopicsOfTwoHistoriesAreMerged(t *testing.T) {
 	expectText(t, r.Losses, "/one differs from the result. Not taken from it: 1 ACL", "of another history")
 }
 
-// The first recovery was done without this broker, which has then set its metadata log and its
-// topic aside.
+// The first gregor recover ran without this broker. The broker then kept its old metadata log as a
+// backup, and its partition as a stray log. A second recovery can restore the cluster from them.
 func TestASecondRecoveryCanGoBackToACopyThatWasSetAside(t *testing.T) {
 	truth := newHistory(2).with(1, 2000, append(topicRecords("orders", 2), acl("User:a"))...)
 	recovered := newHistory(2).with(9, 9000, noOps(50)...)
@@ -204,9 +204,9 @@ func TestInternalTopicsKeepTheirNumberOfPartitions(t *testing.T) {
 		found   []int32
 		want    int
 	}{
-		{50, false, []int32{0, 1, 47}, 50}, // the last ones are on other brokers
-		{50, false, []int32{0, 1, 2}, 3},   // only the brokers have the setting
-		{50, true, []int32{0, 1, 2}, 3},    // it was changed later
+		{50, false, []int32{0, 1, 47}, 50}, // partitions 48 and 49 are on other brokers
+		{50, false, []int32{0, 1, 2}, 3},   // the count was configured only on the brokers
+		{50, true, []int32{0, 1, 2}, 3},    // the setting was changed after the topic's creation
 		{50, true, []int32{0, 20}, 50},
 		{3, true, []int32{49}, 50},
 	} {
@@ -263,7 +263,7 @@ func TestASecondRecoveryFromTheSameBackupRepeatsNoNumber(t *testing.T) {
 func TestRepeatedRecoveriesDoNotOverflow(t *testing.T) {
 	epoch, recoveries := int64(0), 0
 	for ; ; recoveries++ {
-		next, err := epochs.above(epoch, math.MaxInt64) // the clock is wrong too
+		next, err := epochs.above(epoch, math.MaxInt64) // simulates a clock far in the future
 		if err != nil {
 			break
 		}

@@ -16,8 +16,7 @@ import (
 	"gregor/test/kit"
 )
 
-// caseless is a file system that keeps the case of names and ignores it, as those of macOS and
-// Windows do.
+// caseless is a case-insensitive but case-preserving file system, as on macOS and Windows.
 type caseless struct{ vfs.FS }
 
 func (c caseless) stored(path string) string {
@@ -56,8 +55,8 @@ func (c caseless) Stat(name string) (fs.FileInfo, error) { return c.FS.Stat(c.st
 
 func (c caseless) SyncDir(name string) error { return c.FS.SyncDir(c.stored(name)) }
 
-// On a file system that ignores case, no way in which orders gets a directory touches that of
-// Orders.
+// The topics "orders" and "Orders" collide on a case-insensitive file system. Creating, restoring
+// or moving a log of "orders" must never modify the directory of "Orders".
 func TestCaseCollisionLeavesTheOtherTopicAlone(t *testing.T) {
 	lower, lowerID := ident.TopicPartition{Topic: "orders", Partition: 0}, [16]byte{2}
 	for _, way := range []string{"create", "create without an id", "restore", "begin a move", "finish a move"} {

@@ -17,17 +17,18 @@ import (
 	"gregor/test/kit"
 )
 
-// cleanCrash is a run of appends and compactions on a file system that fails at one operation and
-// from then on.
+// cleanCrash runs appends and compactions up to a simulated crash. The crash makes one chosen file
+// operation fail, and all later ones too.
 type cleanCrash struct {
-	disk    *vfstest.Mem
-	two     bool // segments so small that a compaction has several groups
+	disk *vfstest.Mem
+	// If two is set, segments are so small that a compaction produces several of them.
+	two     bool
 	clock   *logtest.Clock
 	changes int
 	crashAt int
 	m       logtest.KeyedLog
 	flushed int64
-	end     int64 // acknowledged
+	end     int64 // the offset after the last acknowledged append
 }
 
 func (c *cleanCrash) open(fsys vfs.FS) (*Dirs, error) {
@@ -127,8 +128,8 @@ func (c *cleanCrash) run(fsys vfs.FS) error {
 	return d.Close()
 }
 
-// verify opens what a crash left and checks that nothing that was promised is missing and nothing
-// is there twice; then compacts and checks again.
+// verify opens the log after a crash. It checks that no record below the promised offset is lost,
+// and that none is duplicated. It then compacts the log and checks again.
 func (c *cleanCrash) verify(disk *vfstest.Mem, promised int64) error {
 	d, err := c.open(disk)
 	if err != nil {
@@ -186,7 +187,7 @@ func newCleanCrash(crashAt int, groups bool) *cleanCrash {
 
 func (c *cleanCrash) faults() vfs.FS { return c.faultsOn(c.disk) }
 
-// faultsOn returns a disk that fails at the change with the number crashAt and from then on.
+// faultsOn wraps a disk so that its first c.crashAt modifications succeed, and all later ones fail.
 func (c *cleanCrash) faultsOn(disk *vfstest.Mem) vfs.FS {
 	c.changes = 0
 	return &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {
@@ -204,11 +205,11 @@ func (c *cleanCrash) faultsOn(disk *vfstest.Mem) vfs.FS {
 	}}
 }
 
-// The test ends the process, or the power, at each change of the disk that appends and compactions
-// make, and then at each that the next start makes.
+// The test simulates a process crash or a power failure at every disk change during appends and
+// compactions. It then does the same at every disk change during the following startup.
 func TestCompactionSurvivesACrashAtEveryStep(t *testing.T) {
 	for _, groups := range []bool{false, true} {
-		for first := range 2 { // two at a time
+		for first := range 2 { // splits the crash points between two parallel subtests
 			t.Run(fmt.Sprintf("groups=%v, from %d on", groups, first), func(t *testing.T) {
 				t.Parallel()
 				crashAtEveryChange(t, groups, first*crashStep, 2*crashStep)
@@ -217,8 +218,8 @@ func TestCompactionSurvivesACrashAtEveryStep(t *testing.T) {
 	}
 }
 
-// crashAtEveryChange crashes at the disk operation number first, and at every step-th operation
-// after it.
+// crashAtEveryChange runs the test once per crash point. The crash points are the disk operations
+// numbered first, first+step, first+2*step, and so on.
 func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 	whole := newCleanCrash(-1, groups)
 	if err := whole.run(whole.faults()); err != nil {
@@ -243,8 +244,8 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 		check("power failure", c.disk.Crash(nil), c.flushed)
 		for seed := range kit.Seeds(kit.Size(1, 3)) {
 			disk := c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
-			// Crashing the restart at each of its operations is slow, so a normal run does it only
-			// for every fifth crash.
+			// Also simulate a second crash at every disk operation of the restart. That is slow, so
+			// except in soak runs, do it only for every fifth crash point.
 			if seed == kit.Seed() && at%kit.Size(5, 1) == 0 && len(leftovers(disk)) > 0 {
 				c.crashStart(disk, func(what string, disk *vfstest.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
 			}
@@ -262,10 +263,11 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 	}
 }
 
-// crashStart ends the power at each change that a start on a disk makes; the disk stays as it is.
+// crashStart simulates a power failure at each disk change during startup, and checks each result.
+// It works on copies, so the given disk is not modified.
 func (c *cleanCrash) crashStart(disk *vfstest.Mem, check func(what string, disk *vfstest.Mem)) {
 	for c.crashAt = 0; ; c.crashAt++ {
-		again := disk.Crash(nil) // everything that is there is on disk
+		again := disk.Crash(nil) // copies the disk; all its data is already synced
 		d, err := c.open(c.faultsOn(again))
 		if err == nil {
 			d.background.stop()

@@ -19,13 +19,13 @@ import (
 	"gregor/test/kit"
 )
 
-// syncingDisk is a disk in memory that counts the files that are synced one by one, and may fail to
-// sync as a whole.
+// syncingDisk is an in-memory disk that counts the fsyncs of individual files. It can also make a
+// sync of the whole file system fail.
 type syncingDisk struct {
 	*vfs.Fault
 	mem   *vfstest.Mem
 	syncs int
-	fails int // fails is n if the n-th next sync of the whole disk fails, or 0.
+	fails int // which upcoming file system sync fails: 1 is the next, 0 is none
 }
 
 func newSyncingDisk(mem *vfstest.Mem) *syncingDisk {
@@ -57,10 +57,12 @@ func (f failingDisk) Sync() error {
 	return f.Disk.Sync()
 }
 
-// TestCloseSyncsTheDiskOnce closes many logs that were written to at the price of a few fsyncs, and
-// a power failure right after it takes nothing: the next start finds a clean shutdown. If the whole
-// disk cannot be synced before the logs are closed, each file is; if it cannot be synced behind
-// them, no clean shutdown is noted, and the logs are recovered.
+// Closing many modified logs takes only a few syncs: the whole file system is synced once before
+// and once after the logs are closed. A power failure follows. The test has three cases:
+//   - Both syncs succeed. Nothing is lost, and the next start finds a clean shutdown.
+//   - The first sync fails. Each file is synced individually instead.
+//   - The second sync fails. The shutdown is not marked as clean, so the next start recovers the
+//     logs.
 func TestCloseSyncsTheDiskOnce(t *testing.T) {
 	const logs, records = 40, 7
 	for fails := range 3 {
@@ -117,8 +119,8 @@ func TestCloseSyncsTheDiskOnce(t *testing.T) {
 	}
 }
 
-// TestCloseDoesNotWaitForRemovals closes the directories while those of many deleted logs are
-// removed. The next start goes on.
+// Close is called while the directories of many deleted logs are being removed. It must not wait
+// for all of them. The next start removes the rest.
 func TestCloseDoesNotWaitForRemovals(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const logs = 30

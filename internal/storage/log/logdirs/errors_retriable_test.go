@@ -57,7 +57,7 @@ func TestTemporaryErrorsLoseNoRecord(t *testing.T) {
 type passingLife struct {
 	t       *testing.T
 	fs      vfs.FS
-	serving bool // not starting
+	serving bool // startup has finished
 	d       *Dirs
 	want    []string
 }
@@ -71,7 +71,8 @@ func (h *passingLife) options() Options {
 	}
 }
 
-// retryBriefly has the log opened again where that is what helps, as the replica manager does.
+// retryBriefly tries an operation up to ten times. If the log has failed, it reopens the log first,
+// as the replica manager does.
 func (h *passingLife) retryBriefly(what string, do func(l *log.Log) error) {
 	h.t.Helper()
 	var err error
@@ -134,7 +135,7 @@ func (h *passingLife) run() {
 		h.put(logtest.Batch(fmt.Sprint(i)), fmt.Sprint(i))
 	}
 	h.retryBriefly("flush", func(l *log.Log) error { return l.Flush(l.EndOffset()) })
-	_ = h.d.Checkpoint() // it is tried again with the next
+	_ = h.d.Checkpoint() // after a failure, the next checkpoint retries
 	h.retryBriefly("truncation", func(l *log.Log) error { return l.TruncateTo(4) })
 	h.want = h.want[:4]
 	h.check("after a truncation", 0)
@@ -180,8 +181,8 @@ func (h *passingLife) run() {
 	}
 }
 
-// The test starts on a file system that needs room to write over a file, and has none when the logs
-// are recovered.
+// Some file systems need free space even to overwrite a file. If such a disk is full, writing the
+// .lock file fails at startup. The log directory must come online anyway.
 func TestStartSucceedsOnAFullDisk(t *testing.T) {
 	h := passingLife{t: t, fs: &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if op == vfs.OpWrite && strings.HasSuffix(name, ".lock") {

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A future log deletes only segments below its start. Its own retention could act on settings that
-// the topic no longer has, and the records would be gone when it replaces the log.
+// A future log deletes only the segments below its start offset, and applies no retention. Its
+// retention settings could be outdated. It would then lack records when it replaces the current
+// log.
 func TestFutureLogHasNoRetentionOfItsOwn(t *testing.T) {
 	f, clock := newDirsFixture(t), &logtest.Clock{Ms: logtest.EpochMs}
 	f.o.Clock, f.o.Stepped = clock.Now, true

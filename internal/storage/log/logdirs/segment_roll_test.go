@@ -8,8 +8,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// The name of the first segment is on disk before there is a second. An append waits for that only
-// if the flusher was too late.
+// The directory entry of the first segment must be synced before the second segment is created. The
+// background flusher normally does that. An append waits for the sync only if the flusher has not
+// run yet.
 func TestFirstRollDoesNotWaitForTheDisk(t *testing.T) {
 	for _, inTime := range []bool{true, false} {
 		f := newDirsFixture(t)

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// testTrash has the topics whose id begins with 1 or 2, which were deleted in that order.
+// testTrash is a fake list of deleted topics that can still be restored. It contains the topics
+// whose ids start with the byte 1 or 2. Topic 1 was deleted first.
 type testTrash struct{ givenUp []byte }
 
 func (*testTrash) Deleted(id [16]byte) (string, int64, bool) { return "t", int64(id[0]), id[0] <= 2 }

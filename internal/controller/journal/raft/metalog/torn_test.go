@@ -16,7 +16,7 @@ import (
 
 const pageBytes = 4096
 
-// tornLog is a metadata log on a disk in memory, without an engine.
+// tornLog is a metadata log on an in-memory disk, used without Raft.
 type tornLog struct {
 	t    *testing.T
 	disk *vfstest.Mem
@@ -52,7 +52,7 @@ func (l *tornLog) add(sizes ...int) {
 	}
 }
 
-// fill lets the log end so many bytes before the end of a page.
+// fill pads the log until exactly the given number of bytes remain in its last page.
 func (l *tornLog) fill(left int64) {
 	l.t.Helper()
 	b, err := journal.Encode(1, 1, 1, [][]byte{make([]byte, 1000)})
@@ -91,7 +91,7 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 		name  string
 		write []int
 		lost  []int64 // pages, counted from the one in which the write begins
-		end   int64   // a file that ends after so many pages; 0: all of it is there
+		end   int64   // if nonzero, the file is truncated after this many pages
 		whole int64   // whole is the number of batches that survive.
 	}{
 		{name: "the page that was there before", write: many, lost: []int64{0}},
@@ -119,7 +119,9 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 				}
 				return b
 			})
-			for _, more := range []int64{0, 3} { // the second time it finds what was written after the first
+			// Open the log twice. The second pass must also find the three batches that the first
+			// pass appends.
+			for _, more := range []int64{0, 3} {
 				if err := l.open(); err != nil {
 					t.Fatal(err)
 				}
@@ -133,8 +135,9 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 	}
 }
 
-// The write begins a few bytes before the end of a page, and only that page is lost. The checksum
-// does not cover the first bytes of a batch.
+// A write starts a few bytes before the end of a page, and a power failure loses only that page.
+// Opening the log must truncate the write, although the checksum does not cover the first bytes of
+// a batch.
 func TestWriteWithALostFirstPageIsCut(t *testing.T) {
 	for lost := int64(1); lost < 70; lost++ {
 		l := newTornLog(t)
@@ -149,7 +152,9 @@ func TestWriteWithALostFirstPageIsCut(t *testing.T) {
 			t.Fatalf("%d bytes lost: %v", lost, err)
 		}
 		want := synced
-		if lost < 7 { // they are zeros anyway: the offset is below 65536
+		// The first six bytes of the batch were zero anyway, because its base offset is below
+		// 65536.
+		if lost < 7 {
 			want += 3
 		}
 		if got := l.EndOffset(); got != want {
@@ -195,12 +200,13 @@ func TestFlippedBitIsDamage(t *testing.T) {
 	}
 }
 
-// Zeros that no torn write leaves are damage, and the file stays as it is.
+// A segment contains zeroed bytes that a torn write cannot explain. Opening the log must report
+// corruption, and must not modify the file.
 func TestZerosThatNoTornWriteLeavesAreDamage(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		from, to int64
-		behind   []int // what was written later
+		behind   []int // the value sizes of the batches appended afterwards
 		roll     bool
 	}{
 		{name: "less than a sector", from: pageBytes + 100, to: pageBytes + 500, behind: []int{10}},
