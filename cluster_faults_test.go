@@ -246,8 +246,9 @@ func TestNodeWithNewDiskCatchesUp(t *testing.T) {
 	}
 }
 
-// A broker that is stuck in its start accepts connections in order to answer gregor doctor. Once it
-// has started, it must serve the other clients on the connections that they have opened meanwhile.
+// A broker whose startup is blocked accepts connections, so that `gregor doctor` can query it.
+// Other clients may connect during that time too. Once it has started, it must serve them on those
+// connections.
 func TestClientsOfAWaitingNodeAreServedLater(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, gregor.ClusterConfig{Nodes: 2, TLS: true})
@@ -258,7 +259,8 @@ func TestClientsOfAWaitingNodeAreServedLater(t *testing.T) {
 	dial := func() *kit.Conn {
 		var conn net.Conn
 		kit.Eventually(t, func() (err error) {
-			conn, err = tls.Dial("tcp", c.Node(1).Addr(), c.TLSConfig()) // returns when the node has begun to answer the doctor
+			// Dial returns once the starting node accepts connections for `gregor doctor`.
+			conn, err = tls.Dial("tcp", c.Node(1).Addr(), c.TLSConfig())
 			return err
 		})
 		return kit.Over(t, conn)

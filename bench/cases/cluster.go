@@ -15,7 +15,7 @@ const brokers = 3
 func Cluster() []harness.Case {
 	cluster := harness.Config{Nodes: brokers}
 	return []harness.Case{
-		// three times what one broker writes
+		// Touch pre-faults memory for three times the data that a single broker writes.
 		{Name: "cluster-large", Title: "three brokers, RF 3, acks=all: 128 x 1 KB, 3 partitions", Config: cluster, Touch: 3000,
 			Workload: harness.Workload{Partitions: 3, Replicas: brokers, Conns: 2, InFlight: 5, Records: 128, RecordBytes: 1000, Acks: -1},
 			Measure:  replicated, Main: harness.MBps, Show: []string{

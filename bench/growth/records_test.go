@@ -95,7 +95,8 @@ func fetchOldest(topic string, isolation int8) request {
 	}
 }
 
-// fetchInSession is a consumer of all partitions of a topic, of which one gets records.
+// fetchInSession opens a fetch session on all partitions of a topic. The returned function produces
+// to one partition and sends an incremental fetch.
 func fetchInSession(b *broker) func() {
 	produce := b.produceValue(wide, "value")
 	req := b.fetch(wide)

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// subject is that of the topic that validates its records.
+// subject is the schema registry subject of the topic that has schema validation enabled.
 const subject = checked + "-value"
 
 func webRequests() map[string]request {
@@ -79,7 +79,7 @@ func (b *broker) register(subject string) (id uint32) {
 }
 
 func subjectLife(b *broker) func() {
-	b.register(subject) // so that id 1 stays
+	b.register(subject) // takes schema id 1, so that the deletions below never remove that id
 	url := b.node.RegistryURL()
 	return func() {
 		name := b.newName()

@@ -23,8 +23,8 @@ func TestGoals(t *testing.T) {
 	}
 }
 
-// A goal bounds a figure itself, or its ratio to another figure or case. A figure that is missing
-// meets no goal.
+// A benchmark goal sets a limit on a result, or on its ratio to another result of the same or
+// another case. A result that was not measured never counts as meeting its goal.
 func TestGoalsOnOneServer(t *testing.T) {
 	cases := []Outcome{
 		{Name: "large", Columns: []Column{{"a", []Figures{{P50: 2, P99: 8}, {P50: 2, P99: 8}, {P50: 2, P99: 3000}}}}},

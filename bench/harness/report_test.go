@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// outcome has three rounds on three servers.
+// outcome returns a sample benchmark result, with three runs on each of three servers.
 func outcome() Outcome {
 	column := func(server string, rates, cpu [3]float64) Column {
 		c := Column{Server: server}
@@ -73,8 +73,9 @@ func TestShort(t *testing.T) {
 	}
 }
 
-// What is a quarter worse against the limit in the same round is found, whichever way the figure
-// goes.
+// Check divides gregor's result by that of the reference server "limit" in the same run. It must
+// report a ratio that is a quarter worse than expected. The cases cover a figure for which lower is
+// better (CPU) and one for which higher is better (requests).
 func TestExpectation(t *testing.T) {
 	for _, c := range []struct {
 		figure string
@@ -106,7 +107,8 @@ func TestRoundWithoutFigure(t *testing.T) {
 	}
 }
 
-// Cases of an older report stay, in the order of names, and come back from the file as they were.
+// A report is written to a file, read back, and merged with a newer report. Cases that were not
+// measured again must be kept, and all cases must be in the requested order.
 func TestReportFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "figures.json")
 	if r, err := ReadReport(path); err != nil || len(r.Cases) != 0 {
@@ -151,8 +153,8 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// A line keeps the server's figure where the peer has none, and is left out where the server has
-// none.
+// If only the peer's result is missing, the table row must still show the server's result. If the
+// server's result is missing, the row must be omitted.
 func TestSideBySide(t *testing.T) {
 	cases := []Outcome{{Name: "c", Columns: []Column{{"a", []Figures{{P50: 2, P99: 3}}}, {"b", []Figures{{P50: 8, P999: 9}}}}}}
 	got := SideBySide([]Line{{"both", "c", P50, "ms"}, {"ours", "c", P99, "ms"}, {"theirs", "c", P999, "ms"}}, cases, "a", Peer{"b", "B"})

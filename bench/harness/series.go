@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// series runs a Case.Series. What it has measured before a failure is kept.
+// series runs the benchmark case's Series function. If the function fails, the results measured so
+// far are kept.
 func (t *Target) series(ctx context.Context) error {
 	if err := t.Case.Series(ctx, t); err != nil {
 		return errors.Join(context.Cause(ctx), err)
@@ -16,8 +17,8 @@ func (t *Target) series(ctx context.Context) error {
 	return nil
 }
 
-// Rounds calls measure for each round that counts. A series may call it several times, for figures
-// of different names.
+// Rounds calls measure Options.Rounds times and records the results. A benchmark case may call
+// Rounds more than once, if each call reports results with different names.
 func (t *Target) Rounds(measure func() (Figures, error)) error {
 	for i := range t.Options.Rounds {
 		t.Round = i + 1
@@ -33,16 +34,16 @@ func (t *Target) Rounds(measure func() (Figures, error)) error {
 }
 
 const (
-	// calmCompilers is the share of a processor below which Java's compilers no longer slow the
-	// server down much.
+	// calmCompilers is a threshold for the CPU use of the JVM's JIT compiler threads, in cores.
+	// Below it, they no longer slow the server down much.
 	calmCompilers = 0.25
 	// longestSettling limits the warm-up, as a multiple of Options.Settle.
 	longestSettling = 10
 )
 
-// Settle runs work as a warm-up. It runs once, except on a Settler, where it repeats for periods of
-// Options.Settle until the JIT compilers are nearly idle for a whole period. Three Java processes
-// on two processors need minutes for that.
+// Settle warms the server up by calling work. For most servers it calls work once. For a JVM server
+// (a Settler), it repeats work until the JIT compilers are nearly idle for the duration
+// Options.Settle. With three JVMs on two processors, that takes minutes.
 func (t *Target) Settle(work func() error) error {
 	if !t.settles || t.Options.Small {
 		return work()
@@ -69,8 +70,8 @@ func repeatFor(d time.Duration, work func() error) error {
 	}
 }
 
-// Sync writes everything to the disk, so that what a series has prepared is not written while it
-// measures.
+// Sync runs sync(1), so that the kernel does not write back a benchmark's setup data during the
+// measurement.
 func (t *Target) Sync(ctx context.Context) error {
 	if t.Options.Small {
 		return nil

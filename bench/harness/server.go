@@ -20,9 +20,11 @@ type Config struct {
 	Extra []string // key=value lines for every server that reads Kafka's server.properties
 	Flush bool     // sync every write, for a server that cannot set that per topic
 	Java  []string // options for Apache Kafka, after those of its scripts
-	Login bool     // the server is started as a Login, under its own name
+	Login bool     // enable SCRAM, ACLs and quotas, but keep the server's name in reports
 
-	usualTimes bool   // the server is never paused and need not delete promptly, so timeouts and intervals have their defaults
+	// usualTimes keeps the default timeouts and intervals. It is for benchmarks that neither pause
+	// the server nor need it to delete files promptly.
+	usualTimes bool
 	debugAddr  string // where gregor's first node serves profiles; empty: nowhere
 }
 
@@ -61,7 +63,8 @@ func settles(s Server) bool {
 	return is
 }
 
-// unguarded returns the server inside a TLS or a Login, and any other as it is.
+// unguarded unwraps a server of type TLS or Login, and returns the underlying server. It returns
+// any other server unchanged.
 func unguarded(s Server) Server {
 	switch guarded := s.(type) {
 	case TLS:
@@ -84,7 +87,7 @@ type Instance interface {
 	Close() error
 }
 
-// Restarter is an instance that can be ended and started again on its data.
+// Restarter is a running server that can be stopped, and then restarted with its existing data.
 type Restarter interface {
 	Kill()                             // at once, as kill -9 does
 	Stop()                             // as a service manager does

@@ -9,7 +9,7 @@ import (
 
 // Line is a line of the table that compares a server with its peers: one figure of one case.
 type Line struct {
-	Text         string // what was done, for a reader who does not know the cases
+	Text         string // describes the benchmark to readers who do not know its name
 	Case, Figure string
 	Unit         string
 }
@@ -17,9 +17,9 @@ type Line struct {
 // Peer is a column of the table that compares a server with its peers.
 type Peer struct{ Server, Title string }
 
-// Ratios writes the table. It has the figure of a server, and how many times better it is than that
-// of each peer: above 1 the server is better, whether the figure is a rate or a time. Lines whose
-// case was not measured are left out.
+// Ratios formats a Markdown table that compares a server with its peers. Each row shows the
+// server's result, and its ratio to each peer's result. A ratio above 1 always means that the
+// server is better, for both rates and times. Cases that were not measured are omitted.
 func Ratios(lines []Line, cases []Outcome, server string, peers []Peer) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| | %s |", server)
@@ -46,8 +46,9 @@ func Ratios(lines []Line, cases []Outcome, server string, peers []Peer) string {
 	return b.String()
 }
 
-// SideBySide writes a table with the figures of a server and of one peer, and how many times better
-// the server's is. Lines that were not measured on the server are left out.
+// SideBySide formats a Markdown table with the results of a server and of one peer, and their
+// ratio. A ratio above 1 means that the server is better. Rows without a result for the server are
+// omitted.
 func SideBySide(lines []Line, cases []Outcome, server string, peer Peer) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| | %s | %s | ratio |\n|---|---:|---:|---:|\n", server, peer.Title)
@@ -83,8 +84,8 @@ func better(figure string, v, w float64) string {
 	return short(r)
 }
 
-// short formats v with at least two significant digits, and without a fraction from 10 on: 0.092,
-// 1.1, 24, 224,576.
+// short formats v with two significant digits if it is below 10 ("0.092", "1.1"). Larger values are
+// rounded to an integer, with thousands separators ("24", "224,576").
 func short(v float64) string {
 	switch {
 	case v < 1:

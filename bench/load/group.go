@@ -23,7 +23,7 @@ type Group struct {
 
 	mu      sync.Mutex
 	have    map[*member]assigned
-	changed chan struct{} // closed and replaced when have changes
+	changed chan struct{} // closed and replaced when a member's assignment changes
 	members []*member
 	wg      sync.WaitGroup
 	stop    context.CancelCauseFunc
@@ -42,8 +42,8 @@ func (g *Group) Start(ctx context.Context) {
 	g.have, g.changed = make(map[*member]assigned), make(chan struct{})
 }
 
-// Join adds members, all at once, and returns the time until every member of the group, old or new,
-// has its part of the partitions in one generation.
+// Join adds the given number of members at once, and returns the duration of the rebalance. The
+// rebalance ends when all members, old and new, have their assignments in the same generation.
 func (g *Group) Join(members int) (time.Duration, error) {
 	joining := make([]*member, members)
 	for i := range joining {
@@ -234,7 +234,7 @@ func (m *member) join() error {
 	return nil
 }
 
-// divide gives each member a run of partitions.
+// divide assigns a contiguous range of partitions to each member.
 func divide(members []string, topic string, partitions int) (all []kmsg.SyncGroupRequestGroupAssignment) {
 	slices.Sort(members)
 	for i, id := range members {

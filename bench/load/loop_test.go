@@ -35,8 +35,9 @@ func limited(t *testing.T, partitions int) []string {
 	return addrs
 }
 
-// Every reader gets every byte that a counted load wrote, whether the kernel throws them away or
-// not; large frames go out of a file, small ones do not.
+// The test produces a fixed number of batches, and checks that each reader counts all their bytes.
+// It covers readers that copy the data and readers that let the kernel discard it. It also covers
+// small requests, and large ones that use sendfile.
 func TestEveryByteIsCounted(t *testing.T) {
 	for _, size := range []int{100, 20_000} {
 		for _, discard := range []bool{false, true} {
@@ -64,7 +65,8 @@ func TestEveryByteIsCounted(t *testing.T) {
 	}
 }
 
-// A batch of another shape than was asked for would be miscounted: the reader says so.
+// The reader computes offsets on the assumption that all batches have the same size. It must return
+// an error if the offsets show that they do not.
 func TestBatchesOfTwoSizes(t *testing.T) {
 	s := shape{base: 10, bytes: 200, records: 5}
 	if next, err := s.after(450, 12); err != nil || next != 20 {
@@ -77,7 +79,8 @@ func TestBatchesOfTwoSizes(t *testing.T) {
 	}
 }
 
-// At a rate, what is due is sent when it is due, and each record's delivery is timed once.
+// At a fixed rate, the load generator must send exactly the scheduled requests, and record one
+// end-to-end latency for each record.
 func TestDelivery(t *testing.T) {
 	addrs := limited(t, 2)
 	var began, ended time.Time

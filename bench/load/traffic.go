@@ -10,13 +10,13 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Traffic is many idempotent producers at a fixed rate, and groups that read everything. A producer
-// keeps to one topic, and sends each batch of 2 KB to a random partition of it. Half of the
-// producers use lz4, and half zstd.
+// Traffic generates load with many idempotent producers at a fixed rate, and with consumer groups
+// that read all records. Each producer sends 2 KB batches to random partitions of one topic. Half
+// of the producers use lz4, and half zstd.
 //
-// A client library walks all its partitions for each fetch, on the processors that the servers
-// need. These clients only touch the partitions that have records, and neither compress nor
-// decompress while they run.
+// The clients are custom, so that they take little CPU time from the servers. A client library
+// would iterate over all its partitions for each fetch. These clients touch only the partitions
+// that have records, and neither compress nor decompress while they run.
 type Traffic struct {
 	Partitions []Partition
 	Producers  int
@@ -92,8 +92,9 @@ func (t *Traffic) During(perSecond int, work func() error) (Latencies, error) {
 	return t.ledger.take(), context.Cause(t.ctx)
 }
 
-// pace releases batches to the producers in turn, whatever the servers do. Latency counts from the
-// release: waiting for a full connection counts, and the lateness of Go's timers does not.
+// pace hands batches to the producers round-robin at a fixed rate, however slowly the servers
+// respond. Latency is measured from that handover. So it includes any wait for a busy connection,
+// but not the inaccuracy of Go's timers.
 func (t *Traffic) pace(ctx context.Context, every time.Duration) {
 	began := time.Now()
 	for i := 0; ctx.Err() == nil; i++ {

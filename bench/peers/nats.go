@@ -14,8 +14,8 @@ import (
 	"gregor/bench/peers/nats"
 )
 
-// natsKind is NATS JetStream. Fast is the same server with another way to publish, for batches
-// alone.
+// natsKind runs NATS JetStream. If the fast field is set, the server is the same, but the client
+// publishes in the nats.Fast mode, which supports only batches.
 type natsKind struct {
 	binary string
 	fast   bool
@@ -28,8 +28,9 @@ func (k natsKind) Name() string {
 	return "nats"
 }
 
-// Has implements harness.Chooser. The fast variant skips the cases in which it would not differ, or
-// would have to acknowledge single records.
+// Has reports whether this server runs a benchmark case. The nats-fast variant runs only the case
+// "large". The other cases either need an acknowledgement for each record, or would measure the
+// same as plain NATS.
 func (k natsKind) Has(c *harness.Case) bool {
 	if k.fast {
 		return c.Name == "large"

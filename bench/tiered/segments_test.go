@@ -19,14 +19,16 @@ import (
 const (
 	metadataPartitions = 50
 	probePartitions    = 20
-	segmentsEach       = 1000 // of an invented partition
+	segmentsEach       = 1000 // the number of segments per synthetic partition
 )
 
-// measureManySegments compares starts before and after the metadata of a million segments is
-// written. A start ends when a remote record of each partition of a small topic has been read. The
-// million belong to invented partitions without objects. Their records share the partitions of
-// __remote_log_metadata with those of the small topic, so the broker cannot serve it without
-// knowing them.
+// measureManySegments measures how the metadata of a million remote segments affects startup.
+// Startup counts as complete when a remote record has been read from each partition of a small
+// topic.
+//
+// The million segments are synthetic, and have no objects in the store. Their metadata is in the
+// same partitions of __remote_log_metadata as the small topic's. So the broker must load all of it
+// before it can serve that topic.
 func measureManySegments(t *testing.T, figures *table, s system) {
 	n := s.start(t)
 	n.remoteTopic(t, "probe", probePartitions, 1, 1<<20)
@@ -61,7 +63,8 @@ func (n *node) measureStarts(t *testing.T) (took, memory []float64) {
 	return took, memory
 }
 
-// measureStart returns the seconds of a start, and the most memory in MB from the first answer on.
+// measureStart restarts the node, and returns the seconds until remote records can be read. It also
+// returns the peak memory in MB, measured from the node's first response.
 func (n *node) measureStart(t *testing.T) (took, memory float64) {
 	began := time.Now()
 	n.Restart(t)
@@ -71,7 +74,8 @@ func (n *node) measureStart(t *testing.T) (took, memory float64) {
 	return time.Since(began).Seconds(), peak()
 }
 
-// inventSegments writes the start and the end of a copy for each segment of so many partitions.
+// inventSegments writes synthetic segments to __remote_log_metadata, for the given number of
+// partitions. Each segment gets a "copy started" and a "copy finished" record.
 func (n *node) inventSegments(t *testing.T, partitions int) {
 	topics, err := kadm.NewClient(n.client).ListTopics(t.Context(), "probe")
 	if err != nil {

@@ -22,20 +22,21 @@ var (
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
-// nodes is how many a large tree has, each with so many bytes.
+// The number of znodes in the large tree, the size of each znode, and the number of watchers.
 const (
 	nodes     = 100_000
 	nodeBytes = 100
 	watchers  = 1000
 )
 
-// column is a server.
+// column is a server under test. It has one column in the result table.
 type column struct {
 	name   string
 	server *zk.Server
 }
 
-// row is what was measured of both, in their order.
+// row is one line of the result table. It holds gregor's measurements, followed by Apache
+// ZooKeeper's.
 type row struct {
 	what    string
 	better  string // "more" or "less"
@@ -43,7 +44,7 @@ type row struct {
 	figures [2][]float64
 }
 
-// TestCompare measures both and prints a table.
+// TestCompare benchmarks gregor's ZooKeeper server and Apache ZooKeeper, and prints a table.
 func TestCompare(t *testing.T) {
 	if os.Getenv("GREGOR_COMPARE") == "" {
 		t.Skip("measures for minutes: make bench-zookeeper")
@@ -65,7 +66,7 @@ func TestCompare(t *testing.T) {
 		t.Log(r)
 	}
 	measure("start, empty", "less", "ms", *rounds, func(s *zk.Server) float64 { return restart(t, s) })
-	for _, c := range columns { // both have run in before anything is measured
+	for _, c := range columns { // warm up both servers
 		for range 2 {
 			creates(t, c.server, 16)
 			reads(t, c.server, 16)
@@ -94,7 +95,7 @@ func TestCompare(t *testing.T) {
 	measure(fmt.Sprintf("one change until %d watchers know", watchers),
 		"less", "ms", *rounds, func(s *zk.Server) float64 { return fanOut(t, s) })
 
-	// A tree of its own, since what was made until now would count.
+	// Start empty servers, so that the znodes created above do not distort the memory figures.
 	for i := range columns {
 		columns[i].server.Kill()
 		columns[i].server = zk.Start(t, zk.Options{Apache: i == 1, Heap: "512m", Fast: true, Extra: []string{"tickTime=2000"}})
@@ -165,7 +166,8 @@ func do(t *testing.T, c *zk.Conn, r zk.Request) {
 	}
 }
 
-// busy has clients with one request in flight each work for a while, and returns requests a second.
+// busy runs the given number of clients for a fixed time, and returns the requests per second. Each
+// client has one request in flight.
 func busy(t *testing.T, s *zk.Server, clients int, next func(client, n int) zk.Request) float64 {
 	conns := make([]*zk.Conn, clients)
 	for i := range conns {

@@ -1,9 +1,8 @@
-// Package zookeeper measures our ZooKeeper server beside Apache's in one run: each case on each
-// server in turn, several times over, since a machine that others use too is not the same from one
-// minute to the next. What is to be read are the ratios. Both servers sync every write before they
-// answer it.
+// Package zookeeper benchmarks gregor's ZooKeeper server against Apache ZooKeeper. The speed of a
+// shared machine varies, so each case alternates between the two servers several times. Rely on the
+// ratios rather than the absolute figures. Both servers sync every write before they answer it.
 //
 //	make bench-zookeeper
 //
-// It needs Java and Maven for Apache ZooKeeper.
+// Apache ZooKeeper needs Java and Maven.
 package zookeeper

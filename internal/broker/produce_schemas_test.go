@@ -18,8 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// testValidator refuses the value "garbage" at once, "unknown" after a catch-up, and "fresh" only
-// before the first. The test ends each catch-up.
+// testValidator is a fake schema validator. A catch-up stands for reading the latest schemas, and
+// blocks until the test completes it. The result depends on the record's value:
+//   - "garbage" is rejected immediately.
+//   - "unknown" is rejected after a catch-up.
+//   - "fresh" is accepted once a catch-up has completed.
 type testValidator struct {
 	checks   atomic.Int64
 	caughtUp atomic.Bool
@@ -67,7 +70,8 @@ func startValidating(t *testing.T) (*testBroker, *testValidator) {
 	return tb, tb.validateTopic()
 }
 
-// pipeline sends batches to topic t at once. expect checks their next answers.
+// pipeline sends one Produce request per batch to topic "t", without waiting for responses. The
+// returned function reads the next responses and compares their errors with its arguments.
 func (c *client) pipeline(batches ...[]byte) (expect func(...error)) {
 	var requests []kmsg.Request
 	for _, b := range batches {
@@ -200,7 +204,8 @@ func TestValidationCostsOtherTopicsNothing(t *testing.T) {
 	c := tb.dial()
 	frame, answer := c.Encode(produceRequest(12, "plain", 0, -1, batch("garbage"))), make([]byte, 1<<10)
 	allocations := math.Inf(1)
-	for range 300 { // see TestProduceAllocatesNothing
+	// Take the minimum, because pools drop objects at random under the race detector.
+	for range 300 {
 		allocations = min(allocations, testing.AllocsPerRun(1, func() { roundTripRaw(t, c.Net, frame, answer) }))
 	}
 	if allocations > 0 || v.checks.Load() > 0 {

@@ -25,7 +25,8 @@ func TestHelpNamesOnlyInstalledFiles(t *testing.T) {
 		lines := [][]string{{"--help"}}
 		if c.Name == "storage" {
 			lines = append(lines, []string{"format", "--help"}, []string{"info", "--help"}, []string{"format"}, nil)
-		} else if c.Name != "zookeeper-shell" { // it would take the word for an address
+		} else if c.Name != "zookeeper-shell" {
+			// zookeeper-shell is left out, because it would treat the option as a server address.
 			lines = append(lines, []string{"--no-such-option"})
 		}
 		for _, args := range lines {
@@ -38,11 +39,12 @@ func TestHelpNamesOnlyInstalledFiles(t *testing.T) {
 	}
 }
 
-// A string that names a file of the source checkout must pass through tool.Advice before it is
-// printed.
+// Scripts and sample files from the source tree may not be installed. Any message that names one
+// must go through tool.Advice, which adapts the name to the installation.
 func TestMessagesNameOnlyInstalledFiles(t *testing.T) {
 	files, texts := token.NewFileSet(), 0
-	never := regexp.MustCompile(`\b(bin/(kafka|zookeeper|gregor)|docs/)`) // tool.Advice does not fit these
+	// tool.Advice cannot rewrite these paths, so no message may contain them.
+	never := regexp.MustCompile(`\b(bin/(kafka|zookeeper|gregor)|docs/)`)
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Name() == "tutorial" { // it makes its own bin/ and config/
 			return fs.SkipDir
@@ -54,7 +56,8 @@ func TestMessagesNameOnlyInstalledFiles(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		// The doctor fits all its advice in one place.
+		// These files belong to `gregor doctor`, which applies tool.Advice to all its messages in
+		// one central place.
 		allFitted := strings.HasPrefix(d.Name(), "judge_") || d.Name() == "advice.go"
 		ast.PreorderStack(file, nil, func(n ast.Node, parents []ast.Node) bool {
 			if text, ok := n.(*ast.BasicLit); ok && namesFileOfClone(text.Value) {
@@ -73,7 +76,8 @@ func TestMessagesNameOnlyInstalledFiles(t *testing.T) {
 	}
 }
 
-// namesFileOfClone spares most texts the regular expression, which is slow.
+// namesFileOfClone reports whether text names a file that exists only in a source checkout. A cheap
+// substring test comes first, because the regular expression is slow.
 func namesFileOfClone(text string) bool {
 	mayMatch := strings.Contains(text, "/") || strings.Contains(text, ".sh") || strings.Contains(text, ".md")
 	return mayMatch && ofClone.MatchString(text)
@@ -98,7 +102,8 @@ func fits(n ast.Node) bool {
 	return ok && regexp.MustCompile(`(?i)^(Advice|ScriptPath|About|Examples|\w*Usage)$`).MatchString(name.Name)
 }
 
-// TestScriptsAreInBin: packages get their links from bin/, and `gregor links` from the table.
+// The files in bin/ must match the list that Scripts returns. Release packages take their script
+// names from bin/, while `gregor links` takes them from that list.
 func TestScriptsAreInBin(t *testing.T) {
 	t.Chdir("../../bin")
 	files, err := filepath.Glob("*-*")

@@ -40,7 +40,8 @@ func TestEveryCommandHelps(t *testing.T) {
 	}
 }
 
-// Tutorials from before Kafka 3.0 name ZooKeeper to the tools.
+// Tutorials from before Kafka 3.0 pass --zookeeper to the tools. The error must suggest
+// --bootstrap-server instead.
 func TestZooKeeperOptionSuggestsBootstrapServer(t *testing.T) {
 	code, _, stderr := tooltest.Run(t, topics.Command(), "", "--zookeeper", "localhost:2181", "--list")
 	if code != 1 || !strings.HasPrefix(stderr, "zookeeper is not a recognized option (the tools ask the brokers: use --bootstrap-server") {

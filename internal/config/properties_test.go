@@ -29,7 +29,8 @@ func TestPropertiesFilesAreReadAsInJava(t *testing.T) {
 	}
 }
 
-// Blanks around a value are part of it in the file, but not in the value of a typed key.
+// Whitespace around the value of a known setting is trimmed. The value of an unknown key, such as a
+// plug-in's, is kept as it is.
 func TestTypedValuesAreTrimmed(t *testing.T) {
 	v := parse(t, map[string]string{
 		"log.dirs": " /a , /b\t", "broker.rack": "r1 ", "num.partitions": "3 \f", "compression.type": "zstd  ", "plugin.separator": ", ",

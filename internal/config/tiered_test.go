@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// withStore returns the properties of a broker with a store, and more.
+// withStore returns broker properties that configure a remote store, plus the given properties.
 func withStore(more map[string]string) map[string]string {
 	props := map[string]string{StoreURLKey: "s3://bucket/prefix"}
 	maps.Copy(props, more)

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestTextsFitIntoReplies: the error quotes the request, which alone has the maximum length.
+// An error message quotes a value from the request, and that value alone fills a protocol string.
+// The message must be truncated to fit, and must remain valid UTF-8.
 func TestTextsFitIntoReplies(t *testing.T) {
 	for _, quoted := range []string{strings.Repeat("x", 1<<15-1), strings.Repeat("\u00e9", 1<<14), strings.Repeat("\u4e16", 1<<20)} {
 		var code int16
@@ -52,8 +53,8 @@ func TestCreateTopicsStopsEarly(t *testing.T) {
 	}
 }
 
-// TestAlteringManyConfigsTakesLinearTime changes so many keys that the test only ends if the cost
-// is linear. They are more than one request may change.
+// The request changes more keys than one request is allowed to. The controller must reject it in
+// linear time. Under `make soak` it has 100,000 keys, so that a quadratic algorithm would time out.
 func TestAlteringManyConfigsTakesLinearTime(t *testing.T) {
 	s := newScenario(t, nil)
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()

@@ -6,7 +6,8 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// logOfEpochs returns the report of a log with these epochs, the newest first.
+// logOfEpochs returns what a broker reports to the controller about a log with the given end offset
+// and leader epochs. List the newest epoch first.
 func logOfEpochs(end int64, epochs ...logreport.EpochStart) logreport.Log {
 	l := logWith(epochs[0].Epoch, end)
 	l.Epochs = logreport.NoEpochs()
@@ -14,8 +15,9 @@ func logOfEpochs(end int64, epochs ...logreport.EpochStart) logreport.Log {
 	return l
 }
 
-// Broker 4 leads last, in epoch 3, and may have committed its 13 records of epoch 0 without writing
-// one of its own. A log with a later epoch wins only if it may have these records too.
+// Broker 4 is the last leader, in epoch 3. It wrote nothing in that epoch, but may have committed
+// its 13 records from epoch 0. Broker 2 has records from an epoch after 0. Broker 2 must be elected
+// only if its log may contain those 13 records too.
 func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
 	from := func(epoch int32, offset int64) logreport.EpochStart {
 		return logreport.EpochStart{Epoch: epoch, Offset: offset}
@@ -59,8 +61,9 @@ func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
 	}
 }
 
-// The log of broker 3 begins its later epoch after the last leader's end. But it has epoch 0 where
-// that leader has epoch 1.
+// Broker 4, the last leader, ends at offset 13 in epoch 1. Broker 3's log looks like a
+// continuation, because it starts epoch 2 at offset 15. But it has epoch 0 where broker 4 has epoch
+// 1, so it has diverged. Broker 4 must be elected.
 func TestLastLeaderOverrulesALogThatDiffersInAnEarlierEpoch(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3, 4)
@@ -72,8 +75,9 @@ func TestLastLeaderOverrulesALogThatDiffersInAnEarlierEpoch(t *testing.T) {
 	})
 }
 
-// With a replica that sends no reports, a last leader stays in the record although it has lost its
-// last records.
+// Broker 4 was the last leader, and has lost the end of its log. The metadata still names it as the
+// last leader, because broker 1 does not report its log to the controller. Broker 3's log starts
+// after the end of broker 4's log and has the committed records, so broker 3 must be elected.
 func TestLastLeaderDoesNotOverruleALogThatStartsAfterItsEnd(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.silent = []int32{1}

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// hungPublisher blocks at each image but its first, until resume is closed.
+// hungPublisher accepts the first metadata image. It blocks on any later image until the resume
+// channel is closed.
 type hungPublisher struct {
 	publications
 	resume chan struct{}

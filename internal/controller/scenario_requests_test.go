@@ -39,7 +39,8 @@ func (s *scenario) registration(d *datadriven.TestData) kmsg.Request {
 			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
 		})
 	}
-	if flagged(d, "schemas") || flagged(d, "protection") { // the lines are properties of the broker
+	// With these flags, the command's input lines are the broker's properties.
+	if flagged(d, "schemas") || flagged(d, "protection") {
 		broker, _, err := config.ParseBroker(pairs(d.Input))
 		if err != nil {
 			panic(err)
@@ -83,8 +84,9 @@ func (s *scenario) heartbeat(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// createTopic reads name=, partitions=, replicas= and, in the lines, `0: 1,2` for an assignment and
-// `k=v` for configurations. A semicolon in name separates several topics.
+// createTopic builds a CreateTopics request from a test file command with the arguments name,
+// partitions and replicas. Several names can be separated by semicolons. Each input line is a
+// replica assignment (`0: 1,2`) or a topic setting (`k=v`).
 func (s *scenario) createTopic(d *datadriven.TestData) kmsg.Request {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -141,8 +143,9 @@ func createPartitionsOf(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// alterConfigOf reads lines `set k v`, `delete k`, `append k v`, `subtract k v`; with legacy, lines
-// `k v`.
+// alterConfigOf builds an IncrementalAlterConfigs request from input lines of the form `set k v`,
+// `delete k`, `append k v` or `subtract k v`. If the command has the flag "legacy", it builds an
+// AlterConfigs request from lines of the form `k v`.
 func alterConfigOf(d *datadriven.TestData) kmsg.Request {
 	kind, name := kmsg.ConfigResourceType(number(d, "kind", int64(metadata.TopicConfig))), text(d, "name", "")
 	if flagged(d, "legacy") {
@@ -222,8 +225,9 @@ func (s *scenario) assignDirOf(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// quotaOf reads user=, client=, ip= (default: "<default>") and lines `key value`, or `key` to
-// remove a quota.
+// quotaOf builds an AlterClientQuotas request. The command's arguments user, client-id and ip name
+// the entity, and the value "default" selects the default entity. An input line `key value` sets a
+// quota, and a line `key` removes it.
 func quotaOf(d *datadriven.TestData) kmsg.Request {
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	req.Version = 1
@@ -267,7 +271,8 @@ func reassignOf(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// cluster registers and unfences brokers=(1,2,3) without printing the records.
+// cluster registers and unfences the brokers in the command's argument, such as brokers=(1,2,3). It
+// does not print the resulting metadata records.
 func (s *scenario) cluster(t *testing.T, d *datadriven.TestData) string {
 	for _, id := range numbers(d, "brokers") {
 		args := &datadriven.TestData{CmdArgs: []datadriven.CmdArg{{Key: "id", Vals: []string{strconv.Itoa(int(id))}}}}

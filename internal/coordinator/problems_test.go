@@ -53,7 +53,7 @@ func TestLogThatCannotBeLoadedIsAProblemUntilItIsRepairedOrMovesAway(t *testing.
 	}
 }
 
-// findingSum has a problem while its total is odd.
+// findingSum is a test state machine that reports a health problem while its total is odd.
 type findingSum struct{ *sum }
 
 func (m findingSum) Problems() []health.Problem {

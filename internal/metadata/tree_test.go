@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Each version of a tree has what a plain map had at that time, whatever later owners have done.
+// The tree is copy-on-write. Each version must keep the same contents as a plain map that received
+// the same changes, even after later versions are modified.
 func TestTreeIsASortedMapWithVersions(t *testing.T) {
 	keys := rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 'a', 0xff}), 0, 4), func(b []byte) string { return string(b) })
 	rapid.Check(t, func(t *rapid.T) {

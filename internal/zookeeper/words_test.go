@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestFourLetterWordsMatchApaches compares the answers with those of Apache ZooKeeper 3.8.4, but
-// for figures that differ from run to run.
+// The responses to four-letter commands must match those of Apache ZooKeeper 3.8.4, except for
+// numbers that vary between runs.
 func TestFourLetterWordsMatchApaches(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)
@@ -69,8 +69,8 @@ func TestFourLetterWordsMatchApaches(t *testing.T) {
 	}
 }
 
-// TestWhitelistLimitsFourLetterWords answers srvr alone unless the configuration names more. A
-// client may end its half of the connection before it reads, as netcat does.
+// The server must execute only srvr and the whitelisted four-letter commands. It must also answer a
+// client that half-closes the connection before reading, as netcat does.
 func TestWhitelistLimitsFourLetterWords(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.Whitelist = []string{"ruok"} })
 	for word, want := range map[string]string{

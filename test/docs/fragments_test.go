@@ -20,8 +20,8 @@ var (
 	makeCall   = regexp.MustCompile(`(?:^|&& |sudo )make ([a-z][\w-]*)`)
 )
 
-// TestFragments: the tools, subcommands, options and targets of make exist also in those commands
-// that no test runs.
+// TestFragments covers the commands in the docs that no test executes. It checks that the tools,
+// subcommands, options and make targets that they name exist.
 func TestFragments(t *testing.T) {
 	makefile, checked := page.Read(t, "Makefile")+page.Read(t, "bench/bench.mk"), 0
 	for name, commands := range manual(t) {
@@ -48,8 +48,8 @@ func TestFragments(t *testing.T) {
 	}
 }
 
-// unknownWords returns the name of a tool that does not exist, or else the subcommand and the
-// options that its help lacks.
+// unknownWords returns the subcommand or options in args that the tool's help does not mention. If
+// the tool itself does not exist, it returns the tool's name.
 func unknownWords(t *testing.T, name string, args []string) (unknown []string) {
 	command, exists := tool.Lookup(append(cli.ServerCommands(nil), cli.Commands()...), name)
 	switch {

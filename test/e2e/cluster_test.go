@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// failoverBound is how long it may take from kill -9 of a leader to the first new acknowledgement.
-// What is aimed at is below one second. The soak checks it.
+// failoverBound limits the time from kill -9 of a leader to the next acknowledged write. The design
+// target is below one second. Only `make soak` enforces the limit.
 const failoverBound = 5 * time.Second
 
 // endlessBrokerSession is for tests that show that nobody waits until a session expires: such a
@@ -51,7 +51,8 @@ func TestClusterFromEmptyDirectories(t *testing.T) {
 	}
 	for i, s := range c.Nodes {
 		var topics kadm.TopicDetails
-		kit.Retry(t, func() (err error) { // a node hears of a topic a little after the one that it was made through
+		// Retry, because a new topic takes a moment to reach the other nodes' metadata.
+		kit.Retry(t, func() (err error) {
 			topics, err = kadm.NewClient(kit.Client(t, s.Addr)).ListTopics(kit.Context(t))
 			if err == nil && len(topics.Names()) != 3 {
 				err = fmt.Errorf("node %d lists %v: %w", i+1, topics.Names(), kerr.UnknownTopicOrPartition)
@@ -68,9 +69,9 @@ func TestClusterFromEmptyDirectories(t *testing.T) {
 	}
 }
 
-// TestFailover kills the leader of a partition and measures how long nothing is acknowledged: a
-// node that is only a leader, then the active controller, then every node in turn. What was
-// acknowledged is there afterwards, once.
+// TestFailover kills a partition leader, and measures the time until writes are acknowledged again.
+// It first kills a node that is not the active controller, then the active controller, then each
+// node in turn. Afterwards, each acknowledged record must exist exactly once.
 func TestFailover(t *testing.T) {
 	parallelInGate(t)
 	partitions := kit.Size[int32](30, 1000)
@@ -167,7 +168,8 @@ func ledBy(t *testing.T, adm *kadm.Client, topic string, node int32) (partition 
 	return partition
 }
 
-// awaitInSync returns when every partition has so many replicas in sync.
+// awaitInSync waits until every partition of the topic has at least the given number of in-sync
+// replicas.
 func awaitInSync(t *testing.T, adm *kadm.Client, topic string, replicas int) {
 	t.Helper()
 	ctx := kit.Context(t)

@@ -68,12 +68,13 @@ func restart(t *testing.T, s *kit.Server) (log func() string) {
 	return func() string { return s.Log()[earlier:] }
 }
 
-// damageDone is what is done to a file of a broker that is not running, and how its process ended.
+// damageDone is a test case. It says whether the broker is killed or stopped cleanly, and where one
+// of its segment files is then corrupted.
 type damageDone struct {
 	name   string
 	killed bool
 	active bool                        // the segment that is appended to
-	place  func(batches []int64) int64 // in the file
+	place  func(batches []int64) int64 // chooses the file position to corrupt
 }
 
 var damages = []damageDone{
@@ -84,9 +85,9 @@ var damages = []damageDone{
 	{"end of what was flushed", false, true, func(at []int64) int64 { return at[len(at)-1] + 16 }},
 }
 
-// TestDamageAtTheStart: bits flip in segments of a broker that does not run, where its start reads
-// them. The replica is not whole and serves nobody until it is repaired from another one; then it
-// is in sync again, all records are there, and gregor check agrees.
+// TestDamageAtTheStart flips bits in a stopped broker's segments, at positions that the broker
+// reads during startup. The damaged replica must not serve until it has been repaired from another
+// replica. It must then rejoin the ISR with all records, and pass `gregor check`.
 func TestDamageAtTheStart(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "unclean.leader.election.enable=false")
@@ -96,7 +97,7 @@ func TestDamageAtTheStart(t *testing.T) {
 func damageAtTheStart(t *testing.T, c *kit.Cluster, damages []damageDone) {
 	h := newHeavyTopic(t, c)
 	for i, d := range damages {
-		h.produce(16) // the active segment has some
+		h.produce(16) // so that the active segment is not empty
 		id := h.leader()
 		if i%2 == 1 {
 			id = id%3 + 1
@@ -130,9 +131,10 @@ func damageAtTheStart(t *testing.T, c *kit.Cluster, damages []damageDone) {
 	h.checkFiles()
 }
 
-// TestDamageAtTheStartOfTheOnlyReplica: the replica stays offline, with the place and a way out,
-// start after start; the rest of the broker goes on, and with the bit flipped back everything is
-// there.
+// TestDamageAtTheStartOfTheOnlyReplica flips a bit in a partition's only replica while the broker
+// is stopped. On every start, the replica must stay offline, and the broker must log where the
+// damage is and how it can be repaired. Other partitions must keep working. After the bit is
+// restored, all records must be readable.
 func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("a broker of ours")
@@ -153,7 +155,7 @@ func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 	at, _ := batchesOf(t, path)
 	bad := at[len(at)-1] + 16
 	flipAt(t, path, bad)
-	for range 2 { // the second one must not take it for a torn tail
+	for range 2 { // the second start must not mistake the damage for a torn write
 		log := restart(t, s)
 		kit.Produce(t, cl, &kgo.Record{Topic: "other", Value: []byte("v")})
 		if err := s.Stop(); err != nil {

@@ -48,7 +48,8 @@ func TestEmbedded(t *testing.T) {
 			kit.AtMost(t, "the end of a broker", time.Since(start), 3*time.Second)
 		}
 	}
-	// Goroutines of the brokers; clients of this test may still be on their way out.
+	// Check that no broker goroutine is left. Ignore other goroutines, because the test's clients
+	// may still be shutting down.
 	stacks := make([]byte, 1<<20)
 	kit.Eventually(t, func() error {
 		for stack := range strings.SplitSeq(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {

@@ -24,9 +24,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestBadInput sends what no client should, on connections of its own, while a well-behaved
-// producer and consumer work on: they must not notice, the process must not end, and its memory
-// must stay within bounds.
+// TestBadInput sends malformed requests while a normal producer and consumer run on other
+// connections. Those clients must be unaffected. The broker must keep running, and its memory use
+// must stay bounded.
 func TestBadInput(t *testing.T) {
 	parallelInGate(t)
 	s := kit.Start(t, kit.Options{Extra: []string{"queued.max.request.bytes=134217728"}})
@@ -71,8 +71,8 @@ func (b *bystander) OnBrokerDisconnect(kgo.BrokerMetadata, net.Conn) { b.broken.
 func standBy(t *testing.T, addr string) *bystander {
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &bystander{cancel: cancel}
-	// The client itself closes connections that it has not used for 20 s, which a slow machine gets
-	// to see.
+	// Raise the idle timeout. By default the client closes a connection after 20 idle seconds,
+	// which can happen on a slow machine and would count as a broken connection.
 	c := kit.Client(t, addr, kgo.ConsumeTopics("calm"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithHooks(b),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.ConnIdleTimeout(15*time.Minute))
 	b.done.Go(func() {
@@ -193,7 +193,8 @@ func mutatedRequests(t *testing.T, s *kit.Server) {
 	var mutants [][]byte
 	for key := int16(0); key <= kmsg.MaxKey; key++ {
 		request := kmsg.RequestForKey(key)
-		if request == nil || key == int16(kmsg.UnregisterBroker) { // which might name the broker
+		// Skip UnregisterBroker, because a mutated request could unregister the broker under test.
+		if request == nil || key == int16(kmsg.UnregisterBroker) {
 			continue
 		}
 		for version := int16(0); version <= request.MaxVersion(); version++ {
@@ -216,8 +217,8 @@ func mutatedRequests(t *testing.T, s *kit.Server) {
 			}
 		}
 	}
-	// An answer, the end of the connection, or (of what waits, as a join does) nothing for a while:
-	// all is well.
+	// The broker may respond or close the connection. It may also stay silent for a while, because
+	// requests such as JoinGroup block.
 	work := make(chan []byte)
 	var workers sync.WaitGroup
 	for range 16 {
@@ -243,7 +244,7 @@ func mutatedRequests(t *testing.T, s *kit.Server) {
 	t.Logf("%d mutants", len(mutants))
 }
 
-// lyingCounts says that there are two thousand million elements, in requests of some bytes.
+// lyingCounts sends tiny requests whose length fields announce billions of elements.
 func lyingCounts(t *testing.T, s *kit.Server) {
 	many := []byte{0x7f, 0xff, 0xff, 0xff}
 	compactMany := []byte{0xff, 0xff, 0xff, 0xff, 0x0f}
@@ -275,11 +276,11 @@ func lyingCounts(t *testing.T, s *kit.Server) {
 	}
 }
 
-// badBatches produces batches that are not what they say. Each is refused, and nothing of it is in
-// the log.
+// badBatches produces malformed record batches. The broker must reject each one without appending
+// anything.
 func badBatches(t *testing.T, s *kit.Server) {
 	good := batch(1, 0, recordBytes("k", "v"))
-	edit := func(at int, to ...byte) []byte { // under a checksum that is right again
+	edit := func(at int, to ...byte) []byte { // overwrites bytes and fixes the checksum
 		b := bytes.Clone(good)
 		copy(b[at:], to)
 		binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
@@ -309,7 +310,8 @@ func badBatches(t *testing.T, s *kit.Server) {
 		"bytes after the last record": batch(1, 0, append(recordBytes("k", "v"), 1, 2, 3)),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := kit.Client(t, s.Addr, kgo.RequestTimeoutOverhead(15*time.Minute)) // else no answer would count as a refusal
+			// Use a long timeout, so that a client-side timeout is not mistaken for a rejection.
+			c := kit.Client(t, s.Addr, kgo.RequestTimeoutOverhead(15*time.Minute))
 			request := kmsg.NewPtrProduceRequest()
 			request.Acks, request.TimeoutMillis = -1, 5000
 			topic, partition := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
@@ -322,7 +324,7 @@ func badBatches(t *testing.T, s *kit.Server) {
 				t.Fatal("no answer")
 			}
 			if err != nil {
-				return // the connection was closed: a refusal as well
+				return // closing the connection also counts as a rejection
 			}
 			code := response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
 			if code == 0 {
@@ -337,7 +339,7 @@ func badBatches(t *testing.T, s *kit.Server) {
 	}
 }
 
-// versioned keeps a request at the last version that names topics.
+// versioned limits a Produce request to version 8, which identifies topics by name.
 func versioned(r *kmsg.ProduceRequest) kmsg.Request { return &produceV8{r} }
 
 type produceV8 struct{ *kmsg.ProduceRequest }
@@ -369,8 +371,8 @@ func batch(count int32, attributes int16, records []byte) []byte {
 	return b
 }
 
-// bomb is gzip of so many zeros. It repeats the blocks of one megabyte, which is far cheaper than
-// to compress them all.
+// bomb returns a gzip stream that decompresses to the given number of zero bytes. To save time, it
+// compresses one megabyte and repeats the result.
 func bomb(t *testing.T, size int) []byte {
 	t.Helper()
 	zeros := make([]byte, 1<<20)
@@ -405,8 +407,8 @@ func unknownKeys(t *testing.T, s *kit.Server) {
 		c.Write(kit.Frame(append(header(0, version, 1, true), 0)...))
 		closed(t, c, fmt.Sprintf("Produce in version %d", version))
 	}
-	// ApiVersions in a version to come is answered in version 0, with what there is, and the
-	// connection lives on.
+	// An ApiVersions request with an unknown version must get a version 0 response that lists the
+	// supported versions. The connection must stay open.
 	c := kit.Dial(t, s.Addr).Net
 	for range 2 {
 		c.Write(kit.Frame(append(header(18, 99, 5, true), 1, 1, 0)...))
@@ -427,8 +429,8 @@ func unknownKeys(t *testing.T, s *kit.Server) {
 	}
 }
 
-// slowSenders claim large requests and send little of them: what they claim must not be taken from
-// memory.
+// slowSenders opens connections that announce a large request but send only its header. The broker
+// must not allocate the announced size.
 func slowSenders(t *testing.T, s *kit.Server) {
 	before := s.ResidentBytes()
 	var conns []net.Conn
@@ -447,9 +449,10 @@ func slowSenders(t *testing.T, s *kit.Server) {
 		}
 	}()
 	if kit.Apache() {
-		return // it keeps memory for what is claimed, and others wait
+		// Kafka allocates the full announced size of each request, which blocks other clients.
+		return
 	}
-	// A slow one, byte by byte, is served all the same.
+	// A client that sends its request one byte at a time must still be served.
 	slow := kit.Dial(t, s.Addr).Net
 	for _, b := range kit.Frame(append(header(18, 3, 9, true), 2, 'a', 2, 'b', 0)...) {
 		if _, err := slow.Write([]byte{b}); err != nil {

@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// fakeGo stands for the go command: it says what `go build -v` says, and its binary says that it
-// runs. With FAIL set the build fails.
+// fakeGo is a fake go command. It prints progress like `go build -v`, and writes a program that
+// echoes its arguments. It fails if $FAIL is set.
 const fakeGo = `#!/bin/sh
 while [ "$1" != -o ]; do shift; done
 echo "go: downloading example.org/library v1.0.0" >&2
@@ -26,8 +26,9 @@ printf '#!/bin/sh\necho "built runs with $*"\n' >"$2"
 chmod +x "$2"
 `
 
-// TestLauncher: bin/gregor builds a missing binary and shows how far it is, passes errors on, and
-// runs an older binary for somebody who may not write to the checkout.
+// TestLauncher checks the bin/gregor script. If the binary is missing, the script must build it,
+// show progress, and report errors. If the user cannot write to the checkout, the script must run
+// the existing binary even if it is outdated.
 func TestLauncher(t *testing.T) {
 	root, err := os.MkdirTemp("", "launcher") // not t.TempDir, which others may not enter
 	if err != nil {

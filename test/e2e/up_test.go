@@ -42,8 +42,8 @@ func interrupt(t *testing.T, p *kit.Process, limit time.Duration) {
 	kit.AtMost(t, "the end after Ctrl-C", time.Since(began), limit)
 }
 
-// TestUpCluster is three brokers in one terminal: their status, one that is killed and started
-// again by hand, and Ctrl-C.
+// TestUpCluster runs `gregor up` with three brokers. It checks the status output, kills one broker
+// and restarts it manually, and stops the cluster with Ctrl-C.
 func TestUpCluster(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -76,8 +76,8 @@ func TestUpCluster(t *testing.T) {
 		t.Errorf("a second start is not refused before it changes the files: %s", r.Stderr)
 	}
 
-	// By its id; but ids of other brokers of this machine may be the same, so not by
-	// kafka-server-stop.
+	// Kill broker 2 by its process id. kafka-server-stop could also stop brokers of other tests on
+	// this machine that have the same node id.
 	file := filepath.Join(data, "broker-2.properties")
 	pid := regexp.MustCompile(`(?m)^(\d+)$`).FindString(run(t, "pgrep", "-f", "server-start "+file))
 	if pid == "" {
@@ -99,8 +99,9 @@ func TestUpCluster(t *testing.T) {
 	}
 }
 
-// TestUpSecured is a secured cluster from nothing, twice: only who logs in is served, only on this
-// machine, and the password is in no log and no command line.
+// TestUpSecured creates a cluster with `gregor up --secure`, and then restarts it without the flag.
+// Both times the cluster must serve only authenticated clients on this machine. The password must
+// not appear in any log or command line.
 func TestUpSecured(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -158,8 +159,8 @@ func onlyHere(t *testing.T, addr string) {
 	}
 }
 
-// TestUpClusterEndsWithItsParent: brokers do not outlive an up that was killed. They stop cleanly,
-// although nobody reads their logs.
+// When `gregor up` is killed, its brokers must shut down cleanly, even though no process reads
+// their log output any more.
 func TestUpClusterEndsWithItsParent(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {

@@ -14,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestUpTiered moves records into the store of gregor up --tiered. A start that forgets the option
-// is refused, and loses nothing. A link to the data has the same store, and renamed data gets a
-// copy of it.
+// TestUpTiered moves records into the remote store that `gregor up --tiered` creates. It then
+// restarts in three ways:
+//   - Without --tiered, the start fails and no data is lost.
+//   - Through a symlink to the data directory, the same store is used.
+//   - After the data directory is renamed, it gets its own copy of the store.
 func TestUpTiered(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -71,8 +73,9 @@ func TestUpTiered(t *testing.T) {
 	kit.SameRecords(t, sent, kit.ReadPartition(t, addr, "t", 0, 3))
 }
 
-// A copy goes on tiering although its original has run since, and a later copy does not get the
-// store that the first has left.
+// The data directory of `gregor up --tiered` is copied. The copy must be able to upload segments,
+// even if the original has run in the meantime. The copy is then replaced by a fresh one, which
+// must not reuse the first copy's remote store.
 func TestACopyOfUpOwnsItsStore(t *testing.T) {
 	u := newTerminal(t)
 	tier := func(data string, end int64) {

@@ -1,14 +1,14 @@
-// Package interop holds the tests that put this project beside Apache Kafka and librdkafka: their
-// tools and clients on our broker, our tools' output beside theirs, and data directories that
-// change hands. They need Java, Maven and kcat, and run with `make interop` only.
+// Package interop tests gregor against Apache Kafka and librdkafka. It runs their tools and clients
+// against gregor, compares the output of gregor's tools with Kafka's, and starts each broker on the
+// other's data directory. The tests need Java, Maven and kcat, and run only with `make interop`.
 //
-// The gate has each kind of comparison once. The soak (GREGOR_SOAK=1) adds the long variants, more
-// rounds, and second directions.
+// A normal run does each kind of comparison once. GREGOR_SOAK=1 adds long variants, more rounds,
+// and variants in which gregor and Kafka swap roles.
 //
-// Two variables choose what is compared, to find out on which side a difference is:
-//
-//	GREGOR_TARGET=apache  the broker is Apache Kafka
-//	GREGOR_TOOLS=apache   the tools called ours are Apache Kafka's: then every difference is one of the suite's own making
+// Two environment variables help to find out which side causes a difference:
+//   - GREGOR_TARGET=apache replaces gregor's broker with Apache Kafka.
+//   - GREGOR_TOOLS=apache replaces gregor's tools with Kafka's. Any remaining difference is then a
+//     fault of the tests.
 package interop
 
 import (

@@ -52,7 +52,8 @@ func TestKcat(t *testing.T) {
 		t.Errorf("kcat -Q printed %q", got)
 	}
 
-	// A balanced group: what one run has committed, the next does not print again.
+	// Run kcat twice in a consumer group. The second run must resume at the offsets that the first
+	// committed.
 	group := []string{"-X", "auto.offset.reset=earliest", "-f", `%s\n`, "-c", "3", "-G", "kcat-group", "kcat"}
 	first := strings.Split(strings.TrimSpace(kcat(t, s, "", group...)), "\n")
 	second := strings.Split(strings.TrimSuffix(kcat(t, s, "", group...), "\n"), "\n")
@@ -60,7 +61,7 @@ func TestKcat(t *testing.T) {
 		t.Errorf("kcat -G printed first %q, then %q", first, second)
 	}
 
-	// Idempotent, many records, then counted.
+	// Produce many records with idempotence, and check that all of them come back in order.
 	var lines strings.Builder
 	for i := range 20000 {
 		fmt.Fprintf(&lines, "%d\n", i)
@@ -76,7 +77,7 @@ func kcat(t *testing.T, s *kit.Server, stdin string, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
-	// -q: no word about an end of a partition among the errors.
+	// -q keeps kcat's end-of-partition messages out of stderr.
 	cmd := exec.CommandContext(ctx, "kcat", append([]string{"-b", s.Addr, "-q", "-m", "50"}, args...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 	if err := cmd.Run(); err != nil {

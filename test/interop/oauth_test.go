@@ -25,8 +25,8 @@ const (
 	oauthLogin = "sasl.jaas.config=" + javaOAuth + "OAuthBearerLoginModule required"
 )
 
-// identityProvider gives tokens of alice to a client with the right secret, and has the keys to
-// check them.
+// identityProvider starts an OAuth server and returns its URL. /token issues tokens for alice if
+// the client secret is correct, and /keys serves the public key.
 func identityProvider(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -62,8 +62,8 @@ func identityProvider(t *testing.T) string {
 	return s.URL
 }
 
-// TestTokenLogins has Apache Kafka's tools and ours log in with tokens: of an identity provider,
-// without a signature, and delegation tokens.
+// TestTokenLogins logs in with both Apache Kafka's tools and gregor's. It uses three kinds of
+// token: OAuth tokens signed by an identity provider, unsigned OAuth tokens, and delegation tokens.
 func TestTokenLogins(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)

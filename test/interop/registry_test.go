@@ -32,7 +32,7 @@ func startRegistryBroker(t *testing.T) registryBroker {
 	return registryBroker{t, s.Addr, url}
 }
 
-// runClient runs a program of the directory registry.
+// runClient runs one of the client programs in test/interop/registry.
 func (b registryBroker) runClient(env []string, interpreter, program, action string) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), 3*kit.Patience)
@@ -61,8 +61,8 @@ func (b registryBroker) echo(format, topic, want string, properties ...string) {
 	}
 }
 
-// Confluent's serializers and the console tools read each other's records, with references, and
-// with the schema's name before the data or in a header.
+// Confluent's Python serializers and the console tools must read each other's records. The schemas
+// use references. The schema id is tested both as a prefix of the value and in a record header.
 func TestRegistryWithPython(t *testing.T) {
 	t.Parallel()
 	python := pythonWith(t, "confluent-kafka", "2.16.2", "--requirement", "registry/requirements.txt")
@@ -81,8 +81,8 @@ func TestRegistryWithPython(t *testing.T) {
 	b.runClient(nil, python, "serializers.py", "read")
 }
 
-// KafkaJS and the console tools read each other's records. Its Protobuf lacks the indexes of
-// Confluent's format, so only it reads that.
+// KafkaJS and the console tools must read each other's records. Protobuf is the exception: KafkaJS
+// omits the message indexes of Confluent's wire format, so only KafkaJS reads those records back.
 func TestRegistryWithJavaScript(t *testing.T) {
 	t.Parallel()
 	env := []string{"NODE_PATH=" + nodeModules(t)}
@@ -122,8 +122,8 @@ func succeed(t *testing.T, err error) {
 	}
 }
 
-// franz-go's client takes a subject through its life, and frames a record as the console producer
-// does.
+// The test uses franz-go's schema registry client for the whole life cycle of a subject. It also
+// checks that franz-go encodes a record in the same wire format as the console producer.
 func TestRegistryWithFranzGo(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// securedFiles are the files of gregor secure for node 1, a broker and controller, and node 2, a
-// broker.
+// securedFiles holds the files that `gregor secure` generates for two nodes. Node 1 is both broker
+// and controller, and node 2 is only a broker.
 type securedFiles struct {
 	t   *testing.T
 	dir string
@@ -64,14 +64,16 @@ func (f securedFiles) asAdmin(s *kit.Server, tool, args string) string {
 		"--command-config", filepath.Join(f.dir, "clients", "admin.properties"))...)
 }
 
-// TestSecuredMixedCluster is TestMixedCluster with the files of gregor secure. The controller must
-// know for whom the other program's broker forwards a request.
+// TestSecuredMixedCluster runs one gregor node and one Apache Kafka node, both configured by
+// `gregor secure`. When the broker forwards a request, the controller must authorize it for the
+// original client's principal.
 func TestSecuredMixedCluster(t *testing.T) {
 	t.Parallel()
 	for name, theirs := range map[string]bool{"our controller": false, "Apache Kafka's controller": true} {
 		t.Run(name, func(t *testing.T) {
 			if !theirs {
-				kit.SoakOnly(t) // the gate has our controller in TestKerberosBetweenNodes
+				// In a normal run, TestKerberosBetweenNodes already covers gregor's controller.
+				kit.SoakOnly(t)
 			}
 			t.Parallel()
 			f := newSecuredFiles(t)

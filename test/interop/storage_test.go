@@ -58,7 +58,7 @@ func dumpLogPasses(t *testing.T, dir string) {
 		case ".index", ".timeindex":
 			flags = []string{"--index-sanity-check"}
 			if strings.Contains(file, "__cluster_metadata") {
-				continue // rolled with snapshots, and read by nobody
+				continue // the indexes of the metadata log are never read
 			}
 		case ".snapshot", ".checkpoint":
 		default:
@@ -82,21 +82,24 @@ func dumpLogPasses(t *testing.T, dir string) {
 	}
 }
 
-// badDump finds what dump-log prints of a file with faults; it still ends with exit code 0.
+// badDump matches the messages that kafka-dump-log prints for a corrupt file. The tool exits with
+// code 0 even then.
 var badDump = regexp.MustCompile(
 	`(?s)isvalid: false|Found \d+ invalid bytes|(Mismatches in|Index mismatch|Non-consecutive offsets|Found timestamp mismatch|Found out of order|Could not dump|Could not decode|Failed to|Exception).{0,500}`)
 
-// firstBatch is what dump-log says of every segment but a log's first.
+// firstBatch matches a harmless warning that kafka-dump-log prints for every segment except the
+// first of a log.
 var firstBatch = regexp.MustCompile(`Non-consecutive offsets in \S+\s+-1 is followed by \d+(\s|$)`)
 
-// TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records,
-// groups, topics, configurations, and what protection and the trash have left.
+// TestApacheServesOurDirectory starts Apache Kafka on a data directory that gregor has written. The
+// directory has records, groups, topics and configurations. It also has the metadata of two gregor
+// features: topic protection and the trash for deleted topics.
 func TestApacheServesOurDirectory(t *testing.T) {
 	t.Parallel()
 	handOver(t, kit.Options{}, kit.Options{Apache: true})
 }
 
-// TestWeServeApachesDirectory is the other way round.
+// TestWeServeApachesDirectory starts gregor on a data directory that Apache Kafka has written.
 func TestWeServeApachesDirectory(t *testing.T) {
 	t.Parallel()
 	handOver(t, kit.Options{Apache: true}, kit.Options{})
@@ -158,7 +161,8 @@ type content map[string]map[int32][]*kgo.Record
 
 const group = "kept-group"
 
-// fill creates topics of every kind that a directory can tell apart, and returns their content.
+// fill creates topics that cover the variations of the on-disk format, such as each compression
+// codec. It returns their records.
 func fill(t *testing.T, s *kit.Server) content {
 	t.Helper()
 	want := content{}
@@ -217,7 +221,7 @@ func fill(t *testing.T, s *kit.Server) content {
 	return want
 }
 
-// more adds records to a topic that is there, and to one that this creates.
+// more produces records to an existing topic and to a new topic, and adds them to want.
 func more(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
 	c := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))

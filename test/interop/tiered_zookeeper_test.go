@@ -9,8 +9,9 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestTieredMigrationFromZooKeeper has gregor serve, continue and delete what Apache Kafka 3.9 on
-// ZooKeeper has copied.
+// TestTieredMigrationFromZooKeeper migrates a cluster with tiered storage from Apache Kafka 3.9 on
+// ZooKeeper. gregor must serve the segments that Kafka uploaded, upload more, and be able to delete
+// them.
 func TestTieredMigrationFromZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()

@@ -28,7 +28,7 @@ import (
 var exactlyOnce = kit.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")}
 
-// createSafe makes a topic with three replicas, two of which acknowledge.
+// createSafe creates topics with three replicas and min.insync.replicas=2.
 func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...string) {
 	t.Helper()
 	minISR := "2"
@@ -105,16 +105,16 @@ func (s *streams) await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// TestStreamsWordCount has Kafka Streams count words with exactly_once_v2 while it is killed and
-// started again, and brokers are. Every word's counts must come out one after the other: 1, 2, 3,
-// up to as often as it was written.
+// TestStreamsWordCount runs a Kafka Streams word count with exactly_once_v2, while the application
+// and the brokers are killed and restarted. For a word that was produced n times, the output must
+// be exactly 1, 2, ..., n.
 func TestStreamsWordCount(t *testing.T) {
 	kit.SoakOnly(t)
 	wordCount(t, "classic")
 }
 
-// TestStreamsProtocol is the same in a streams group. At the end a second process warms up, and
-// takes over tasks.
+// TestStreamsProtocol runs the Kafka Streams word count with the "streams" group protocol. At the
+// end, a second Streams process joins, warms up, and takes over some tasks.
 func TestStreamsProtocol(t *testing.T) { wordCount(t, "streams") }
 
 func wordCount(t *testing.T, protocol string) {
@@ -153,7 +153,8 @@ func wordCount(t *testing.T, protocol string) {
 	begin := func() *streams {
 		return startStreams(t, k.Java(ctx, classes, "WordCount", strings.Join(c.Addrs(), ","), "lines", "counts", t.TempDir(), protocol))
 	}
-	// One reader follows the counts, so that a look at them costs nothing.
+	// A background consumer tracks the latest count of each word, so that polling the counts is
+	// cheap.
 	var last sync.Map // by word
 	reader := kit.Client(t, c.Addrs()[0], kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	var reading sync.WaitGroup
@@ -239,9 +240,8 @@ func isSpread(t *testing.T, cl *kgo.Client) bool {
 	})
 }
 
-// TestTransactionalMessageCopier runs Apache Kafka's own test program for transactions on a cluster
-// whose brokers are killed one after the other: what it copies is there exactly once, though it
-// aborts at random.
+// TestTransactionalMessageCopier runs Kafka's TransactionalMessageCopier with random aborts, while
+// the brokers are killed in turn. Each record must be copied exactly once.
 func TestTransactionalMessageCopier(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -328,8 +328,9 @@ func TestTransactionalMessageCopier(t *testing.T) {
 	}
 }
 
-// TestTransactionLogFormatter reads __transaction_state with Apache Kafka's formatter and console
-// consumer, and compares what a producer leaves there with what it leaves in Apache Kafka's.
+// TestTransactionLogFormatter runs the same transactions on gregor and on Apache Kafka. It then
+// prints __transaction_state of each with Kafka's console consumer and formatter, and compares the
+// output.
 func TestTransactionLogFormatter(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)

@@ -19,10 +19,12 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// kazooVersion is the one that is installed, once, beside the jars of the reference.
+// kazooVersion is the version of kazoo, a Python client for ZooKeeper. The tests install it on
+// first use, next to Apache Kafka's jars.
 const kazooVersion = "2.11.0"
 
-// pythonWith returns a python that has a package. more are further arguments for pip.
+// pythonWith installs a Python package into a virtual environment, and returns the path of its
+// interpreter. Any additional arguments are passed to pip.
 func pythonWith(t *testing.T, name, version string, more ...string) string {
 	t.Helper()
 	home, err := reference.Home()
@@ -65,7 +67,8 @@ func TestKazoo(t *testing.T) {
 	differ(t, run(ours), run(apache))
 }
 
-// goClient is go-zookeeper's, with its events.
+// goClient connects with the go-zookeeper library, and returns the connection and its event
+// channel.
 func goClient(t *testing.T, addr string) (*zk.Conn, <-chan zk.Event) {
 	t.Helper()
 	c, events, err := zk.Connect([]string{addr}, 10*time.Second, zk.WithLogInfo(false), zk.WithLogger(silent{}))
@@ -90,8 +93,8 @@ func awaitState(t *testing.T, events <-chan zk.Event, want zk.State) {
 	}
 }
 
-// TestGoZooKeeper uses go-zookeeper, which our brokers use, as its users do: locks, multis,
-// watches, and a session that lives through a kill -9 of the server.
+// TestGoZooKeeper tests the server with go-zookeeper, the client library that gregor's brokers use.
+// It covers locks, multi operations, watches, and a session that survives a kill -9 of the server.
 func TestGoZooKeeper(t *testing.T) {
 	t.Parallel()
 	s := zookeeper.Start(t, zookeeper.Options{Apache: kit.Apache()})
@@ -106,7 +109,7 @@ func TestGoZooKeeper(t *testing.T) {
 	}
 	must(a.Create("/go", nil, 0, open))
 
-	// Nobody is in a lock twice.
+	// At most one client may hold the lock at a time.
 	var inside, most, entered int
 	var work sync.WaitGroup
 	for range 4 {

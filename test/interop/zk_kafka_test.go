@@ -117,18 +117,19 @@ func (b *apacheBrokers) controller(s *zk.Server) (id int, err error) {
 	return strconv.Atoi(string(found[1]))
 }
 
-// TestApacheKafkaOnOurZooKeeper runs three brokers of Apache Kafka 3.9 on our ZooKeeper server,
-// under load: topics and their configurations, the loss of a broker, of the controller, and of the
-// ZooKeeper server itself. Nothing acknowledged is lost, and the group reads all of it.
-// GREGOR_TARGET=apache has it all on Apache ZooKeeper. In the gate TestZooKeeperSecureBrokers runs
-// such a broker on our server.
+// TestApacheKafkaOnOurZooKeeper runs three Apache Kafka 3.9 brokers on gregor's ZooKeeper server.
+// It manages topics and configurations. Then, under load, it kills a broker, the controller, and
+// ZooKeeper itself. A consumer group must receive every acknowledged record.
+//
+// GREGOR_TARGET=apache uses Apache ZooKeeper instead. The test runs only under `make soak`. In a
+// normal run, TestZooKeeperSecureBrokers covers a Kafka broker on gregor's ZooKeeper.
 func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	ctx := t.Context()
 	s := zk.Start(t, zk.Options{Apache: kit.Apache()})
 	b := startApacheBrokers(t, s.Addr+"/kafka")
 
-	// Topics and configurations, as the tools do.
+	// Manage topics and their configurations, as the admin tools would.
 	value := "2"
 	if _, err := b.admin.CreateTopic(kit.Context(t), 6, 3, map[string]*string{"min.insync.replicas": &value}, "load"); err != nil {
 		t.Fatal(err)
@@ -201,8 +202,8 @@ func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	})
 	b.restart(was)
 
-	// Brokers go on with what they lead while ZooKeeper is away, and find their sessions there when
-	// it is back.
+	// While ZooKeeper is down, the partition leaders must keep serving. After it restarts, the
+	// brokers must still have their sessions.
 	before := b.registrations(s)
 	s.Kill()
 	l.goesOn("ZooKeeper was killed")
@@ -230,7 +231,7 @@ func (b *apacheBrokers) createPartitions(topic string, n int) error {
 	return resp.Error()
 }
 
-// registrations are the brokers' nodes with the transactions that made them.
+// registrations lists each broker's znode in /brokers/ids with the zxid that created it.
 func (b *apacheBrokers) registrations(s *zk.Server) string {
 	b.t.Helper()
 	c, err := zk.Dial(s.Addr, zk.Hello{TimeoutMs: 5000})

@@ -52,7 +52,8 @@ func Eventually(t testing.TB, try func() error) {
 
 var errNotYet = errors.New("not yet")
 
-// Until waits until holds returns true. what completes the sentence "waited in vain until ...".
+// Until polls a condition until it is true. On a timeout, it fails the test with a message that
+// includes the what argument.
 func Until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	err := Poll(Patience, func() error {
@@ -81,8 +82,8 @@ func Retry(t testing.TB, try func() error) {
 	})
 }
 
-// Receive returns the next value of a channel. what completes the sentence "waited in vain for
-// ...".
+// Receive returns the next value of a channel. On a timeout, it fails the test with a message that
+// includes the what argument.
 func Receive[T any](t testing.TB, what string, from <-chan T) T {
 	t.Helper()
 	timeout := time.NewTimer(Patience)

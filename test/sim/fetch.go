@@ -36,7 +36,8 @@ func newFetchServer(p *process) *fetchServer {
 	return s
 }
 
-// serve answers a request now, or when its long poll ends. The result is nil unless it is a Fetch.
+// serve answers a request, either immediately or when its long poll ends. It returns the request's
+// state for a Fetch, and nil for any other request.
 func (s *fetchServer) serve(req kmsg.Request, reply func(kmsg.Response)) *fetchRequest {
 	body, isFetch := req.(*kmsg.FetchRequest)
 	if !isFetch {
@@ -52,8 +53,8 @@ func (s *fetchServer) serve(req kmsg.Request, reply func(kmsg.Response)) *fetchR
 	return r
 }
 
-// runWorkers schedules the work that the last step has left, in request order. Each worker runs
-// after a delay, during which more requests may arrive.
+// runWorkers schedules the fetches whose long poll ended during the last simulation step, in their
+// order of arrival. Each runs after a delay, during which more requests may arrive.
 func (s *fetchServer) runWorkers() {
 	resumed := s.resumed
 	s.resumed = nil
@@ -105,8 +106,8 @@ func (r *fetchRequest) Release()                            {}
 func (r *fetchRequest) AllowBlocking()                      {}
 func (r *fetchRequest) OnEnd(closed, _ func())              { r.onClose = closed }
 
-// Connection returns the same id for all requests, so the leader also accepts fetch positions that
-// arrive late.
+// Connection returns the same connection number for all requests. The leader therefore cannot
+// recognize a delayed fetch from an older connection, and accepts its offset.
 func (r *fetchRequest) Connection() uint64     { return 0 }
 func (r *fetchRequest) DropConn(reason string) { r.fail(reason) }
 

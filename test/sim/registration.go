@@ -87,8 +87,8 @@ func (r *registration) known(image *metadata.Image) bool {
 	return b != nil && b.Epoch == r.epoch
 }
 
-// logsKnown reports whether the controller has the first reports of this process. Until then the
-// broker must not ask to be unfenced.
+// logsKnown reports whether the broker has told the controller the state of its logs since this
+// process started. Until then, the broker must not ask to be unfenced.
 func (r *registration) logsKnown() bool {
 	if r.reported {
 		return true
@@ -142,7 +142,7 @@ func (r *registration) beat() {
 	p.after(wait, "heartbeat", r.beat)
 }
 
-// ask asks the active controller, as this node knows it.
+// ask sends a request to the node that this process believes to be the active controller.
 func (p *process) ask(req kmsg.Request, done func(kmsg.Response, error)) {
 	leader := p.ctrl.Leader()
 	if leader < 0 {

@@ -29,8 +29,8 @@ type result struct {
 	err     error
 }
 
-// run starts jobs until the time is up. The last one runs to its end. A job that an interrupt has
-// cut short does not count.
+// run runs one job after another until duration has passed, and lets the last job finish. An
+// interrupted job is left out of the results.
 func (r runner) run(interrupted context.Context, jobs []job, duration time.Duration) (results []result) {
 	s := newSchedule(jobs, r.history)
 	for end := time.Now().Add(duration); time.Now().Before(end); {

@@ -29,7 +29,7 @@ func clientCases() []harness.Case {
 	}
 }
 
-// clients is the same traffic on 3 topics, and then on 30.
+// clients is a benchmark case that runs the same traffic first on 3 topics and then on 30.
 type clients struct {
 	producersAtN, producersAt10N int
 	groups, members              int

@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sleepUntil sleeps to within some microseconds: Go's timers come up to a millisecond late while
-// nothing else runs, which is more than what is measured. The caller has its thread for itself.
+// sleepUntil sleeps with a precision of a few microseconds. Go's timers can fire a millisecond late
+// in an idle process, which is more than the latencies being measured. The caller must be locked to
+// its OS thread.
 func sleepUntil(t time.Time) {
 	for wait := time.Until(t); wait > 0; wait = time.Until(t) {
 		ts := unix.NsecToTimespec(int64(wait))

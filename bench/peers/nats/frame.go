@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// frame is an encoded request for a partition, with records of equal size. It is reused by
-// rewriting the numbers in its reply subjects.
+// frame is a pre-encoded NATS publish request for one partition, with records of equal size. Each
+// record has a reply subject that contains a number. To reuse the frame, only these numbers are
+// overwritten.
 //
-// For a single record, the reply subject ends in the slot number of its request. For a record of a
-// batch (ADR-50), the subject contains the record's position in the batch, and the server
-// periodically reports up to which position it has stored the batch.
+// When records are published singly, the number identifies the in-flight request. In batch
+// publishing (NATS ADR-50), it is the record's position in the batch. The server then periodically
+// acknowledges the highest position that it has stored.
 type frame struct {
 	bytes   []byte
 	records []int // the byte position of each record
@@ -52,7 +53,8 @@ func (f *frame) slot(n int) {
 	}
 }
 
-// inBatch gives the records the next positions in the batch.
+// inBatch numbers the frame's records for NATS batch publishing, continuing from the last record
+// sent.
 func (f *frame) inBatch() {
 	const start, appended = '0', '1'
 	for _, at := range f.digits {

@@ -11,8 +11,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Commands of the stream protocol, all of version 1: size, command, version, and a correlation id
-// if it has an answer.
+// Command codes of RabbitMQ's stream protocol. A frame starts with its size, the command code and
+// the version, which is always 1 here. A correlation id follows if the command expects a response.
 const (
 	streamDeclarePublisher = 1
 	streamPublish          = 2
@@ -99,7 +99,8 @@ func (c *streams) call(id int, arguments []byte) error {
 	return nil
 }
 
-// next reads a command without its size and version, valid until the next.
+// next reads one frame, and returns its command code and payload. The payload is valid until the
+// next call.
 func (c *streams) next() (id int, p []byte, err error) {
 	head, err := c.in.Peek(8)
 	if err != nil {

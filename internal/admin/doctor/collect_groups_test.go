@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The console runs the doctor inside a broker, and any consumer can choose its group's assignment.
+// Any consumer can send a huge group assignment. The doctor must not decode it, because the web
+// console runs the doctor inside a broker, whose memory the decoding would use.
 func TestOversizedAssignmentIsNotDecoded(t *testing.T) {
 	for topics, want := range map[int]bool{1: true, 200_000: false} {
 		assignment := kmsg.ConsumerMemberAssignment{Topics: make([]kmsg.ConsumerMemberAssignmentTopic, topics)}

@@ -39,8 +39,10 @@ func plainLogin(l *Listener, user, password string) bool {
 	return err == nil && as == user
 }
 
-// The login configuration of a listener is in its setting, or else in a file, which has a section
-// for the listener or one for all.
+// A listener's JAAS configuration comes from the first of these that exists:
+//   - the listener's sasl.jaas.config setting
+//   - the listener's section in the JAAS file
+//   - the KafkaServer section in the JAAS file
 func TestPlainUsersComeFromTheSettingOrTheFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jaas.conf")
 	if err := os.WriteFile(file, []byte(`KafkaServer { `+plainModule+`user_file="secret"; }; clients.KafkaServer { `+
@@ -118,8 +120,9 @@ func TestListenerSettingsAreValidated(t *testing.T) {
 	}
 }
 
-// A SCRAM user is in the metadata. Controllers also accept the user that the nodes themselves log
-// in with, who may not be there yet.
+// SCRAM credentials normally come from the cluster metadata. A controller listener also accepts the
+// user in its own JAAS configuration. The nodes log in as that user, and the metadata may not
+// contain it yet.
 func TestScramUsersComeFromTheMetadataOrTheNode(t *testing.T) {
 	password := func(name string) *metadata.UserScramCredentialRecord {
 		c, err := sasl.NewScramCredential(sasl.ScramSHA256, name+"-secret", []byte("salt"), sasl.MinIterations)

@@ -21,8 +21,9 @@ func TestTokenMustNameTheAudience(t *testing.T) {
 	}
 }
 
-// A required scope counts for signed tokens too, and an expected issuer or audience also where
-// unsigned tokens were chosen by name.
+// unsecuredValidatorRequiredScope must apply to signed tokens too. Likewise, the expected issuer
+// and audience must apply to unsigned tokens when the unsecured callback handler is configured
+// explicitly.
 func TestExpectationsCountForBothKindsOfTokens(t *testing.T) {
 	p := newProvider(t, "one")
 	keys := write(t, filepath.Join(t.TempDir(), "keys.json"), p.keys())

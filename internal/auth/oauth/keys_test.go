@@ -50,7 +50,7 @@ func (s *falseServer) set(answer string, hangs bool) {
 	s.answer, s.hangs = answer, hangs
 }
 
-// requests returns how often the server has been asked since the last call.
+// requests returns the number of requests that the server has received since the last call.
 func (s *falseServer) requests() int {
 	synctest.Wait()
 	s.mu.Lock()
@@ -208,7 +208,8 @@ func inUTF16(text string, order binary.AppendByteOrder) string {
 	return string(b)
 }
 
-// asSaved returns a text as editors and shells save it.
+// asSaved returns variants of text that editors and shells produce: with various line endings, with
+// a byte order mark, and in UTF-16.
 func asSaved(text string) []string {
 	const mark = "\ufeff"
 	return []string{text + "\n", mark + text + "\r\n", "\r" + text + "\r", inUTF16(mark+text+"\r\n", binary.LittleEndian),

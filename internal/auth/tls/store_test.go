@@ -14,8 +14,8 @@ func corpusFile(name string) string {
 	return filepath.Join("..", "keystore", "testdata", "corpus", name)
 }
 
-// A key store that serves as a trust store lets in its own certificate, and no other of its
-// authority. The log says so.
+// A key store file is also configured as the trust store. The server must trust only the key's own
+// certificate, and not other certificates from the same CA. It must log a warning about that.
 func TestKeyStoreAsTrustStoreTrustsOnlyItsOwnCertificate(t *testing.T) {
 	for _, name := range []string{"openssl-default.p12", "keytool.p12", "keytool.jks", "keytool.jceks"} {
 		var log kit.Buffer
@@ -38,12 +38,13 @@ func TestKeyStoreAsTrustStoreTrustsOnlyItsOwnCertificate(t *testing.T) {
 	}
 }
 
-// Settings that were meant to name a trust store never end in the authorities of the system.
+// An empty or invalid trust store setting must cause an error. It must never fall back to the
+// system's root certificates.
 func TestNoFallbackToTheSystem(t *testing.T) {
 	for _, c := range []struct {
 		settings map[string]string
 		want     string
-		unused   bool // a server that asks for no certificate starts with it
+		unused   bool // a server without client authentication must still start
 	}{
 		{props("ssl.truststore.location", ""), "ssl.truststore.location is empty", true},
 		{props("ssl.truststore.certificates", ""), "ssl.truststore.certificates is empty", true},

@@ -21,8 +21,8 @@ import (
 	"gregor/test/kit"
 )
 
-// trustCase is a certificate, the one that is trusted, and the error that both a server and a
-// client must give for it.
+// trustCase describes a handshake: the certificate that the peer presents, the trust anchor, and
+// the expected error. It applies to the verification of both clients and servers.
 type trustCase struct {
 	name          string
 	shown, anchor *identity
@@ -50,7 +50,8 @@ func inOrganization(name string) change {
 	return func(c *x509.Certificate) { c.Subject.Organization = []string{name} }
 }
 
-// constrainedTo permits (list 0) or excludes (list 1) the subjects of an organization.
+// constrainedTo adds a name constraint on the subject's organization to a CA certificate. The
+// organization is permitted if the list argument is 0, and excluded if it is 1.
 func constrainedTo(list int, organization string, critical bool) change {
 	wrap := func(class, tag int, content []byte) []byte {
 		return kit.MustGet(asn1.Marshal(asn1.RawValue{Class: class, Tag: tag, IsCompound: true, Bytes: content}))
@@ -75,7 +76,8 @@ func inVersion1(root *identity) *identity {
 	return &identity{cert: kit.MustGet(x509.ParseCertificate(raw)), key: root.key}
 }
 
-// A signature with SHA-1 needs the setting, and Java's lists still win.
+// SHA-1 signatures are accepted only with ssl.allow.sha1.signatures=true. Even then, Java's
+// disabledAlgorithms properties can forbid them.
 func TestSHA1NeedsItsSetting(t *testing.T) {
 	root, oldRoot := newAuthority(nil, "root"), newAuthority(nil, "old root", withSHA1)
 	old, belowOld := newIdentity(root, "ann", withSHA1), newIdentity(newAuthority(root, "middle", withSHA1), "ann")
@@ -95,8 +97,8 @@ func TestSHA1NeedsItsSetting(t *testing.T) {
 	})
 }
 
-// A chain is refused for the same faults whether Go verifies its signatures or, with SHA-1, this
-// package does.
+// Go's crypto/x509 verifies most chains, but this package verifies those with SHA-1 signatures
+// itself. Both paths must reject the same invalid chains.
 func TestNoCheckOfAChainIsLost(t *testing.T) {
 	root := newAuthority(nil, "root")
 	forMail := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageEmailProtection} }
@@ -133,7 +135,8 @@ func TestNoCheckOfAChainIsLost(t *testing.T) {
 		add("a subject that is not permitted", below(constrainedTo(0, "sales", false)), "name constraints", inOrganization("admins"))
 		add("a subject that is excluded", below(constrainedTo(1, "admins", true)), "name constraints", inOrganization("Admins"))
 		add("a subject that is permitted", below(constrainedTo(0, "sales", true)), "", inOrganization("sales"))
-		// It permits one registeredID, a kind of name that nothing checks.
+		// This name constraint permits one registeredID. The verifier does not support that name
+		// type.
 		ofOtherKind := withExtension(oidNameConstraints, true, []byte{0x30, 7, 0xa0, 5, 0x30, 3, 0x88, 1, 0x2a})
 		add("a critical constraint of another kind", below(ofOtherKind), "unhandled critical extension")
 		lastRoot := newAuthority(nil, "root", noneBelow)
@@ -145,7 +148,8 @@ func TestNoCheckOfAChainIsLost(t *testing.T) {
 	}
 }
 
-// Certificates that Java accepts are accepted where that is safe, and otherwise the cause is named.
+// The cases are unusual certificate chains. If Java accepts a chain, gregor must accept it too,
+// unless that is unsafe. Each rejection must state its cause.
 func TestCertificatesThatJavaAcceptsAreAcceptedIfSafe(t *testing.T) {
 	root := newAuthority(nil, "root")
 	middle := newAuthority(root, "middle")
@@ -210,7 +214,8 @@ func TestServerCertificateMustMatchTheHost(t *testing.T) {
 	}
 }
 
-// Java's trust store counts where Kafka's is not set, and is never replaced by the system's.
+// If no ssl.truststore setting is given, javax.net.ssl.trustStore applies. If that store is
+// unusable, the system's root certificates must not be used instead.
 func TestJavaTrustStoreIsTheFallback(t *testing.T) {
 	root, other := newAuthority(nil, "root"), newAuthority(nil, "other")
 	path := filepath.Join(t.TempDir(), "ca.pem")
@@ -233,7 +238,8 @@ func TestJavaTrustStoreIsTheFallback(t *testing.T) {
 	}
 }
 
-// Only a client of HTTPS shows the key of Java's key store.
+// The key in javax.net.ssl.keyStore is used only by HTTPS clients, and not by Kafka clients or
+// listeners.
 func TestOnlyHTTPSClientsUseJavasKeyStore(t *testing.T) {
 	root := newAuthority(nil, "root")
 	path := filepath.Join(t.TempDir(), "own.pem")
@@ -250,7 +256,8 @@ func TestOnlyHTTPSClientsUseJavasKeyStore(t *testing.T) {
 	wantError(t, "a listener", err, "does not use javax.net.ssl.keyStore")
 }
 
-// writeStore makes the file look changed, however soon it is written again.
+// writeStore writes a file. If the file exists, it advances the modification time by a second, so
+// that even an immediate rewrite is detected.
 func writeStore(t *testing.T, path, text string) {
 	t.Helper()
 	modified := time.Now()
@@ -262,7 +269,7 @@ func writeStore(t *testing.T, path, text string) {
 	}
 }
 
-// A session is resumed only as long as a full handshake would let its client in.
+// A TLS session must not be resumed if a full handshake would now reject the client's certificate.
 func TestTicketLetsNobodyInWhoIsRefusedNow(t *testing.T) {
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		kit.Bubble(t, func(t *testing.T) {
@@ -300,7 +307,8 @@ func TestTicketLetsNobodyInWhoIsRefusedNow(t *testing.T) {
 	}
 }
 
-// The error of a refused client has its subject, and an explanation without text of the client.
+// When a client certificate is rejected, the error must provide the certificate's subject. The
+// error's Explanation must not contain any text that the client controls.
 func TestRefusedClientIsNamed(t *testing.T) {
 	root := newAuthority(nil, "root")
 	server := quietServer(t, settingsOf(newIdentity(root, "server"), root))
@@ -316,7 +324,8 @@ func TestRefusedClientIsNamed(t *testing.T) {
 	wantError(t, "no certificate", err, "it has shown no certificate")
 }
 
-// A certificate without a mapping rule is refused only where it names the user.
+// A client certificate matches none of ssl.principal.mapping.rules. It must be rejected if the
+// principal comes from the certificate, but accepted if the principal comes from a SASL login.
 func TestMappingRulesCountOnlyWithoutLogin(t *testing.T) {
 	root := newAuthority(nil, "root")
 	server := quietServer(t, settingsOf(newIdentity(root, "server"), root, "ssl.principal.mapping.rules", "RULE:^CN=(.*),OU=nodes$/$1/"))
@@ -351,8 +360,8 @@ func FuzzNameConstraints(f *testing.F) {
 	})
 }
 
-// An authority vouches for no host outside its name constraints, in whatever way a certificate
-// names the host.
+// A host outside the CA's name constraints must be rejected, even if the certificate matches it
+// through a wildcard or the common name.
 func TestNameConstraintsHoldForTheHost(t *testing.T) {
 	root := newAuthority(nil, "root", func(c *x509.Certificate) {
 		c.PermittedDNSDomains, c.ExcludedDNSDomains = []string{"example.com"}, []string{"kafka.example.com"}
@@ -379,8 +388,8 @@ func TestNameConstraintsHoldForTheHost(t *testing.T) {
 	}
 }
 
-// As in Java, name constraints do not count for a common name that is no host name, or for an empty
-// subject.
+// As in Java, name constraints do not apply to an empty subject, or to a common name that is not a
+// valid host name.
 func TestNameConstraintsLeaveOtherNamesAlone(t *testing.T) {
 	root := newAuthority(nil, "root")
 	ofHosts := newAuthority(root, "middle", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} })
@@ -395,8 +404,8 @@ func TestNameConstraintsLeaveOtherNamesAlone(t *testing.T) {
 	checkTrust(t, []trustCase{{"an empty subject", newIdentity(ofSales, ""), root, nil, ""}})
 }
 
-// A stranger's name of thousands of parts is not taken apart, neither for the search nor for each
-// message.
+// An untrusted certificate has a subject with thousands of attributes. Rejecting it must be cheap:
+// neither the chain search nor the error messages may parse the whole subject.
 func TestHugeNameCostsLittle(t *testing.T) {
 	root := newAuthority(nil, "root")
 	v := quietServer(t, settingsOf(newIdentity(root, "server"), root)).current.Load().verifier
@@ -412,8 +421,8 @@ func TestHugeNameCostsLittle(t *testing.T) {
 	}
 }
 
-// Certificates that all sign each other have as many paths as orders, and the search tries only a
-// few.
+// If the peer's certificates all sign each other, every permutation of them is a possible chain.
+// The search must give up after a fixed number of signature checks.
 func TestSearchIsLimited(t *testing.T) {
 	root, loop := newAuthority(nil, "root"), newAuthority(nil, "loop")
 	var sent []*x509.Certificate
@@ -427,7 +436,8 @@ func TestSearchIsLimited(t *testing.T) {
 	}
 }
 
-// Package http does the handshake itself, and its clients are verified all the same.
+// net/http performs the TLS handshake itself, using only a tls.Config. Client certificates must
+// still be verified.
 func TestHTTPSVerifiesClients(t *testing.T) {
 	root := newAuthority(nil, "root")
 	for _, auth := range []string{"requested", "required"} {
@@ -440,7 +450,8 @@ func TestHTTPSVerifiesClients(t *testing.T) {
 	}
 }
 
-// If Go should ever choose a suite that was hidden from it, the server ends the handshake.
+// The server masks forbidden TLS 1.3 cipher suites in the ClientHello, so that crypto/tls does not
+// choose them. If crypto/tls chooses one anyway, the handshake must fail.
 func TestServerRefusesHiddenSuite(t *testing.T) {
 	server := quietServer(t, settingsOf(newIdentity(nil, "server"), nil, "ssl.cipher.suites", "TLS_AES_256_GCM_SHA384"))
 	h := &serverHandshake{server: server.current.Load()}

@@ -66,9 +66,10 @@ func (n *naiveNode) syncAll() {
 	}
 }
 
-// explains reports whether a power failure can leave of n what is found at a path. A nil n stands
-// for nothing. If lucky is false, only what was synced may be there. Otherwise each name and each
-// byte may also be the new one.
+// explains reports whether the named file or directory in fsys is a possible state of the model
+// node n after a power failure. A nil n means that the path must not exist. If lucky is false, only
+// synced data may have survived. If it is true, any unsynced byte or directory entry may have
+// survived too.
 func (n *naiveNode) explains(fsys vfs.FS, name string, lucky bool) bool {
 	info, err := fsys.Stat(name)
 	if n == nil || err != nil {
@@ -102,14 +103,15 @@ func (n *naiveNode) explainsContent(got []byte, lucky bool) bool {
 	return len(got) >= min(len(n.disk), len(flushed)) && len(got) <= max(len(n.disk), len(flushed))
 }
 
-// modelNames are the names in each directory of the model. Only the last one is a directory.
+// modelNames are the entries that a directory of the model can have: the files "f" and "g", and the
+// subdirectory "d".
 var modelNames = []string{"f", "g", "d"}
 
 // crashModel takes the same steps in a Mem and in the naive model.
 type crashModel struct {
 	mem    *vfstest.Mem
 	root   *naiveNode
-	files  []*naiveNode // also those that have lost their names
+	files  []*naiveNode // includes files that were unlinked
 	writes byte
 }
 
@@ -209,8 +211,8 @@ func (c *crashModel) mkdir(*rapid.T) {
 	}
 }
 
-// TestCrashAgainstNaiveModel checks after each random step that a power failure keeps all that was
-// synced, and invents nothing.
+// TestCrashAgainstNaiveModel simulates a power failure after each random file operation. All synced
+// data must survive, and no data may appear that was never written.
 func TestCrashAgainstNaiveModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mem, f := memWith("/f", "")

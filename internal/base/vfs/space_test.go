@@ -8,8 +8,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// TestAFullDiskStoresOnlyWhatFits checks that a write puts in what fits and reports ErrNoSpace, and
-// that the bytes of a file can still be replaced.
+// A write to a nearly full disk must store the bytes that fit, and return ErrNoSpace. Overwriting
+// existing bytes must still succeed.
 func TestAFullDiskStoresOnlyWhatFits(t *testing.T) {
 	for _, c := range []struct {
 		name      string

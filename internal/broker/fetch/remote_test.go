@@ -63,7 +63,8 @@ func (tier *testTier) Notify(ready func()) func() bool {
 	}
 }
 
-// progress ends the downloads of some partitions, or fails all, and tells everybody who waits.
+// progress completes the downloads of the given partitions, or fails all downloads if err is not
+// nil. It then wakes all waiting fetches.
 func (tier *testTier) progress(err error, partitions ...int32) {
 	tier.mu.Lock()
 	tier.err = err
@@ -84,8 +85,8 @@ func oneBatch() []byte {
 	return b.Build()
 }
 
-// withTier runs a test on three partitions. 0 and 1 have a remote part, and 2 is empty. Afterwards
-// nothing may be left over.
+// withTier runs a test on three partitions. Partitions 0 and 1 have records in the remote store,
+// and partition 2 is empty. Afterwards it checks for leaked resources.
 func withTier(t *testing.T, replicas []int32, test func(*fixture, *testTier)) {
 	kit.Bubble(t, func(t *testing.T) {
 		tier := &testTier{atHand: map[int32]bool{}, waiting: map[*func()]bool{}}
@@ -123,8 +124,9 @@ func (f *fixture) produce(partition int32) {
 	synctest.Wait()
 }
 
-// Each case asks for remote records of partitions 0 and 1, and for local ones of partition 2.
-// Something happens every 100 ms.
+// Each case sends one fetch. The records of partitions 0 and 1 are in the remote store, and
+// partition 2 is local. The case's events then occur 100 ms apart, and the test checks when the
+// fetch returns and with what.
 func TestRemoteFetchEndsAtTheRightTime(t *testing.T) {
 	const (
 		ms           = time.Millisecond
@@ -197,7 +199,8 @@ func TestRemoteFetchEndsAtTheRightTime(t *testing.T) {
 	}
 }
 
-// In a session whose responses have room for one batch, remote and local partitions take turns.
+// MaxBytes allows only one batch per response. Successive fetches of a session must then serve the
+// remote and local partitions in turn.
 func TestRemotePartitionsTakeTurns(t *testing.T) {
 	withTier(t, []int32{1}, func(f *fixture, tier *testTier) {
 		f.produce(2)
@@ -220,7 +223,8 @@ func TestRemotePartitionsTakeTurns(t *testing.T) {
 	})
 }
 
-// Records that stayed open would count against the memory for responses for ever.
+// When a fetch is throttled, the remote records that it has read must be released. Otherwise they
+// would count against the memory limit for responses forever.
 func TestRemoteRecordsThatTheQuotaHoldsBackAreClosed(t *testing.T) {
 	withTier(t, []int32{1}, func(f *fixture, tier *testTier) {
 		tier.progress(nil, 0, 1)
@@ -228,7 +232,8 @@ func TestRemoteRecordsThatTheQuotaHoldsBackAreClosed(t *testing.T) {
 	})
 }
 
-// A follower does not wait for the tier. It learns at once where the log starts.
+// A follower fetches below the leader's local log start. It must get OFFSET_MOVED_TO_TIERED_STORAGE
+// and the log start offset immediately, without a wait for the remote store.
 func TestFollowerBelowTheLocalStart(t *testing.T) {
 	withTier(t, []int32{1, testFollower}, func(f *fixture, _ *testTier) {
 		r := f.send(followerBody(0, finalEpoch, time.Minute, 0))

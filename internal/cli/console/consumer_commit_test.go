@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Ctrl-C also ends the program that reads the consumer's output.
+// The consumer's output pipe can be closed, for example when Ctrl-C ends the program that reads it.
+// The consumer must not commit the offsets of records that it could not print.
 func TestRecordsThatCannotBeWrittenAreNotCommitted(t *testing.T) {
 	b, err := gregor.Start(t.Context(), gregor.Config{})
 	if err != nil {

@@ -68,7 +68,7 @@ func TestLinesAreSplitIntoHeadersKeyAndValue(t *testing.T) {
 		{"NULL\tk\tv", both, "\"k\"=\"v\"\n"},
 		{"no separator", map[string]string{"parse.key": "true", "ignore.error": "true"}, "null=\"no separator\"\n"},
 		{"h\tv", map[string]string{"parse.headers": "true", "ignore.error": "true"}, "null=\"v\" h:null\n"},
-		{"\xff\xfe\n", nil, "null=\"\\xff\\xfe\"\n"}, // bytes stay bytes
+		{"\xff\xfe\n", nil, "null=\"\\xff\\xfe\"\n"}, // invalid UTF-8 is passed through
 	} {
 		got, err := lines(t, test.text, test.props)
 		if err != nil || got != test.want {

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// A collision of upper and lower case is reported in the same way, but needs a file system that
-// ignores case.
+// The topic name new_orders collides with new.orders, and the error must name the existing topic.
+// Names that differ only in case get the same error, but testing that needs a case-insensitive file
+// system.
 func TestProducerNamesTheTopicThatANewOneCollidesWith(t *testing.T) {
 	b, err := gregor.Start(t.Context(), gregor.Config{})
 	if err != nil {

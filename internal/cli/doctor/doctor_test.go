@@ -59,7 +59,8 @@ func startWeb(t *testing.T, pages http.HandlerFunc) string {
 	return s.URL
 }
 
-// expect runs the doctor, and compares its exit code and the checks that are not ok.
+// expect runs `gregor doctor` and checks its exit code. The want argument lists the checks whose
+// result should not be "ok".
 func expect(t *testing.T, wantCode int, want, addr string, args ...string) {
 	t.Helper()
 	code, out, errs := tooltest.Run(t, Command(), "", append(args, "--bootstrap-server", addr, "--interval-ms", "1", "--output", "json")...)

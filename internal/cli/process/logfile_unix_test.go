@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// newLogFile returns a log of 10 bytes with two old files, and the descriptor that stands for the
-// standard error.
+// newLogFile returns a log file that rotates at 10 bytes and keeps two old files. It also returns a
+// file that plays the role of stderr.
 func newLogFile(t *testing.T, dir string) (*logFile, *os.File) {
 	f := &logFile{Rotation: Rotation{MaxBytes: 10, OldFiles: 2}, path: filepath.Join(dir, "log"), failed: func(err error) { t.Error(err) }}
 	for range 2 {
@@ -33,7 +33,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 	kit.Must(t, err)
 	files := map[string]string{}
 	for _, e := range entries {
-		text, _ := os.ReadFile(filepath.Join(dir, e.Name())) // a directory has none
+		text, _ := os.ReadFile(filepath.Join(dir, e.Name())) // a directory counts as empty
 		files[e.Name()] = string(text)
 	}
 	return files

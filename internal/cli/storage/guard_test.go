@@ -16,8 +16,8 @@ import (
 
 const guardedID = "T3BlcmF0b3JDaGVja3MwMQ"
 
-// twoDisks returns the properties file of a controller, and its directories. files are created
-// below their parent.
+// twoDisks writes the properties file of a controller with the log directories a and b, and returns
+// the three paths. It also creates the given files, relative to the parent of a and b.
 func twoDisks(t *testing.T, files ...string) (file, a, b string) {
 	t.Helper()
 	dir := t.TempDir()

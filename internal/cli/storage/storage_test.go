@@ -18,7 +18,8 @@ func storage(t *testing.T, args ...string) (code int, out, err string) {
 	return code, o.String(), e.String()
 }
 
-// A node on ZooKeeper is not formatted: the text is that of Apache Kafka 3.9.
+// `storage format` must reject a ZooKeeper configuration, with the same message as Apache Kafka
+// 3.9.
 func TestNodeOnZooKeeperIsNotFormatted(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "s.properties")
 	if err := os.WriteFile(file, []byte("broker.id=1\nzookeeper.connect=localhost:2181\nlog.dirs="+t.TempDir()+"\n"), 0o600); err != nil {
@@ -120,7 +121,7 @@ func TestFormatValidatesAndStoresInitialVoters(t *testing.T) {
 	const three = "1@h:9093:JEXY6aqzQY-32P5TStzaFg,2@[::1]:9093:MvDxzVmcRsaTz33bUuRU6A"
 	for i, c := range []struct {
 		id, props, args string
-		want            string // in stdout, or, if it is refused, in stderr
+		want            string // expected in stdout, or in stderr if the command fails
 		snapshot        bool
 	}{
 		{"1", controller, "", "you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.",

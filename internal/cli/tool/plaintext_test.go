@@ -9,7 +9,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// Names from a cluster reach the terminal as text, whatever is in them.
+// Names that come from a cluster, such as group ids, may contain control characters. The tools must
+// escape those before printing them.
 func TestNamesStayText(t *testing.T) {
 	c := tool.Command{Name: "sample", NoArgs: true, Build: func(*tool.Flags) tool.Action {
 		return func(_ context.Context, io tool.IO) error {

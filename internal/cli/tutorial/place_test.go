@@ -13,8 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The files have the chosen ports and directory, and the removal leaves what the user has put there
-// meanwhile.
+// The tutorial's configuration files must use the chosen ports and directory. The cleanup must keep
+// any files that the user has added to the directory.
 func TestChosenDirectoryAndPortsAreUsed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), `my \tutorial`)
 	var s *stage

@@ -9,7 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A secured cluster keeps the ports that --port 0 has given it, and they may be any distance apart.
+// The HTTP ports are normally at fixed offsets from the broker port. A secured cluster keeps the
+// random broker ports that --port 0 gave it, so such an offset can hit another broker's port. The
+// consoles and registries must avoid that port.
 func TestConsolesAndRegistriesLeaveThePortsOfBrokersAlone(t *testing.T) {
 	for _, distance := range []int{webPortOffset, registryPortOffset, registryPortOffset - 1} {
 		port := kit.FreePorts(t, 1)

@@ -36,7 +36,7 @@ type remote struct {
 	// answer returns nil, no response is sent.
 	answer   func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response
 	down     bool
-	starting bool   // it answers only ApiVersions, as before its controller is open
+	starting bool   // the node is starting up, and answers only ApiVersions
 	raw      []byte // bytes to send instead of a valid response
 	offset   int64  // the metadata offset that this controller reports
 	conns    []net.Conn
@@ -491,7 +491,8 @@ func TestEnvelopePreservesItsSender(t *testing.T) {
 	}
 }
 
-// FuzzSender: bytes from outside never panic, and a principal that is read is written as it was.
+// FuzzSender decodes arbitrary bytes as the principal and client host of an Envelope request.
+// Decoding must not panic, and any decoded values must survive a round trip.
 func FuzzSender(f *testing.F) {
 	f.Add(appendPrincipal(nil, "User:ann"), []byte{127, 0, 0, 1})
 	f.Add([]byte{0, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, []byte{})
@@ -509,7 +510,7 @@ func FuzzSender(f *testing.F) {
 
 func netOf(host string) string { return net.ParseIP(host[1:]).String() }
 
-// FuzzUnwrap: the answer of a controller never panics.
+// FuzzUnwrap decodes arbitrary bytes as a controller's Envelope response. Decoding must not panic.
 func FuzzUnwrap(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0}, uint8(7))
 	f.Add([]byte{}, uint8(2))

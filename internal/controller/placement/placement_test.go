@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Stripes over three racks: each partition has a replica in each, and the leaders take turns.
+// With three racks and three replicas, each partition must get one replica per rack. The leaders
+// must rotate through the racks.
 func TestEachRackGetsAReplica(t *testing.T) {
 	brokers := []Broker{{1, "a", false}, {2, "a", false}, {3, "b", false}, {4, "b", false}, {5, "c", false}, {6, "c", false}}
 	p := New(brokers, first)
@@ -13,7 +14,7 @@ func TestEachRackGetsAReplica(t *testing.T) {
 	for range 3 {
 		got = append(got, p.Place(3))
 	}
-	// Each round begins one rack further, and one broker further in each rack.
+	// Each partition starts at the next rack, and uses the next broker within each rack.
 	for i, want := range [][]int32{{1, 3, 5}, {4, 6, 2}, {5, 1, 3}} {
 		if !slices.Equal(got[i], want) {
 			t.Errorf("partition %d is on %v, want %v", i, got[i], want)

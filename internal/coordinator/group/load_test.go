@@ -49,9 +49,9 @@ func logOfKafka(t *testing.T) (log []coordinator.Record) {
 	return log
 }
 
-// partlyCompacted returns what a coordinator may read while the cleaner is at work: a first part
-// without tombstones and old values, and then any choice of the records that later ones have
-// replaced.
+// partlyCompacted returns the log as a coordinator may see it during compaction. A random prefix is
+// fully compacted, and has no tombstones. In the rest, each superseded record is randomly kept or
+// dropped.
 func partlyCompacted(t *rapid.T, log []coordinator.Record) (kept []coordinator.Record) {
 	last := map[string]int{}
 	for i, r := range log {
@@ -154,8 +154,9 @@ func TestKafkaLoadsTheDeletionOfAGroupWithAStrayTarget(t *testing.T) {
 	}
 }
 
-// Whichever types a group id goes through, Apache Kafka must load our log, whole or compacted, and
-// find the same group.
+// One group id is used with a random sequence of group types, such as classic, consumer and share.
+// A model of Apache Kafka's loader must accept the resulting __consumer_offsets records, compacted
+// or not, and arrive at the same group.
 func TestKafkaLoadsWhatWeWrite(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
@@ -198,11 +199,12 @@ func TestKafkaLoadsWhatWeWrite(t *testing.T) {
 	})
 }
 
-// kafkaGroup is what decides whether Apache Kafka accepts the next record of a group.
+// kafkaGroup models a group while Apache Kafka loads __consumer_offsets. It holds only the state
+// that determines whether Kafka accepts the group's next record.
 type kafkaGroup struct {
 	kind           string
 	isSimple       bool
-	members        map[string]bool // true: its current assignment has had its tombstone
+	members        map[string]bool // true after the tombstone for the member's current assignment
 	targets        map[string]bool
 	hasTargetEpoch bool
 }

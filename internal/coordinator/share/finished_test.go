@@ -9,8 +9,9 @@ import (
 	"gregor/internal/coordinator/share/flight"
 )
 
-// TestOwnFinishedRecordFailsNoAcknowledgement checks that the other records are acknowledged,
-// wherever the finished one lies and whatever has finished it.
+// A consumer acknowledges a range that includes one of its own records that is already finished,
+// for example accepted, rejected or expired. The acknowledgement must succeed for the other
+// records, wherever in the range the finished record is.
 func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	for name, finish := range map[string]func(*fixture, *consumer){
 		"before the start": func(_ *fixture, a *consumer) { a.wantAnswer(flight.Accept, 0, 0, nil) },
@@ -41,8 +42,9 @@ func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	}
 }
 
-// TestRecordThatAnotherHasFinishedIsIgnored checks that such a record fails an acknowledgement only
-// while the other consumer holds it, or if the acknowledgement has nothing else.
+// Consumer a releases a record, and consumer b acquires it. Then a acknowledges a range that
+// includes the record. That must fail while b holds the record. After b has accepted the record, it
+// must succeed, unless the range contains only that record.
 func TestRecordThatAnotherHasFinishedIsIgnored(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset int64
@@ -69,8 +71,9 @@ func TestRecordThatAnotherHasFinishedIsIgnored(t *testing.T) {
 	}
 }
 
-// TestRecordFinishedUnderAnEarlierLeaderIsIgnored checks that it does not matter whether the leader
-// knows who has finished a record.
+// TestRecordFinishedUnderAnEarlierLeaderIsIgnored accepts some records, and accepts them again
+// after a leader change. The acknowledgement must succeed, although the new leader does not know
+// which consumer accepted them first.
 func TestRecordFinishedUnderAnEarlierLeaderIsIgnored(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 0, nil)

@@ -40,14 +40,14 @@ func topicID(name string) (id metadata.UUID) {
 	return id
 }
 
-// fixture is one broker with real logs in memory. It leads t0 and t1, and the group has been given
-// both. The share coordinator is on the other broker.
+// fixture is one broker with real logs on an in-memory disk. It leads the partitions t0 and t1,
+// which are both assigned to the share group. The share coordinator is on a second, fake broker.
 type fixture struct {
 	t           *testing.T
 	manager     *Manager
 	replicas    *replica.Manager
 	coordinator *fakeCoordinator
-	local       *sharestate.Service // has no partition unless a test elects it
+	local       *sharestate.Service // this broker's share coordinator; idle until a test elects it
 	image       atomic.Pointer[metadata.Image]
 	settings    atomic.Pointer[Settings]
 	unreadable  atomic.Bool // reads of the disk fail
@@ -196,7 +196,7 @@ func (f *fixture) configureTopic(topic, name, value string) {
 	f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: name, Value: &value})
 }
 
-// elect gives the first partition of a topic another leader, which alone is in sync.
+// elect makes the given broker the leader and the only ISR member of the topic's partition 0.
 func (f *fixture) elect(topic string, leader int32) { f.electWithISR(topic, leader, leader) }
 
 func (f *fixture) electWithISR(topic string, leader int32, isr ...int32) {
@@ -205,16 +205,16 @@ func (f *fixture) electWithISR(topic string, leader int32, isr ...int32) {
 	f.publish(r)
 }
 
-// setISR changes the ISR of the first partition of a topic. The other broker never fetches, so
-// nothing is committed while it is in it.
+// setISR changes the ISR of a topic's partition 0. The other broker never fetches, so the high
+// watermark cannot advance while that broker is in the ISR.
 func (f *fixture) setISR(topic string, isr ...int32) {
 	r := metadata.NewPartitionChangeRecord()
 	r.TopicID, r.PartitionID, r.ISR = topicID(topic), 0, isr
 	f.publish(r)
 }
 
-// failOver lets the other broker lead t0 for one epoch. This one then has nothing but the stored
-// state.
+// failOver moves the leadership of partition t0 to the other broker and back. This broker thereby
+// loses its in-memory state, and must reload the stored state.
 func (f *fixture) failOver() {
 	f.elect("t", elsewhere)
 	f.elect("t", here)
@@ -289,7 +289,8 @@ func (p pending[T]) wantWaiting(when string) {
 	}
 }
 
-// now returns the result, and fails the test if time would have to pass for it.
+// now returns the call's result. It fails the test unless the call completes without any simulated
+// time passing.
 func (p pending[T]) now(when string) T {
 	p.f.t.Helper()
 	synctest.Wait()

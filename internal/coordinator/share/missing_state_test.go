@@ -38,8 +38,8 @@ func TestMissingStateAsksForManyPartitionsAtOnce(t *testing.T) {
 	})
 }
 
-// An error does not show that state is missing, and does not keep the other partitions from being
-// checked.
+// The share coordinator keeps returning an error for one partition. MissingState must not report
+// that partition's state as missing, and must still check the other partition.
 func TestMissingStateWaitsForCoordinators(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.do(sharestate.Delete, t0, sharestate.State{})

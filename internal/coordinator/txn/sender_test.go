@@ -80,7 +80,7 @@ func (b *brokers) take() (asked []*markersAsked, text string) {
 	return asked, strings.TrimSuffix(s.String(), "; ")
 }
 
-// expect takes the requests and compares them.
+// expect checks that the requests sent since the last call match want, and returns them.
 func (b *brokers) expect(want string) []*markersAsked {
 	b.t.Helper()
 	asked, got := b.take()
@@ -123,7 +123,7 @@ type senderTest struct {
 	*brokers
 	// Guarded by brokers.mu:
 	written []string // transactional ids whose markers were reported as written
-	errs    []error  // errors of the next reports
+	errs    []error  // errors to return when the sender next reports written markers
 }
 
 func send(t *testing.T, f func(s *senderTest)) {
@@ -272,8 +272,9 @@ func TestMarkerIsNotSentTwiceAtOnce(t *testing.T) {
 	})
 }
 
-// The report that markers are written is lost. Meanwhile the producer's next transaction, with the
-// same epoch, ends.
+// The sender writes a transaction's markers, but its report to the coordinator times out. The
+// producer then ends another transaction with the same epoch. The sender must write that
+// transaction's markers too.
 func TestNextTransactionWithEqualMarkersGetsItsOwn(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.errs = []error{coordinator.ErrTimeout}
@@ -339,8 +340,7 @@ func TestResignedCoordinatorSendsNothing(t *testing.T) {
 		s.expectWritten("b")
 		s.expectIdle()
 
-		// The coordinator is elected in a later epoch before it learns that it lost the earlier
-		// one.
+		// The coordinator is elected in epoch 7 before it processes its resignation from epoch 5.
 		s.send(0, 7, markersOf("a", 10, 1, true, t0))
 		s.drop(0, 5)
 		s.expect("1: commit 10/1 by 7( t[0] )")[0].answer(allWritten)

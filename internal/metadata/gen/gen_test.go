@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// What is committed is what the facts give; go generate brings it up to date.
+// The committed records_gen.go files must match their source, records.txt. Run `go generate` to
+// update them.
 func TestGeneratedIsCurrent(t *testing.T) {
 	checkGenerated(t, "..")
 	checkGenerated(t, "../../coordinator/records")

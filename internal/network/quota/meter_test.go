@@ -36,7 +36,8 @@ func TestMeterThrottlesAboveTheQuota(t *testing.T) {
 	}
 }
 
-// A client that asks gets nothing above its limit, and is not charged for it.
+// Ask must refuse an amount that would exceed the client's quota. A refused amount must not count
+// as usage.
 func TestRefusedAskIsNotCharged(t *testing.T) {
 	m, ann := NewMeter(kafkas, 0), Client{User: "ann"}
 	m.setLimits(ofAll(100))
@@ -52,7 +53,9 @@ func TestRefusedAskIsNotCharged(t *testing.T) {
 		{200, time.Second, false},
 		{200, time.Second, false},
 		{100, 0, true},
-		{3000, 30 * time.Second, true}, // more than it could ever have, so it gets it and waits
+		// This amount exceeds the quota of a whole window. It is granted, and the client is
+		// throttled afterwards.
+		{3000, 30 * time.Second, true},
 		{3000, 60 * time.Second, false},
 		{1, 30*time.Second + 10*time.Millisecond, false},
 	} {
@@ -89,8 +92,9 @@ func TestMeterForgetsIdleClients(t *testing.T) {
 	}
 }
 
-// With an Account a client waits as long as its plain Rate says, while quotas and clients change
-// and rates are forgotten.
+// An Account caches a client's quota, and must not affect the throttle time. The test compares that
+// time with an uncached calculation while the quota changes, the user changes, and idle rates
+// expire.
 func TestAccountChangesNoWait(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	window, random, now := Window{Samples: 3, Width: time.Second}, rand.New(rand.NewPCG(kit.Seed(), 2)), time.Unix(1e9, 0)

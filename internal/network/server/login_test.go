@@ -23,7 +23,8 @@ func (onlyAlice) Begin(string) sasl.Server {
 	return sasl.NewPlainServer(func(user string) (string, bool) { return "secret", user == "alice" })
 }
 
-// A client may log in again after a second, with the same mechanism.
+// A client may re-authenticate only with the same SASL mechanism, and no sooner than one second
+// after its previous login.
 func TestClientMayLogInAgainAfterASecond(t *testing.T) {
 	var rules Login = onlyAlice{}
 	var results []LoginResult
@@ -63,7 +64,7 @@ func TestClientMayLogInAgainAfterASecond(t *testing.T) {
 	}
 }
 
-// nobody has no mechanism.
+// nobody is a Login that offers no SASL mechanism, so no client can log in.
 type nobody struct{ onlyAlice }
 
 func (nobody) Mechanisms() []string { return nil }

@@ -17,7 +17,7 @@ import (
 	"gregor/test/kit"
 )
 
-// heldConn keeps what is written to it, once it has a buffer.
+// heldConn diverts writes into the held buffer instead of sending them, if that buffer is not nil.
 type heldConn struct {
 	net.Conn
 	held *bytes.Buffer
@@ -30,7 +30,8 @@ func (c *heldConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Records that have arrived come at once. Half a record does not hold them back, and is not lost.
+// A read must return all complete TLS records at once, even if a partial record follows them. The
+// partial record must be kept for a later read.
 func TestTLSSourceReadsWhatHasArrived(t *testing.T) {
 	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
 	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}),
@@ -62,7 +63,8 @@ func TestTLSSourceReadsWhatHasArrived(t *testing.T) {
 		}
 	}
 	out.held = new(bytes.Buffer)
-	for late := 1; late <= 48; late++ { // every byte of a record with 26 bytes of text
+	// Split the last TLS record at every position. With 26 bytes of text, it is 48 bytes long.
+	for late := 1; late <= 48; late++ {
 		texts := []string{rand.Text()[:26], rand.Text()[:26], rand.Text()[:26]}
 		for _, text := range texts {
 			_, err := io.WriteString(client, text)

@@ -11,8 +11,11 @@ import (
 
 func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
 	const answers, silent, older, loading = 2, 3, 4, 5
-	// These are the rulings for a producer that nobody has: after the trash, after a recovery, and
-	// long after a recovery.
+	// A partition leader asks the coordinators about an open transaction, and no answer mentions
+	// its producer. Each entry lists the expected decision in three situations:
+	//   - The topic was deleted and then restored from the trash.
+	//   - The partition has just been recovered.
+	//   - The partition was recovered long ago.
 	for leader, want := range map[int32][3]txn.Ruling{
 		answers:           {txn.RuledAbort, txn.RuledNothing, txn.RuledAbort},
 		silent:            {},

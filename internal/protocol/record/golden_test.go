@@ -77,8 +77,8 @@ func TestBuilderWritesKafkasBytes(t *testing.T) {
 	}
 }
 
-// Compressed bytes depend on the library, but the frame around them is Kafka's: magic, flags, block
-// size, checksum.
+// The compressed data depends on the compression library. But each codec's frame header (magic,
+// flags, block size, checksum) must match Kafka's byte for byte.
 func TestFramesAreKafkas(t *testing.T) {
 	for c, size := range map[Codec]int{Snappy: xerialHeaderSize, LZ4: 7, Zstd: 4, Gzip: 4} {
 		theirs, ours := Batch(golden(t, c.String()+".log")).Payload(), sample(c).Payload()

@@ -47,7 +47,7 @@ func (n naiveScanner) find(from int64, fits func(Batch) bool) (int64, bool) {
 	return 0, false
 }
 
-// kind is which of the documented errors an error is.
+// kind returns the sentinel error that err wraps, or err itself if there is none.
 func kind(err error) error {
 	for _, k := range []error{ErrTruncated, ErrCorrupt, ErrOldMagic} {
 		if errors.Is(err, k) {
@@ -57,7 +57,8 @@ func kind(err error) error {
 	return err
 }
 
-// compareAt compares what a scanner says of a position with the naive one.
+// compareAt checks that the Scanner and the naive implementation return the same results at the
+// file position pos.
 func compareAt(t *testing.T, s *Scanner, n naiveScanner, pos int64) {
 	t.Helper()
 	limit := int64(len(n))
@@ -77,14 +78,14 @@ func compareAt(t *testing.T, s *Scanner, n naiveScanner, pos int64) {
 	}
 }
 
-// randomFile makes a file of batches, old messages and what crashes and disks leave of them, and
-// lists where each part begins.
+// randomFile generates a segment file from random parts: record batches, legacy messages, zeros and
+// garbage. Some parts are truncated or corrupted. It also returns the position of each part.
 func randomFile(rnd *rand.Rand) (file []byte, starts []int64) {
 	for range 1 + rnd.IntN(8) {
 		starts = append(starts, int64(len(file)))
 		value := make([]byte, rnd.IntN([]int{10, 1000, 30_000}[rnd.IntN(3)]))
 		for i := range value {
-			value[i] = byte(rnd.IntN(20)) // now and then the magic
+			value[i] = byte(rnd.IntN(20)) // small values, so that some look like a magic byte
 		}
 		var part []byte
 		switch rnd.IntN(8) {
@@ -112,8 +113,8 @@ func randomFile(rnd *rand.Rand) (file []byte, starts []int64) {
 	return file, starts
 }
 
-// TestScannerIsTheNaiveOne compares the scanner with one that has the whole file in memory,
-// whatever the file holds, in whatever order it is read, and however little is read at once.
+// TestScannerIsTheNaiveOne compares Scanner with a naive implementation that has the whole file in
+// memory. The file contents, the read positions and the buffer sizes are random.
 func TestScannerIsTheNaiveOne(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(15, 200)) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
@@ -158,7 +159,8 @@ func FuzzScanner(f *testing.F) {
 	})
 }
 
-// repeated is a file that holds the same batch over and over, and no memory.
+// repeated simulates a large file that consists of one batch repeated many times. Only one copy of
+// the batch is in memory.
 type repeated struct {
 	batch Batch
 	size  int64
@@ -175,8 +177,8 @@ func (r repeated) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// TestTheScannerUsesBoundedMemory reads 240 MB of large batches, and looks for a batch in one that
-// has none.
+// TestTheScannerUsesBoundedMemory scans a 240 MB file of large batches. It then corrupts every
+// checksum, and searches the whole file for a valid batch. It must allocate at most 1 MiB in total.
 func TestTheScannerUsesBoundedMemory(t *testing.T) {
 	skipUnderRace(t)
 	b := NewBuilder(BuilderOptions{})

@@ -10,7 +10,7 @@ import (
 	"testing/iotest"
 )
 
-// countingBudget notes what is held and the most that ever was.
+// countingBudget is a memory budget that records the current and the peak number of bytes in use.
 type countingBudget struct{ held, most int }
 
 func (b *countingBudget) Acquire(n int, _ bool) (int, error) { b.Charge(n); return n, nil }
@@ -82,7 +82,8 @@ func TestATruncatedFrameIsAnError(t *testing.T) {
 	}
 }
 
-// A peer that announces a lot and sends little holds little.
+// A client announces a 100 MiB frame, but sends only its beginning. The reader must not allocate
+// the announced size.
 func TestMemoryGrowsWithWhatArrives(t *testing.T) {
 	var budget countingBudget
 	in := append(binary.BigEndian.AppendUint32(nil, 100<<20), make([]byte, firstChunk-1)...)
@@ -112,15 +113,16 @@ func TestPooledBuffersFitTheRequestedSize(t *testing.T) {
 			t.Fatalf("%d bytes in class %d of %d bytes", n, c, classSize(c))
 		}
 	}
-	// A slice that is not of a class's size must come back only where it is long enough.
+	// This slice's capacity lies between two size classes. The pool must not return it for a larger
+	// request.
 	p.Put(make([]byte, 0, 1500))
 	if b := p.Get(1510); len(b) != 1510 {
 		t.Fatal("short slice")
 	}
 }
 
-// Small frames that come together are read at once, lie in the reader's memory until the next, and
-// may be kept.
+// Small frames that arrive together must take only one read. Such a frame points into the reader's
+// buffer. It is valid only until the next frame is read, unless the caller explicitly keeps it.
 func TestSmallFramesAreBorrowedFromTheReader(t *testing.T) {
 	var pool Pool
 	reads := 0
@@ -164,7 +166,7 @@ type readerFunc func(p []byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// pooledReader gives its bytes in pieces, and none the first time.
+// pooledReader reads into buffers from the pool, and records the size of each buffer.
 type pooledReader struct {
 	*bytes.Reader
 	asked []int
@@ -181,7 +183,8 @@ func (r *pooledReader) ReadPooled(pool Buffers) ([]byte, int, error) {
 	return b, n, err
 }
 
-// While it waits for a frame the reader has no memory; after a large frame it reads little ahead.
+// The reader must hold no buffer while it waits for a frame. After a large frame, it must use a
+// smaller read-ahead.
 func TestAnIdleReaderHoldsNothing(t *testing.T) {
 	in := &pooledReader{Reader: bytes.NewReader(append(append(frame(10), frame(readAhead+1)...), frame(3)...))}
 	fr := NewFrameReader(in, new(Pool), nil)
@@ -262,8 +265,8 @@ func sizeName(n int) string {
 	return "1MiB"
 }
 
-// Frames of a hundred sizes between two powers of two are read into buffers of the larger one, so
-// that few are kept.
+// With FewSizes set, the reader rounds buffer sizes up to a power of two, so that the pool retains
+// fewer buffers. A hundred frames of similar sizes must then all use one buffer size.
 func TestFewSizesOfBuffers(t *testing.T) {
 	for _, few := range []bool{false, true} {
 		var in bytes.Buffer

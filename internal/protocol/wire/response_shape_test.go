@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Every response that kmsg can write has the shape that the table says, and nothing shorter has it.
+// The test encodes random responses with kmsg, for every API and version. Each must pass the
+// structural check, and each truncated prefix must fail it.
 func TestResponseShapesAgreeWithTheCodec(t *testing.T) {
 	shapes := ResponseShapes()
 	r := rand.New(rand.NewPCG(5, 6))

@@ -60,7 +60,7 @@ func (g *generator) readIfCompatible(readerText, writerText string) bool {
 	return true
 }
 
-// versions are a part of a schema before and after random changes.
+// versions holds two versions of a schema fragment: before and after random changes.
 type versions [2]string
 
 func (v versions) inside(format string) versions {
@@ -77,7 +77,8 @@ type generator struct {
 
 func (g *generator) below(n int) int { return rapid.IntRange(0, n-1).Draw(g.t, "choice") }
 
-// oneOf mostly makes the same choice for both versions.
+// oneOf picks a random choice for the old schema version and one for the new version. Usually the
+// two are the same.
 func (g *generator) oneOf(choices ...string) versions {
 	old := choices[g.below(len(choices))]
 	if g.below(5) < 4 {
@@ -86,7 +87,8 @@ func (g *generator) oneOf(choices ...string) versions {
 	return versions{old, choices[g.below(len(choices))]}
 }
 
-// name returns a new name, and the attributes that define it.
+// name generates a new Avro type name. It also returns the JSON attributes that declare the name:
+// "name", and sometimes "aliases".
 func (g *generator) name() (name, attributes versions) {
 	g.names++
 	usual := fmt.Sprintf(`"x.N%d"`, g.names)

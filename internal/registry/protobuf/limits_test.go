@@ -12,7 +12,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// numbered repeats a format, whose arguments are the numbers from 1 on and their successors.
+// numbered concatenates fmt.Sprintf(format, i, i+1) for i from 1 to count.
 func numbered(format string, count int) string {
 	var out strings.Builder
 	for i := 1; i <= count; i++ {

@@ -80,7 +80,7 @@ func TestRecentNeverHasASchemaWhoseDeletionWasAcknowledged(t *testing.T) {
 		writer, reader := c.broker(1), c.broker(2)
 		writer.mustRegister("a", 1)
 		_, err := writer.Write(writer.limited(), func(*subjects.State) (subjects.Decision, error) {
-			reader.current() // its lease begins just before the append
+			reader.current() // refresh the reader's cached state just before the deletion
 			return subjects.Decision{Records: []subjects.Record{tombstone("a")}}, nil
 		})
 		state, readErr := reader.Recent(reader.limited())
@@ -200,7 +200,9 @@ func TestLeaderThatWasPausedAsksTheControllerBeforeItTrustsItsLog(t *testing.T) 
 		if err := b.round(r); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute) // the store has not started, so no round runs
+		// Simulate a paused process. The store was never started, so it does not read in the
+		// background.
+		time.Sleep(time.Minute)
 		c.frozen[1] = c.image
 		c.elect(0)
 		if err := b.round(r); err != nil || r.leadership.Epoch != 1 {

@@ -92,8 +92,8 @@ func TestRecordsPassOnlyWithASchemaOfTheirSubject(t *testing.T) {
 		record record.Record
 		reason string // why the record is refused; empty if it is accepted
 	}
-	// The first example of each strategy passes, and stands before and after the others in their
-	// batches.
+	// The first example of each strategy is valid. Each other example is tested in a batch between
+	// two copies of that valid record.
 	for strategy, examples := range map[metadata.SubjectStrategy][]example{
 		metadata.ByTopicName: {
 			{"a header with a guid", value(text, guid(avroID)), ""},
@@ -178,8 +178,8 @@ func TestAllocationsDoNotGrowWithTheRecords(t *testing.T) {
 	}
 }
 
-// FuzzCheck: in a batch that passes, the schema that a consumer takes for each value is one of the
-// subject.
+// FuzzCheck validates arbitrary batches. If a batch is accepted, the schema that a consumer would
+// use for each value must be registered under the topic's subject.
 func FuzzCheck(f *testing.F) {
 	state := exampleState(f)
 	v := New(fixedStore{state})

@@ -35,8 +35,8 @@ func TestUncommittedSwapFilesAreRemovedFirst(t *testing.T) {
 	}
 }
 
-// Records of a new log are deleted, it is killed twice, and then flushed; the
-// power failure after that must not take it.
+// A log that was never flushed has its first record deleted. The process is then killed twice, and
+// the log is flushed. That flush must really sync the log, so that it survives a power failure.
 func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -64,8 +64,9 @@ func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	}
 }
 
-// A transaction whose marker is not replicated holds the last stable offset back after a
-// clean restart too, though the producers' snapshot does not tell of it.
+// A transaction holds back the last stable offset until its commit marker is replicated. That must
+// still be true after a clean restart, although the producer snapshot no longer lists the
+// transaction as open.
 func TestUnreplicatedMarkerHoldsTheStableOffsetAfterARestart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

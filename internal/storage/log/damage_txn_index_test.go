@@ -8,7 +8,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Such an entry would hide all later transactions of its producer from consumers.
+// A corrupt entry in the transaction index has a last offset beyond the end of its segment. The
+// entry must be dropped, because it would hide all later transactions of its producer from
+// consumers.
 func TestAbortBeyondTheEndOfItsSegmentIsDropped(t *testing.T) {
 	n := newTieredNode(t).fill()
 	want, err := n.l.LocalAborted(0, 11)

@@ -11,9 +11,11 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Each test here cuts the power when an operation has returned, and finds its result on the disk.
+// Each test in this file simulates a power failure right after an operation returns, and checks
+// that the operation's result has survived.
 
-// A directory that was formatted still has its cluster, node and id after a power failure.
+// After a directory is formatted, its cluster id, node id and directory id must survive a power
+// failure.
 func TestFormatSurvivesPowerFailure(t *testing.T) {
 	disk := vfstest.NewMem(nil)
 	want := logfile.MetaProperties{Version: 1, ClusterID: "cluster-1", NodeID: 4, DirectoryID: [16]byte{1, 2, 3}}

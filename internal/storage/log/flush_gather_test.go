@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A flush waits for as many appends as the last one served, but no longer than that one took.
+// Appends share an fsync (group commit). If the previous flush covered n appends, the next flush
+// waits until n appends are pending. That wait is limited to the duration of the previous flush.
 func TestFlushWaitsBrieflyForAsManyAppendsAsBefore(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const took = 200 * time.Microsecond
@@ -49,7 +50,7 @@ func TestFlushWaitsBrieflyForAsManyAppendsAsBefore(t *testing.T) {
 		if syncs != 1 {
 			t.Fatal("one that is alone waits")
 		}
-		put(4) // while it is flushed
+		put(4) // these arrive during the first flush
 		flushed(5)
 		if syncs != 2 {
 			t.Fatal(syncs, "flushes")
@@ -70,7 +71,7 @@ func TestFlushWaitsBrieflyForAsManyAppendsAsBefore(t *testing.T) {
 		if syncs != 4 || began.Sub(back) != took {
 			t.Fatal("after", began.Sub(back))
 		}
-		<-time.After(took) // so long after the last flush nobody is about to come back
+		<-time.After(took) // after this pause, the next flush must not wait for more appends
 		back = time.Now()
 		put(1)
 		if syncs != 5 || began != back {

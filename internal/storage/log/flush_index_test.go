@@ -10,8 +10,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Readers and retention do not wait for the fsync of an index, and the flush does not bring back
-// files that were deleted meanwhile.
+// The fsync of an index must not block readers or retention. If retention deletes the segment
+// during the fsync, the flush must not recreate its files.
 func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentBytes, f.opts.Config.RetentionBytes = len(logtest.Batch("a")), 1

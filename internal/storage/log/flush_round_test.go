@@ -7,8 +7,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// The flush of a rolled segment that retention has deleted meanwhile does not sync the later ones
-// in its place.
+// Retention deletes a rolled segment before the segment is flushed. The flush must not sync the
+// later segments instead.
 func TestFlushOfADeletedSegmentLeavesLaterOnes(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

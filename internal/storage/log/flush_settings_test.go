@@ -11,9 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// The test changes settings while an append waits for the disk, and appends on: what is read is
-// always what was appended from the asked offset on, before the flush ends, after it, and after a
-// restart.
+// The test changes the log's settings while a flush is blocked, and keeps appending. A read must
+// always return exactly the appended records from the requested offset on. This is checked during
+// the flush, after it, and after a restart.
 func TestReadsStayCorrectIfSettingsChangeDuringAFlush(t *testing.T) {
 	size := len(logtest.Batch("six six"))
 	for name, change := range map[string]func(c *Config){

@@ -169,8 +169,8 @@ func TestSegmentsRollAndReopen(t *testing.T) {
 	}
 }
 
-// checkRun checks that bytes are whole batches with consecutive offsets from one on, and gives the
-// next offset.
+// checkRun checks that buf consists of complete batches with consecutive offsets, starting at the
+// given offset. It returns the next offset.
 func checkRun(buf []byte, from int64) (int64, error) {
 	for len(buf) > 0 {
 		b, rest, err := record.Next(buf)

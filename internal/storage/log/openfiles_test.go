@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A node with more replicas than it may open files closes those that are idle, what was written to
-// them synced first. Logs that are all busy take turns.
+// A node has more replicas than its limit of open files. It must sync and close the files of idle
+// logs. If all logs are busy, they take turns at having their files open.
 func TestIdleFilesAreClosed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const n, limit = 50, 20

@@ -12,8 +12,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// compactedCopy returns a follower's copy of a compacted log: ten offsets from one record to the
-// next, several segments.
+// compactedCopy returns a follower's replica of a compacted log. It has several segments, with
+// records at offsets 0, 10, 20 and so on.
 func compactedCopy(f *fixture) *Log {
 	f.opts.Config.SegmentBytes = 300
 	l := f.open()
@@ -28,8 +28,8 @@ func compactedCopy(f *fixture) *Log {
 	return l
 }
 
-// The gaps of a compacted log are no lost records: what was flushed stays after a power failure
-// before the next checkpoint.
+// The power fails after a compacted log is flushed, but before its recovery point is checkpointed.
+// Recovery must not mistake the offset gaps for lost records, and must keep all flushed records.
 func TestGapsStayAfterAPowerFailure(t *testing.T) {
 	f := newFixture(t)
 	l := compactedCopy(f)
@@ -62,8 +62,8 @@ func TestSegmentsAfterALostTailAreRemoved(t *testing.T) {
 	f.expect(f.open(), 0, kept[:len(kept)-1]...)
 }
 
-// The last batch begins some bytes before the end of a page, and only its second page reaches the
-// disk.
+// An unflushed batch straddles a page boundary. After a power failure only the second page is on
+// disk, so the batch starts with zeros. Recovery must treat that as a torn write.
 func TestBatchThatLostItsFirstBytesIsATornWrite(t *testing.T) {
 	for lost := int64(1); lost < 20; lost++ {
 		f := newFixture(t)
@@ -90,7 +90,8 @@ func TestBatchThatLostItsFirstBytesIsATornWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.opts.RecoveryPoint = end
-		if got := f.open().EndOffset(); got != end && (got != end+2 || lost > 10) { // zeros that were zeros
+		// If the zeroed bytes were zero anyway, both unflushed batches survive.
+		if got := f.open().EndOffset(); got != end && (got != end+2 || lost > 10) {
 			t.Errorf("%d bytes lost: the log ends at %d, flushed was %d", lost, got, end)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Records that are deleted before they are flushed never reach the disk. So the log start says
-// nothing about the recovery point.
+// Records that are deleted before they are flushed never reach the disk. So advancing the log start
+// offset must not advance the recovery point.
 func TestDeletingUnflushedRecordsDoesNotRaiseTheRecoveryPoint(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(40, 200)) {
 		f := newFixture(t)

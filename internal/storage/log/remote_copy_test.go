@@ -22,7 +22,7 @@ func TestCopyOfASegmentHasWhatKafkasFilesHave(t *testing.T) {
 		files[suffix], _ = logio.ReadFile(n.disk, logfile.SegmentPath(tieredDir, 6, suffix))
 	}
 	files[logfile.SnapshotSuffix], _ = logio.ReadFile(n.disk, logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix))
-	// All of these can be rebuilt.
+	// Remove or corrupt indexes and producer snapshots. The log must rebuild them.
 	n.remove(logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix),
 		logfile.SegmentPath(tieredDir, 6, logfile.TxnIndexSuffix), logfile.SegmentPath(tieredDir, 6, logfile.IndexSuffix))
 	logtest.Flip(t, n.disk, logfile.SegmentPath(tieredDir, 6, logfile.SnapshotSuffix), 20, 1)
@@ -97,8 +97,9 @@ func TestCopyFailsWithAnyFlippedBitOrHasTheRightBytes(t *testing.T) {
 			}
 			switch {
 			case suffix == logfile.LogSuffix && err == nil && fmt.Sprint(c.Epochs) == "[{2 4} {3 5}]":
-				// The last batch names the next epoch. Nothing shows whether it or the file of the
-				// epochs is right.
+				// The flipped bit changed the last batch's leader epoch to the next epoch. Tolerate
+				// that, because the log cannot tell whether the batch or the leader epoch
+				// checkpoint is right.
 			case suffix == logfile.LogSuffix && (!errors.Is(err, log.ErrCorrupt) || len(n.l.Damages()) == 0):
 				t.Errorf("byte %d of the records: got %v and the damage %v, want damage that can be repaired", at, err, n.l.Damages())
 			case suffix != logfile.LogSuffix && (err != nil || !bytes.Equal(records, wantRecords) || c.MaxTimestamp != want.MaxTimestamp):

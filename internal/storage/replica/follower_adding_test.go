@@ -10,8 +10,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// When a new replica has joined the ISR, the old one is deleted. From then on a power failure must
-// not take old records.
+// In a reassignment, the old replica is deleted once the new one joins the ISR. So the new replica
+// must sync its records before it joins, or a power failure could lose them.
 func TestNewReplicaIsOnDiskBeforeItJoins(t *testing.T) {
 	for _, restarted := range []bool{false, true} {
 		w := newWorld(t, 1, 2)
@@ -19,7 +19,9 @@ func TestNewReplicaIsOnDiskBeforeItJoins(t *testing.T) {
 		w.produce(1, "t", 1, nil, "a", "b", "c")
 		w.addReplica(2)
 		target := w.brokers[2]
-		if restarted { // with the whole copy in the page cache, and without an answer of the leader
+		// The new replica restarts when all records are in its page cache, before it has received a
+		// response from the leader.
+		if restarted {
 			copyLog(t, w.partition(1, "t"), w.partition(2, "t"))
 			target.kill()
 			target.start()
@@ -46,7 +48,8 @@ func (w *world) addReplica(added int32, removing ...int32) {
 	w.publish(move)
 }
 
-// joinUnderLoad keeps the leader a record ahead. The follower does not learn that it has joined.
+// joinUnderLoad lets a follower join the ISR while the leader appends a record before each fetch.
+// The follower is not told about the ISR change.
 func (w *world) joinUnderLoad(leader, follower int32) {
 	w.t.Helper()
 	for range 10 {
@@ -57,7 +60,8 @@ func (w *world) joinUnderLoad(leader, follower int32) {
 	w.isr("t", leader, follower)
 }
 
-// survivesPowerFailure reports whether a follower still has all committed records after one.
+// survivesPowerFailure cuts a follower's power and restarts it. It reports whether the follower
+// still has all committed records.
 func (w *world) survivesPowerFailure(leader, follower int32) bool {
 	committed := w.partition(leader, "t").Log().HighWatermark()
 	w.brokers[follower].cut(nil)
@@ -97,7 +101,7 @@ func TestNewReplicaSyncsAgainAfterATruncation(t *testing.T) {
 func TestNewReplicaJoinsAlthoughItsSyncsAreSlow(t *testing.T) {
 	for _, test := range []struct {
 		slowEvery    int
-		partOfLag    float64 // that a slow sync takes
+		partOfLag    float64 // a slow sync's duration, relative to replica.lag.time.max.ms
 		keepsSyncing bool
 	}{{1, 2, false}, {2, 0.5, true}} {
 		w := newWorld(t, 1, 2)

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Answers come in order, so a long poll for an idle partition would delay the next question of
-// another one.
+// Responses on a connection arrive in order. A follower must therefore not send a request other
+// than Fetch while a long poll for an idle partition is in flight, because the long poll would
+// delay the response.
 func TestNoQuestionWaitsBehindALongPoll(t *testing.T) {
 	w := tieredWorld(t)
 	w.topic("idle", 1, 2)

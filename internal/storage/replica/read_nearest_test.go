@@ -47,8 +47,8 @@ func batchValues(t *testing.T, b []byte) (values []string) {
 	return values
 }
 
-// A leader sends a client to a replica in its rack that is in sync and has the offset, and serves
-// all others itself.
+// The leader must redirect a consumer to a follower in the consumer's rack, if that follower is in
+// sync and has the requested offset. Otherwise the leader must serve the fetch itself.
 func TestClientIsSentToAnInSyncReplicaInItsRack(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.inRacks(map[int32]string{1: "a", 2: "b", 3: "c"})
@@ -99,8 +99,8 @@ func TestClientIsSentToAnInSyncReplicaInItsRack(t *testing.T) {
 	}
 }
 
-// A follower serves clients up to the high watermark that it knows; what it does not have is out of
-// range there. Clients that do not know of that are sent to the leader.
+// A follower serves consumers up to its own high watermark. An offset that it does not have is out
+// of range. Clients that do not support fetching from followers are sent to the leader.
 func TestFollowerServesClients(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -147,8 +147,8 @@ func TestFollowerServesClients(t *testing.T) {
 	wantErr(t, "an old client", err, ErrNotLeader)
 }
 
-// A session does not read an idle partition, so a follower must wake its clients when its log start
-// moves.
+// A fetch session rereads a partition only when it is notified of a change. So a follower must
+// notify its waiting consumers when the log start offset advances.
 func TestFollowerWakesClientsForItsLogStart(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)

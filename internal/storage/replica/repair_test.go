@@ -17,7 +17,7 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// clientOf asks a broker as one asks that reads as a client.
+// clientOf reads from a test broker the way a consumer would.
 type clientOf struct {
 	b *testBroker
 }
@@ -51,8 +51,8 @@ func (c clientOf) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchRespons
 func (clientOf) Send(kmsg.Request, func(kmsg.Response, error)) {}
 func (clientOf) Close()                                        {}
 
-// canRepair lets a broker ask the others, and tell the world's controller which of its replicas is
-// lost.
+// canRepair gives a broker what it needs to repair a replica: connections to the other brokers, and
+// a fake controller to which it can report the replica as lost.
 func (w *world) canRepair(broker int32) {
 	m := w.brokers[broker].manager
 	m.o.Connect = func(_ context.Context, id int32) (fetcher.Conn, error) { return clientOf{w.brokers[id]}, nil }
@@ -71,12 +71,12 @@ func (w *world) canRepair(broker int32) {
 					r.Directories = append(r.Directories, dir)
 				}
 				if metadata.IsLostDir(d.ID) && !metadata.IsLostDir(p.Dir(broker)) && !w.oldController {
-					r.Leader = p.Leader // a higher leader epoch
+					r.Leader = p.Leader // setting the same leader again bumps the leader epoch
 				}
 				if metadata.IsLostDir(d.ID) && p.InISR(broker) {
 					r.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return id == broker })
 					switch {
-					case len(r.ISR) == 0: // its last member stays
+					case len(r.ISR) == 0: // the last ISR member is never removed
 						r.ISR, r.Leader = nil, metadata.NoLeader
 					case p.Leader == broker:
 						r.Leader = r.ISR[0]
@@ -187,8 +187,8 @@ func TestDamagedReplicaIsRepairedOrCopiedAgain(t *testing.T) {
 	}
 }
 
-// A damaged replica is reported as lost, and the complete replica fails before the copying begins.
-// The damaged log must be kept, and must serve again.
+// A broker gives up its corrupt replica in order to fetch it again, but the only intact replica
+// fails before the fetching begins. The broker must keep the corrupt log, and serve from it again.
 func TestDamagedReplicaServesAgainWhenAllOthersFail(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -196,7 +196,7 @@ func TestDamagedReplicaServesAgainWhenAllOthersFail(t *testing.T) {
 	}{
 		{"the other broker fails", func(w *world) {
 			w.brokers[2].kill()
-			w.fence(2) // broker 1 has not heard of it when it gives up
+			w.fence(2) // broker 1 gives up its replica before it learns of this
 		}},
 		{"the other log directory fails", func(w *world) {
 			lost := metadata.NewPartitionChangeRecord()

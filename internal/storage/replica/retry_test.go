@@ -13,8 +13,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// lacks has every operation that begin names fail with an error that passes, until the function
-// that it returns is called.
+// lacks simulates a temporary resource shortage. Each file operation for which the begin callback
+// returns true fails with errno. The returned function ends the shortage.
 func (d *manyDirs) lacks(errno syscall.Errno, begin func(op vfs.Op, name string) bool) (again func()) {
 	hook := func(op vfs.Op, name string) error {
 		if begin(op, name) {
@@ -26,9 +26,9 @@ func (d *manyDirs) lacks(errno syscall.Errno, begin func(op vfs.Op, name string)
 	return func() { d.short.Store(nil) }
 }
 
-// A topic that is created while the disk is full, or without a descriptor left, serves when there
-// is room again. Until then its partitions refuse with an error that clients try again after, and
-// the controller has the other replica lead.
+// A topic is created while the broker is out of disk space, file descriptors or memory. Its
+// partitions must return a retriable error, and must be reported to the controller so that another
+// replica can lead. They must serve once the shortage ends.
 func TestTopicCreatedOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EMFILE, syscall.ENOMEM} {
 		t.Run(errno.Error(), func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestTopicCreatedOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 				d.topic("t", 3)
 				_, err := d.partition("t", 0).Append(batch("a"), AcksLeader, NoEpoch, log.Coordinator)
 				wantErr(t, "append without a log", err, ErrStorage)
-				time.Sleep(5 * time.Second) // fake time: it is tried in vain
+				time.Sleep(5 * time.Second) // simulated time, during which all retries fail
 				for i := range int32(3) {
 					if got := d.toldOf("t", i); !metadata.IsLostDir(got) {
 						t.Errorf("the controller has heard that t-%d is in %v: nobody else leads", i, got)
@@ -60,7 +60,8 @@ func TestTopicCreatedOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 	}
 }
 
-// toldOf is the directory of a replica as the controller has heard.
+// toldOf returns the id of the directory that the broker last reported to the controller for a
+// replica.
 func (d *manyDirs) toldOf(name string, index int32) metadata.UUID {
 	d.t.Helper()
 	d.mu.Lock()
@@ -68,8 +69,8 @@ func (d *manyDirs) toldOf(name string, index int32) metadata.UUID {
 	return d.told[d.partition(name, index).key()]
 }
 
-// A log that cannot go on by itself, here because a truncation stopped half way, is opened again
-// with all that it has to have.
+// A truncation fails halfway, which leaves the log unusable. The broker must reopen the log, and
+// keep the records below the truncation offset.
 func TestFailedLogIsOpenedAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 2)

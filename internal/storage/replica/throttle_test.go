@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// The quota against all that was ever recorded.
+// The test compares the quota's sampled rate with a naive model that remembers every recorded byte
+// count.
 func TestQuotaAgreesWithANaiveModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(2, 5).Draw(t, "samples")
@@ -30,8 +31,8 @@ func TestQuotaAgreesWithANaiveModel(t *testing.T) {
 			bytes := rapid.IntRange(0, 2000).Draw(t, "bytes")
 			q.record(bytes, now)
 			all = append(all, event{now, bytes})
-			// What counts lies within the window, and everything of the last n-1 samples' time
-			// does.
+			// Compute bounds for the measured bytes. The quota may count events up to one sample
+			// older than the window, and must count all events of the last n-1 samples.
 			window, most, least := time.Duration(n)*time.Second, 0, 0
 			for _, e := range all {
 				if now.Sub(e.at) < window+time.Second {
@@ -75,8 +76,8 @@ func TestParseThrottledSelectsThisBrokersPartitions(t *testing.T) {
 	}
 }
 
-// throttle makes topics that begin with t throttled on all brokers, with the same limit for leaders
-// or followers.
+// throttle sets the leader and follower replication throttles on all brokers. They apply to the
+// topics whose names start with "t".
 func (w *world) throttle(leader, follower int64) {
 	for _, id := range w.ids() {
 		m := w.brokers[id].manager
@@ -93,8 +94,9 @@ func (w *world) throttle(leader, follower int64) {
 	}
 }
 
-// A throttled replica that is out of sync gets no more than its rate, on either side; one in sync
-// and other topics are not held back; in the end it has everything.
+// The test sets a replication throttle, once on the leader and once on the follower. An out-of-sync
+// replica must not exceed the rate, but must eventually catch up. In-sync replicas and other topics
+// must not be slowed down.
 func TestThrottleLimitsOnlyReplicasOutsideTheISR(t *testing.T) {
 	const rate = 1000
 	for _, side := range []string{"leader", "follower"} {
@@ -119,7 +121,7 @@ func TestThrottleLimitsOnlyReplicasOutsideTheISR(t *testing.T) {
 			if got := w.partition(1, "t").Log().HighWatermark(); got != 30 {
 				t.Fatalf("the replica in sync is held back: high watermark %d", got)
 			}
-			w.clock = w.clock.Add(time.Minute) // what went to broker 2 is forgotten
+			w.clock = w.clock.Add(time.Minute) // let the measured replication rate drop to 0
 			w.brokers[3].start()
 			if side == "leader" {
 				w.throttle(rate, unlimited)

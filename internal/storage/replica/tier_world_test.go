@@ -18,12 +18,12 @@ import (
 // fakeTier is a remote tier in memory, for one partition.
 type fakeTier struct {
 	segments []remoteSegment
-	err      error         // of every call
-	arrived  chan struct{} // not nil: the records are on their way until it is closed
+	err      error         // if set, every call returns this error
+	arrived  chan struct{} // if not nil, downloads stay pending until it is closed
 	onSearch func()        // is called by OffsetForTimestamp
 
-	lacksBelow int64 // for StateAt
-	lostEnd    int64 // the copy of the record before it is lost
+	lacksBelow int64 // StateAt returns this value in RemoteState.LacksBelow
+	lostEnd    int64 // the remote segment that ends at this offset is lost
 }
 
 type remoteSegment struct {
@@ -54,7 +54,8 @@ func (t *fakeTier) CheckCopies(ctx context.Context, _ [16]byte, _ int32, from, e
 	return err
 }
 
-// deleteCopied applies the local retention as if all copies had just been seen.
+// deleteCopied applies local retention, as if the broker had just verified that all uploaded
+// segments are in the remote store.
 func deleteCopied(l *log.Log) (int, error) {
 	return l.DeleteSeen(log.SeenCopies{End: l.Copied(), LastEpoch: l.EpochForOffset(l.Copied() - 1), Until: time.Now().Add(time.Hour)})
 }
@@ -83,7 +84,7 @@ func (t *fakeTier) isSlow() bool {
 	}
 }
 
-// lineage returns the remote batches that are in the lineage of a log.
+// lineage returns the remote batches whose leader epoch matches the log's epoch at the same offset.
 func (t *fakeTier) lineage(l *log.Log) (batches []record.Batch) {
 	for _, s := range t.segments {
 		for _, b := range s.batches {
@@ -145,8 +146,8 @@ func (t *fakeTier) StateAt(ctx context.Context, _ *log.Log, offset int64, epoch 
 
 func (t *fakeTier) Newest(string, metadata.UUID, int32) (int64, int32, error) { return -1, -1, t.err }
 
-// configureTiering applies the settings of tiered storage. Local retention deletes all that is
-// copied.
+// configureTiering applies a topic's tiered storage settings. It sets local retention to 0 bytes,
+// so that any uploaded segment can be deleted locally.
 func configureTiering(c *TopicConfig, overrides map[string]string) {
 	c.Restoring = overrides["remote.log.restore"] != ""
 	c.Log.Tiering.DeleteOnDisable = overrides["remote.log.delete.on.disable"] == "true"
@@ -159,8 +160,8 @@ func configureTiering(c *TopicConfig, overrides map[string]string) {
 	}
 }
 
-// tieredWorld has the topic t with tiering, whose segments have two records. Only broker 1 runs,
-// and leads. Broker 2 has a replica.
+// tieredWorld returns a test cluster with the tiered topic "t", which has two records per segment.
+// Broker 1 is the leader. Broker 2 is assigned a replica, but is not running.
 func tieredWorld(t *testing.T) *world {
 	w := newWorld(t)
 	w.tier = &fakeTier{}
@@ -173,11 +174,11 @@ func tieredWorld(t *testing.T) *world {
 	return w
 }
 
-// tieredProducer writes the first record of t.
+// tieredProducer is the producer id of the first record in topic "t".
 const tieredProducer = 7
 
-// fillTo appends to t up to an offset. Each record is a batch, and has its offset as its value and
-// as its time in milliseconds.
+// fillTo appends single-record batches to topic "t" until the log reaches the given end offset. A
+// record's value is its offset, and its timestamp is derived from the offset.
 func (w *world) fillTo(leader int32, end int64) {
 	w.t.Helper()
 	p := w.partition(leader, "t")
@@ -195,7 +196,7 @@ func (w *world) fillTo(leader int32, end int64) {
 
 func (w *world) timeOf(offset int64) int64 { return 1_700_000_000_000 + offset }
 
-// copyTo copies the segments of t below an offset.
+// copyTo uploads the segments of topic "t" below an offset to the fake remote store.
 func (w *world) copyTo(leader int32, end int64) {
 	w.t.Helper()
 	l := w.partition(leader, "t").Log()
@@ -219,7 +220,8 @@ func (w *world) copyTo(leader int32, end int64) {
 	l.SetCopied(end, l.EpochForOffset(end-1))
 }
 
-// offloadTo copies the segments of t below an offset, and deletes them from the leader's disk.
+// offloadTo uploads the segments of topic "t" below an offset to the remote store, and deletes them
+// from the leader's disk.
 func (w *world) offloadTo(leader int32, end int64) {
 	w.t.Helper()
 	w.copyTo(leader, end)
@@ -231,7 +233,8 @@ func (w *world) offloadTo(leader int32, end int64) {
 	}
 }
 
-// wantOffsets compares the start, the local start and the end of a replica of t.
+// wantOffsets checks the log start, local log start and log end offsets of a broker's replica of
+// topic "t".
 func (w *world) wantOffsets(broker int32, start, localStart, end int64) {
 	w.t.Helper()
 	l := w.partition(broker, "t").Log()
@@ -241,8 +244,8 @@ func (w *world) wantOffsets(broker int32, start, localStart, end int64) {
 	}
 }
 
-// wantSameHistory demands that broker 2 has the leader epochs of broker 1, and knows the producer
-// of the first record.
+// wantSameHistory checks that broker 2 has the same leader epochs as broker 1. Broker 2 must also
+// have the state of the producer that wrote the first record.
 func (w *world) wantSameHistory() {
 	w.t.Helper()
 	leader := w.partition(1, "t").Log()
@@ -266,7 +269,8 @@ func clientRead(offset int64) ReadOptions {
 	}
 }
 
-// wantRecords reads each offset of a range of t as a client.
+// wantRecords checks that a consumer can read each offset in [from, end) of topic "t" from the
+// broker.
 func (w *world) wantRecords(broker int32, from, end int64) {
 	w.t.Helper()
 	for offset := from; offset < end; offset++ {

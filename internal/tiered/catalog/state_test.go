@@ -174,8 +174,8 @@ func heap() runtime.MemStats {
 	return stats
 }
 
-// The garbage collector lets the heap grow to twice of what is live, so 300 MB for a million allow
-// 150 bytes a segment.
+// The memory goal is 300 MB for a million segments. The garbage collector lets the heap grow to
+// twice the live data, so a segment may use at most 150 bytes.
 func TestSegmentsTakeLittleMemoryAndAChangeCopiesFew(t *testing.T) {
 	n := int64(kit.Size(50_000, 1_000_000))
 	before := heap()

@@ -31,7 +31,8 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 			t.Fatalf("the claim is %+v, %v; want that of the new topic", claim, err)
 		}
 
-		// The former owner must not reclaim a prefix that a restore has taken over.
+		// A cluster restored from a backup takes over the key prefix in the remote store. The
+		// former owner must not take the prefix back.
 		if _, err := Replace(t.Context(), store, "", claim, withTopic(3), claim.Token); err != nil {
 			t.Fatal(err)
 		}
@@ -42,8 +43,9 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 	})
 }
 
-// When tiered storage is enabled by a rolling restart, the broker that claims the prefix may be the
-// last to restart.
+// One particular broker must register the cluster as the owner of its key prefix in the remote
+// store. When a rolling restart enables tiered storage, that broker may restart last. Until then,
+// the other brokers must report a health problem only if a topic needs the store.
 func TestAPrefixThatAnotherBrokerMustClaimIsAProblemOnlyWhenATopicNeedsIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		var needed atomic.Bool

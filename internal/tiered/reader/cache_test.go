@@ -16,7 +16,7 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 	for _, c := range []struct {
 		segments int
 		layout   layout.Options
-		start    time.Duration // for the first records, and for the window to grow
+		start    time.Duration // time allowed for the first read and for read-ahead to ramp up
 	}{
 		{segments: 1, start: 200 * time.Millisecond},
 		{segments: total >> 20, start: 400 * time.Millisecond},
@@ -85,7 +85,8 @@ func (w *world) partitions(n, count, size int) []*testLog {
 	return logs
 }
 
-// fetchAll reads logs to their ends as one consumer does, and calls between after each fetch.
+// fetchAll reads all the logs to the end, as a single consumer would. It runs the callback after
+// each fetch.
 func (w *world) fetchAll(logs []*testLog, between func()) {
 	offsets := map[*testLog]int64{}
 	begin := time.Now()
@@ -172,7 +173,9 @@ func TestMorePartitionsThanFitTakeTurns(t *testing.T) {
 	}
 }
 
-// The slow consumer also reads a busy local partition, so none of its fetches waits for a download.
+// A slow consumer must make progress while another consumer fills the cache of remote data. The
+// slow consumer's fetches never wait for a download, as happens when a consumer also reads a busy
+// local partition.
 func TestASlowConsumerMakesProgressBesideOneThatFillsTheCache(t *testing.T) {
 	const pause = 5 * time.Second
 	run(t, setup{reader: Options{CacheBytes: minCacheBytes}}, func(w *world) {
@@ -217,7 +220,8 @@ func TestAnotherTopicDoesNotWaitBehindManyPartitions(t *testing.T) {
 		}
 		begin := time.Now()
 		other.mustConsume(0, 1000)
-		// Each request may wait a second for the jobs that run.
+		// Each of the three store requests takes a second, and may first wait another second for
+		// downloads that are already running.
 		if took := time.Since(begin).Round(time.Millisecond); took > 6*time.Second {
 			w.t.Errorf("three requests of a second have taken %v", took)
 		}
@@ -247,7 +251,8 @@ func TestClientsThatDoNotReadTakeLittleAndStallNobody(t *testing.T) {
 		}
 
 		l.mustConsume(0, 1<<20)
-		// Their pages have been evicted and used again meanwhile.
+		// The unsent responses must still be intact, although the cache has evicted and reused the
+		// pages that they were read from.
 		for _, slice := range unsent {
 			l.expectNext(0, l.batchesOf(slice))
 		}

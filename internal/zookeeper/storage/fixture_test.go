@@ -43,7 +43,7 @@ func (r *recorder) expect(t *testing.T, want ...string) {
 	}
 }
 
-// txn is a transaction of a zxid with a body that nobody looks into.
+// txn encodes a transaction with the given zxid and an opaque body.
 func txn(zxid int64, body string) []byte {
 	b := make([]byte, txnHeaderBytes, txnHeaderBytes+len(body))
 	binary.BigEndian.PutUint64(b[12:], uint64(zxid))
@@ -110,7 +110,7 @@ func (f *fixture) open() (*Store, *recorder) {
 	return s, r
 }
 
-// snapshot saves a tree of a root and one node that names the zxid.
+// snapshot writes a snapshot that contains the root and one znode, whose path includes the zxid.
 func snapshot(s *Store, zxid, last int64) error {
 	w, err := s.BeginSnapshot(zxid)
 	if err != nil {
@@ -129,7 +129,7 @@ func snapshot(s *Store, zxid, last int64) error {
 	return w.Finish(last, &Digest{Zxid: last, Version: 2, Value: 99})
 }
 
-// put appends transactions and waits until they are on disk, or cannot be.
+// put appends a range of transactions, and waits until they are synced or the store has failed.
 func (f *fixture) put(s *Store, from, to int64) error {
 	for z := from; z <= to; z++ {
 		if err := s.Append(z, txn(z, fmt.Sprint("t", z))); err != nil {

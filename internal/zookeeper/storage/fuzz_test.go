@@ -24,8 +24,9 @@ func (*discard) Node(*Node) error             { return nil }
 func (*discard) Digest(Digest)                {}
 func (d *discard) Txn(b []byte) error         { d.txns = append(d.txns, txnZxid(b)); return nil }
 
-// FuzzOpen opens a directory with any bytes for a snapshot and a log: it never panics, takes no
-// more memory than there are bytes, and if it opens, it opens again with the same transactions.
+// FuzzOpen opens a directory whose snapshot and transaction log contain arbitrary bytes. Loading
+// must not panic, and its memory use must be proportional to the file sizes. If it succeeds, a
+// second load must find the same transactions.
 func FuzzOpen(f *testing.F) {
 	log := appendFileHeader(nil, logMagic, logDatabase)
 	for z := int64(1); z < 4; z++ {

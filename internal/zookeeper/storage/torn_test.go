@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTornBatchIsDropped cuts the power while a batch is synced: each of its sectors is there or
-// not.
+// TestTornBatchIsDropped simulates a power failure during the sync of a batch of transactions. A
+// random subset of the batch's sectors reaches the disk.
 func TestTornBatchIsDropped(t *testing.T) {
 	gaps := 0
 	for seed := range kit.Seeds(200) {
@@ -34,7 +34,7 @@ func TestTornBatchIsDropped(t *testing.T) {
 			}
 			return b
 		})
-		disk := f.disk.Crash(nil) // the server of before is gone, and what the file has is there
+		disk := f.disk.Crash(nil) // a copy of the disk that the first store cannot change
 		f.must(s.Close())
 		g := newFixture(t)
 		g.disk, g.fs = disk, disk
@@ -61,8 +61,8 @@ func TestTornBatchIsDropped(t *testing.T) {
 	}
 }
 
-// TestTornFirstBatchIsDropped loses pages of a log whose first sync did not end, also the one with
-// the file's header.
+// TestTornFirstBatchIsDropped simulates a power failure during the first sync of a log file. It
+// zeroes various pages, including the page with the file header.
 func TestTornFirstBatchIsDropped(t *testing.T) {
 	const page = 4096
 	for name, lost := range map[string][]int{
@@ -83,7 +83,7 @@ func TestTornFirstBatchIsDropped(t *testing.T) {
 				return b
 			})
 			g := newFixture(t)
-			g.disk = f.disk.Crash(nil) // the server of before is gone, and what the file has is there
+			g.disk = f.disk.Crash(nil) // a copy of the disk that the first store cannot change
 			g.fs = g.disk
 			f.must(s.Close())
 			s, r := g.open()
@@ -97,7 +97,8 @@ func TestTornFirstBatchIsDropped(t *testing.T) {
 	}
 }
 
-// TestTornHeadIsDropped loses the sector in which a transaction begins some bytes before its end.
+// A transaction starts a few bytes before a sector boundary, and a power failure loses those first
+// bytes. Recovery must treat the transaction as a torn write, and drop it.
 func TestTornHeadIsDropped(t *testing.T) {
 	for lost := 1; lost < 60; lost++ {
 		f := newFixture(t)
@@ -114,15 +115,17 @@ func TestTornHeadIsDropped(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%d bytes lost: %v", lost, err)
 		}
-		if want := int64(1); s.last != want && (lost > 4 || s.last != 5) { // a transaction begins with four zeros
+		// A transaction starts with four zero bytes, so zeroing up to four bytes does no damage.
+		if want := int64(1); s.last != want && (lost > 4 || s.last != 5) {
 			t.Errorf("%d bytes lost: %d is the last", lost, s.last)
 		}
 		g.must(s.Close())
 	}
 }
 
-// TestMissingSectorInSyncedDataIsDamage refuses what no power failure leaves: a sector that is
-// missing in a log which another one follows, or farther from the end than a batch is long.
+// A power failure can lose sectors only in the last batch of the newest log file. A zeroed sector
+// in an older file, or more than one batch away from the end, must therefore be reported as
+// corruption.
 func TestMissingSectorInSyncedDataIsDamage(t *testing.T) {
 	sector := func(b []byte) []byte { clear(b[sectorBytes : 2*sectorBytes]); return b }
 	t.Run("of an older log", func(t *testing.T) {

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// TestAuthenticateKeepsTheOldIDs holds that requests on their way keep the ids that they came with.
+// Authenticate must not modify the slice of identities that it is given, because requests in flight
+// still use that slice.
 func TestAuthenticateKeepsTheOldIDs(t *testing.T) {
 	var o Options
 	before := append(make([]proto.ID, 0, 8), IPID("::1"))
@@ -59,7 +60,8 @@ func TestIPExpressionsMatchAddresses(t *testing.T) {
 	}
 }
 
-// Who has logged in or shown a certificate may do what the ACLs of that name allow.
+// A client that has authenticated with SASL or a certificate gets the permissions that the ACLs
+// grant to that identity.
 func TestLoginsGrantTheirACLs(t *testing.T) {
 	o := Options{SASL: true, X509: true, SuperUsers: []string{"root"}, SuperSubject: "CN=admin", AnySASLUser: "all"}
 	acl := func(scheme, id string) []proto.ACL {
@@ -100,14 +102,15 @@ func TestLoginsGrantTheirACLs(t *testing.T) {
 			t.Errorf("%v without a provider: %v", id, code)
 		}
 	}
-	// auth stands for every login of the client.
+	// The "auth" scheme expands to all identities that the client has authenticated as.
 	mine, code := o.resolveACL(acl("auth", ""), append(o.Login([]proto.ID{IPID("::1")}, "ann"), o.Certificate(nil, "CN=a")...))
 	if len(mine) != 2 || mine[0].ID.ID != "ann" || mine[1].ID.ID != "CN=a" || code != proto.OK {
 		t.Errorf("%v, %v", mine, code)
 	}
 }
 
-// TestMultiReadIsBounded names a node of a megabyte as often as a request of a megabyte can.
+// TestMultiReadIsBounded sends one multi-read that reads a 1 MiB znode 40,000 times. The server
+// must reject it instead of building the response.
 func TestMultiReadIsBounded(t *testing.T) {
 	w := newWorld()
 	w.write(&proto.CreateRequest{Type: proto.OpCreate, Path: "/large", Data: make([]byte, 1<<20), ACL: proto.OpenACL()}, 1)
@@ -127,7 +130,8 @@ func TestMultiReadIsBounded(t *testing.T) {
 	}
 }
 
-// An ACL is resolved on the event loop, before any permission is checked.
+// Any client can send a huge ACL, and the server processes it on the event loop before it checks
+// permissions. That processing must therefore be fast.
 func TestLongACLDoesNotStallTheServer(t *testing.T) {
 	acl := make([]proto.ACL, 200_000)
 	for i := range acl {

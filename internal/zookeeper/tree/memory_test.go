@@ -23,7 +23,8 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestMemoryOfNodesIsBounded bounds what many nodes of 100 bytes take.
+// TestMemoryOfNodesIsBounded creates many znodes with 100 bytes of data, and checks their memory
+// use.
 func TestMemoryOfNodesIsBounded(t *testing.T) {
 	n := kit.Size(12_500, 100_000)
 	for _, c := range []struct {
@@ -65,7 +66,7 @@ func TestMemoryOfNodesIsBounded(t *testing.T) {
 	}
 }
 
-// TestMemoryOfWatchesIsBounded bounds what hundreds of thousands of watches take.
+// TestMemoryOfWatchesIsBounded adds 200,000 watches, and checks the memory used per watch.
 func TestMemoryOfWatchesIsBounded(t *testing.T) {
 	for _, c := range []struct {
 		name            string

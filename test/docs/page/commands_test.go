@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestCommands: each way to write a command is found, and settings, output and fragments are not
-// taken for commands.
+// Commands must find the shell commands in every Markdown notation that the docs use. It must not
+// mistake settings, sample output or incomplete commands for runnable commands.
 func TestCommands(t *testing.T) {
 	for name, c := range map[string]struct {
 		markdown string

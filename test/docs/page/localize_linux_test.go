@@ -2,8 +2,8 @@ package page
 
 import "testing"
 
-// TestLocalCommand: a command gets the site's ports, hosts and paths, or is refused. The test only
-// compares texts.
+// localCommand must rewrite a command from the docs to use the test's own ports, hosts and paths.
+// It must reject a command that could reach outside the test. No command is executed here.
 func TestLocalCommand(t *testing.T) {
 	const refused = ""
 	s := &Site{Dir: "/tmp/test/site", portOffset: 300}

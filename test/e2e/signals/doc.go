@@ -1,12 +1,12 @@
-// Package signals tests that every tool ends at the first Ctrl-C or SIGTERM, and keeps its timeout,
-// whatever its server does.
+// Package signals tests that every tool exits on the first Ctrl-C or SIGTERM and honors its
+// timeout, however its server behaves.
 //
 // A table contains a command line for each tool. The tests run each one against servers that refuse
-// connections, freeze or die. They also check what a tool cleans up or reports when it ends, and
+// connections, freeze or die. They also check what a tool cleans up or reports when it exits, and
 // send real signals to real processes.
 //
 //	go test ./test/e2e/signals
 //
-// A new tool needs an entry in rows, or in withoutServer if it connects to nothing.
-// TestEveryToolHasARow fails until it has one.
+// Add each new tool to the rows table, or to the withoutServer list if it opens no connection.
+// TestEveryToolHasARow fails until you do.
 package signals

@@ -11,16 +11,19 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// row is a command line that talks to a server. In it, $PEER is that server, $DIR has the files of
-// inputFiles, and $NAME is a name that no other run has.
+// row is a test case: a command line that connects to a server. It can use these variables:
+//   - $PEER is the server's address.
+//   - $DIR is the directory with the input files.
+//   - $NAME is a name that is unique to this run.
 type row struct {
 	line    string
 	timeout string // the options that limit the wait to a second, if the settings in $DIR/client do not
-	// outlastsOutages is set for a tool that must go on when brokers restart, once it has had an
-	// answer.
+	// outlastsOutages is set for a tool that, after its first response, must keep running while
+	// brokers restart.
 	outlastsOutages bool
-	hasNoTimeout    bool   // as in Kafka
-	failure         string // what the tool prints in place of a failing exit code, as in Kafka
+	hasNoTimeout    bool // as in Kafka
+	// failure is the error output of a tool that, like Kafka's, exits with code 0 when it fails.
+	failure string
 }
 
 const (
@@ -109,7 +112,7 @@ var rows = []row{
 // file that blocks.
 var withoutServer = []string{"check", "dump-log", "links", "metadata-shell", "storage", "version"}
 
-// inputFiles are the files that the rows name.
+// inputFiles holds the contents of the files that the tested command lines refer to, by file name.
 var inputFiles = map[string]string{
 	"client":      "default.api.timeout.ms=$TIMEOUT\nmax.block.ms=$TIMEOUT\ndelivery.timeout.ms=$TIMEOUT\nrequest.timeout.ms=600000\n$SECURITY",
 	"server":      "broker.id=1\nlisteners=PLAINTEXT://$PEER\nlog.dirs=$DIR/logs\nzookeeper.connect=$PEER\nzookeeper.connection.timeout.ms=$TIMEOUT\n",
@@ -129,7 +132,7 @@ func TestEveryToolHasARow(t *testing.T) {
 	}
 }
 
-// namesOf returns the name of a command, or those of its members if it is a tool.Family.
+// namesOf returns the name of a command, or the names of its subcommands if it has any.
 func namesOf(t *testing.T, c tool.Command) (names []string) {
 	_, help, _ := tooltest.Run(t, c, "", "--help")
 	if !strings.HasPrefix(help, "Usage: one of these commands") {

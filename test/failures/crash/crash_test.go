@@ -59,8 +59,7 @@ func TestKill(t *testing.T) {
 		s.Restart(t)
 		downtime += time.Since(down)
 
-		// What was acknowledged before the kill must come now, before the writers' repeats could
-		// make up for it.
+		// Check the acknowledged records now, before producer retries can hide a loss.
 		checkEnds(t, admin, round, places, acknowledged)
 		r.waitFor(t, acknowledged)
 		var offsets kadm.OffsetResponses
@@ -76,7 +75,7 @@ func TestKill(t *testing.T) {
 	t.Logf("%d kills, %v records acknowledged, %v from a start to serving",
 		*crashes, written, (downtime / time.Duration(*crashes)).Round(time.Millisecond))
 
-	// The whole once more, from the first record, after an orderly end.
+	// Restart after a clean shutdown, and verify all records again from the beginning.
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -94,8 +93,8 @@ func newRandom(t *testing.T, stream uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(kit.Seed(), stream))
 }
 
-// tear leaves behind the last record of a partition what a write that did not finish would: zeros,
-// or half a batch.
+// tear simulates a torn write. It appends zeros or the beginning of a batch to the last segment of
+// a random partition.
 func tear(t *testing.T, random *rand.Rand, places []place, dirs ...string) {
 	t.Helper()
 	segments := segmentsOf(t, places[random.IntN(len(places))], dirs...)
@@ -170,8 +169,8 @@ func checkEnds(t *testing.T, admin *kadm.Client, round int, places []place, ackn
 	}
 }
 
-// checkAll reads every partition from its first record: what was acknowledged, in order, once, and
-// nothing else.
+// checkAll reads every partition from the beginning. It must contain exactly the acknowledged
+// records, in order and without duplicates.
 func checkAll(t *testing.T, addr string, places []place, written []int) {
 	t.Helper()
 	for i, p := range places {

@@ -14,11 +14,11 @@ import (
 	"gregor/test/kit"
 )
 
-// reader follows every partition through all crashes and checks that numbers come without a gap and
-// without a repeat.
+// reader consumes all partitions while the broker crashes. The records carry sequence numbers, and
+// the reader checks that none is skipped or repeated.
 type reader struct {
 	mu     sync.Mutex
-	next   []int // by place
+	next   []int // the next expected sequence number of each partition
 	failed error
 }
 

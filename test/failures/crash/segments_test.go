@@ -12,11 +12,13 @@ import (
 	"gregor/test/kit"
 )
 
-// TestKillSmallSegments kills the broker while everything that a log does happens all the time:
-// segments that roll after five batches, because their indexes are full, in several directories; a
-// topic that is flushed before each acknowledgement and one after every seventh record; and a group
-// of consumers that commits what it read. Nothing acknowledged is lost, and no committed offset
-// goes back.
+// TestKillSmallSegments repeatedly kills a broker whose logs are constantly busy:
+//   - Segments roll after five batches, because their indexes are full.
+//   - The partitions are spread over several log directories.
+//   - One topic has flush.messages=1, and another has flush.messages=7.
+//   - A consumer group commits offsets.
+//
+// No acknowledged record may be lost, and no committed offset may move backwards.
 func TestKillSmallSegments(t *testing.T) {
 	random := newRandom(t, 1)
 	dir := t.TempDir()
@@ -99,7 +101,7 @@ func (g *group) follow(c *kgo.Client) {
 		fetches.EachRecord(func(r *kgo.Record) {
 			p := place{r.Topic, r.Partition}
 			i := g.index(p)
-			// Repeats are a group's right after a restart, gaps are not.
+			// After a restart the group may read records again, but it must never skip any.
 			if int(r.Offset) > g.read[i] && g.failed == nil {
 				g.failed = fmt.Errorf("%v: the group got offset %d, the next to read is %d", p, r.Offset, g.read[i])
 			}

@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// onZooKeeper is what happens to a cluster whose metadata is in ZooKeeper, beside what happens to
-// any.
+// onZooKeeper lists the additional faults for a cluster that keeps its metadata in ZooKeeper.
 var onZooKeeper = []fault{
 	{"kill ZooKeeper", func(s *scene) {
 		s.zooKeeper.process.Kill()
-		s.load.progress(100) // brokers go on with what they lead
+		s.load.progress(100) // the current partition leaders keep serving
 		s.zooKeeper.start(s.t)
 	}},
 	{"kill the controller", func(s *scene) { s.killed(s.controller()) }},
@@ -56,7 +55,8 @@ var onZooKeeper = []fault{
 		s.wait(silence)
 		s.zooKeeper.signal(syscall.SIGCONT)
 	}},
-	{"pause the controller", func(s *scene) { s.paused(s.controller()) }}, // its session expires, and it wakes up as one that was deposed
+	// The controller's session expires, so it has been replaced by the time it resumes.
+	{"pause the controller", func(s *scene) { s.paused(s.controller()) }},
 	{"pause a leader", func(s *scene) { s.paused(s.leader(s.partition())) }},
 	{"cut the controller off from ZooKeeper", func(s *scene) { s.cutFromZooKeeper(s.controller()) }},
 	{"cut a broker off from ZooKeeper", func(s *scene) { s.cutFromZooKeeper(s.any()) }},
@@ -104,8 +104,8 @@ func (s *scene) cutFromZooKeeper(id int) {
 	s.net.heal()
 }
 
-// cutFromBrokers takes the other brokers away from one, while it reaches ZooKeeper and clients
-// reach it.
+// cutFromBrokers temporarily cuts the network between one broker and all other brokers. Its
+// connections to ZooKeeper and to clients keep working.
 func (s *scene) cutFromBrokers(id int) {
 	if id == 0 {
 		id = s.any()
@@ -117,8 +117,8 @@ func (s *scene) cutFromBrokers(id int) {
 	s.net.heal()
 }
 
-// TestFaultsOnZooKeeper plays a cluster on a ZooKeeper server of ours, and takes away the server,
-// brokers, and links.
+// TestFaultsOnZooKeeper runs a cluster on gregor's ZooKeeper server, and injects failures of
+// ZooKeeper, brokers and network links.
 func TestFaultsOnZooKeeper(t *testing.T) {
 	playRounds(t, plan{
 		faults: onZooKeeper, rounds: *zkRounds, soakRounds: len(onZooKeeper),

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A last leader whose process was killed has lost nothing, so it leads again while the other
-// replica is down.
+// The leader is killed after its only follower has gone down. A killed process loses no records, so
+// after its restart the broker must lead again without waiting for the follower.
 func TestKilledLastLeaderLeadsWithoutTheOthers(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -22,8 +22,8 @@ func TestKilledLastLeaderLeadsWithoutTheOthers(t *testing.T) {
 	orders.expectWorking(brokers[1])
 }
 
-// All brokers end at once. Two return with all their bytes, and serve, although the machine of the
-// third never answers again.
+// All three brokers stop at the same moment. Two are killed and restart without data loss, while
+// the third stays frozen. The two must serve without waiting for the third.
 func TestTwoKilledBrokersServeWhileTheThirdIsSilent(t *testing.T) {
 	t.Parallel()
 	for name, cluster := range map[string]func(*testing.T) []*node{

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// A topic that is created while migrate run says to stop a broker gets no partition on that broker.
+// `gregor migrate run` has asked the operator to stop a broker. A topic that is created at that
+// point must not get a replica on that broker.
 func TestTopicIsCreatedWhileBrokerIsReplaced(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 2)

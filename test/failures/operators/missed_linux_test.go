@@ -9,7 +9,7 @@ import (
 	"gregor/test/kit"
 )
 
-// whilePaused does something while the nodes neither call nor answer.
+// whilePaused runs a function while the nodes are suspended with SIGSTOP.
 func whilePaused(nodes []*node, do func()) {
 	for _, n := range nodes {
 		kit.Must(n.t, n.process.Cmd.Process.Signal(syscall.SIGSTOP))
@@ -20,8 +20,8 @@ func whilePaused(nodes []*node, do func()) {
 	}
 }
 
-// expectEndAndRefusal checks that a running node ends with a message, and that it refuses its next
-// start with the same.
+// expectEndAndRefusal checks that a running node exits with a message that matches pattern. Its
+// next start must fail with a matching message too.
 func (n *node) expectEndAndRefusal(pattern string) {
 	n.t.Helper()
 	if code := n.process.Wait(n.t); code != 1 {
@@ -31,8 +31,8 @@ func (n *node) expectEndAndRefusal(pattern string) {
 	n.expectRefusal([]string{n.dataDir()}, pattern)
 }
 
-// An only controller that has begun a cluster on an empty disk stops when a node of its old cluster
-// calls too late.
+// A sole controller starts on an empty disk, and bootstraps a new cluster. When a node of its old
+// cluster contacts it later, it must exit.
 func TestSecondClusterEndsWhenTheOldOneCalls(t *testing.T) {
 	t.Parallel()
 	withBroker := func(extra ...string) func(*testing.T) []*node {
@@ -65,8 +65,9 @@ func TestSecondClusterEndsWhenTheOldOneCalls(t *testing.T) {
 	}
 }
 
-// Two recovered nodes that have missed each other at the start notice that later. One stops, and
-// its advice loses no record.
+// The operator runs `gregor recover` on two voters. They cannot reach each other at startup, so
+// each becomes the metadata leader. When they connect later, one must exit and print instructions.
+// Following those instructions must lose no record.
 func TestTwoRecoveredVotersMeetLate(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)

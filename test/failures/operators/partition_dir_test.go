@@ -8,8 +8,9 @@ import (
 	"gregor/test/kit"
 )
 
-// The only replica of a partition whose directory was removed stays offline, and says what to do.
-// It is whole when the directory is back, and begins again when the operator gives it up.
+// The directory of a partition's only replica is removed. The partition must stay offline, and the
+// broker must log how to recover. If the directory is put back, all records must be readable. If
+// the operator accepts the loss instead, the partition must start again empty.
 func TestPartitionDirectoryIsRemoved(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(...*node){"after a stop": stop, "after a kill": crash} {

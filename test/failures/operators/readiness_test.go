@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A rolling restart must not go on after a voter has come back without its vote, because the next
-// stop would end the quorum.
+// A voter that restarts with an empty disk cannot vote at first. /ready?restart must fail during
+// that time, because stopping another voter would lose the quorum.
 func TestRestartIsNotAllowedWhileAVoterOnAnEmptyDiskDoesNotVote(t *testing.T) {
 	t.Parallel()
 	n, web := grownQuorum(t, combined)[2], freeAddr(t)

@@ -23,8 +23,9 @@ func expectOutput(t *testing.T, output string, patterns ...string) {
 	}
 }
 
-// recoverOn runs gregor recover with a node's properties: as a dry run, which must match the
-// patterns and change no byte in the directories of the stopped nodes, and then with --execute.
+// recoverOn runs `gregor recover` with a node's properties file, first as a dry run and then with
+// --execute. Both outputs must match the patterns. The dry run must not change the directories of
+// the stopped nodes.
 func recoverOn(n *node, stopped []*node, args []string, patterns ...string) {
 	t := n.t
 	t.Helper()
@@ -41,7 +42,8 @@ func recoverOn(n *node, stopped []*node, args []string, patterns ...string) {
 	expectOutput(t, done, append(patterns, `Done\.`)...)
 }
 
-// expectNoRecovery checks that gregor recover refuses with a message, although it is told to act.
+// expectNoRecovery checks that `gregor recover --execute` fails with a message that matches
+// pattern.
 func expectNoRecovery(n *node, pattern string, args ...string) {
 	n.t.Helper()
 	r := kit.Tool(kit.Context(n.t), n.t, "", "recover", append([]string{"--config", n.file(), "--execute"}, args...)...)
@@ -125,7 +127,8 @@ func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
 	}
 }
 
-// The other two voters were restored from a backup, and have elected a leader of the old history.
+// Two of three voters are restored from a backup, and elect a leader with the outdated metadata
+// log. The operator then runs `gregor recover` on the third voter, which has the newer log.
 func TestRecoverWhenTheOtherVotersComeBackWithOldLogs(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -184,7 +187,9 @@ func TestRecoverASingleNodeWithoutRolesAndWithoutItsFirstDisk(t *testing.T) {
 	}
 }
 
-// The empty controller has begun a cluster of its own before the operator notices.
+// The only controller loses its disk, and bootstraps a new, empty cluster before the operator
+// notices. `gregor recover` must restore the old cluster from the brokers' copies of the metadata
+// log.
 func TestRecoverALostControllerFromTheCopiesOfBrokers(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -254,7 +259,7 @@ func TestRecoverAControllerThatWasRestoredFromABackup(t *testing.T) {
 	stop(brokers...)
 	stop(c)
 	putInPlace(t, c.dataDir(), backup)
-	up(c) // it goes on from the backup, in a history of its own
+	up(c) // its metadata log now diverges from the brokers' copies
 	stop(c)
 
 	expectNoRecovery(c, `nothing to recover.*has not seen brokers 2, 3`)
@@ -441,7 +446,8 @@ func TestOfTwoRecoveredVotersOnlyOneLeads(t *testing.T) {
 	awaitEndpoints(t, nodes...)
 }
 
-// The path is only misspelled, so ZooKeeper shows no registration there.
+// The operator misspells the chroot path, so `gregor recover` finds no registered brokers in
+// ZooKeeper. It must still detect the running broker, and refuse to continue.
 func TestRecoverRefusesAnEmptyPathInZooKeeperWhileBrokersRun(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 2)

@@ -13,14 +13,15 @@ import (
 
 const movedFile = "server-controllers.properties"
 
-// tutorialCluster is the cluster of the tutorial, on other ports and directories, with one thing of
-// each kind that a move must keep.
+// tutorialCluster is the tutorial's ZooKeeper-based cluster, with the test's own ports and
+// directories. It holds an example of each kind of data that a migration to KRaft controllers must
+// preserve.
 type tutorialCluster struct {
 	t         *testing.T
 	zooKeeper *node
 	brokers   []*node
 	topics    []*topic
-	described string // see describe
+	described string // the tools' description of the cluster, which a migration must not change
 }
 
 func startTutorialCluster(t *testing.T) *tutorialCluster {
@@ -75,8 +76,8 @@ func (c *tutorialCluster) describe() string {
 	return strings.Join(slices.Sorted(strings.SplitSeq(text, "\n")), "\n")
 }
 
-// expectEverything starts the brokers with the files of a name, and checks that the cluster has all
-// that was added.
+// expectEverything starts each broker with the named properties file. It checks that the cluster
+// still has all records and metadata that the test created.
 func (c *tutorialCluster) expectEverything(fileName string) {
 	c.t.Helper()
 	upWith(fileName, c.brokers...)
@@ -89,7 +90,8 @@ func (c *tutorialCluster) expectEverything(fileName string) {
 	}
 }
 
-// upWith starts nodes with the properties files of a name; "" is the one for ZooKeeper.
+// upWith starts each node with the named properties file. An empty name selects server.properties,
+// which has the ZooKeeper configuration.
 func upWith(fileName string, nodes ...*node) {
 	for _, n := range nodes {
 		n.fileName = fileName
@@ -124,7 +126,7 @@ func migrateArgs(nodes []*node, options string) []string {
 	return args
 }
 
-// expectNoMove checks that the command refuses, although it is told to act, and changes no file of
+// expectNoMove checks that `gregor migrate to-controllers --execute` fails, and changes no file of
 // the stopped nodes.
 func expectNoMove(nodes []*node, options, pattern string) {
 	t := nodes[0].t

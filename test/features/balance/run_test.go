@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestRunWithBadInput gives a topic a second replica while things go wrong. Each case has a topic
-// of its own.
+// TestRunWithBadInput uses `gregor balance` to raise a topic's replication factor to 2, under
+// various failures. Each case uses its own topic.
 func TestRunWithBadInput(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Extra: []string{

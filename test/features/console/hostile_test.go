@@ -21,7 +21,7 @@ func TestHostileInput(t *testing.T) {
 	b, s := start(t, authorizer, "super.users=User:ANONYMOUS")
 	kit.CreateTopic(t, s.Addr, "log", 1)
 	const name, shown = markup + "\n\ndata: \u202e", markup + `\n\ndata: \u202e`
-	b.open("/") // these names arrive as events
+	b.open("/") // open the page first, so that the names arrive as server-sent events
 	producer := kit.Client(t, s.Addr, kgo.TransactionalID(name))
 	kit.Must(t, producer.BeginTransaction())
 	records := []*kgo.Record{
@@ -48,7 +48,7 @@ func TestHostileInput(t *testing.T) {
 	b.act("delete-group", "confirm="+shown)
 	b.open("/topic/record?name=log&partition=0&offset=1")
 
-	// A batch that is huge when decompressed hides only itself.
+	// The console skips a batch that is huge when decompressed, but must still show later batches.
 	kit.CreateTopic(t, s.Addr, "packed", 1)
 	packer := kit.Client(t, s.Addr, kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 	kit.Produce(t, packer, &kgo.Record{Topic: "packed", Value: make([]byte, 17<<20)})

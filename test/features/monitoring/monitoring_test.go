@@ -31,7 +31,7 @@ type node struct {
 
 const anyPort = "web.listener=http://localhost:0"
 
-// url is that of the node's last start.
+// url returns the HTTP URL that the node logged at its most recent start.
 func (n node) url() string { return kit.AwaitMatch(n.t, n.Log, `(?s).*serving HTTP url=(\S+)`)[1] }
 
 // get returns the status, a blank and the body, or the error.
@@ -64,8 +64,9 @@ func await(path string, nodes []node, patterns ...string) {
 
 const hostile = "a\"} 1\nkafka_fake{b=\"\\"
 
-// busyCluster has the topic orders with five records in each of three partitions, and two groups
-// that have read two of each: billing, and one with a hostile name.
+// busyCluster starts a cluster with the topic "orders", which has three partitions of five records
+// each. Two groups have committed offset 2 in each partition. One group is "billing", and the other
+// has quotes and a newline in its name.
 func busyCluster(t *testing.T) (nodes []node) {
 	c := kit.StartCluster(t, kit.ClusterOptions{
 		Extra: []string{anyPort, "min.insync.replicas=2", "share.coordinator.state.topic.num.partitions=3"},
@@ -142,7 +143,8 @@ func TestMetricsOfACluster(t *testing.T) {
 	await("/ready?restart", nodes[2:], "^200")
 }
 
-// A controller that is down has no replicas that could show it.
+// /ready?restart must fail while a controller is down. That needs its own check, because a missing
+// controller causes no under-replicated partitions.
 func TestRestartWaitsForControllers(t *testing.T) {
 	t.Parallel()
 	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort}})
@@ -165,7 +167,8 @@ func TestClientsAndLimits(t *testing.T) {
 	tool("client-metrics --alter --name all --metrics org.apache. --interval 100")
 	tool("configs --alter --client greedy --add-config producer_byte_rate=10")
 	app := kit.Client(t, n[0].Addr, kgo.ClientID("app"))
-	kit.Eventually(t, func() error { // it pushes only what has changed
+	// Keep producing, because the client pushes only the metrics that have changed.
+	kit.Eventually(t, func() error {
 		kit.Produce(t, app, &kgo.Record{Topic: "t"})
 		if !regexp.MustCompile(`\ngregor_client_metric\{client_id="app".*name="org.apache.kafka.producer.`).
 			MatchString(get(http.DefaultClient, n[0].url()+"/metrics")) {

@@ -27,13 +27,14 @@ type warning struct {
 	message string // with * for each part that is no literal
 }
 
-// TestEachWarningHasAVerdict makes whoever adds a WARN or an ERROR decide whether it describes a
-// lasting state. Such a state needs a kind of problem or a metric, because the line is soon gone
-// from the log.
+// TestEachWarningHasAVerdict requires every WARN and ERROR message to be classified. A log line is
+// easily missed, so a lasting condition must also show up as a health problem or a metric.
 //
-// A row of testdata/warnings-*.tsv is PACKAGE, MESSAGE and VERDICT, separated by tabs. The verdict
-// is "event: WHY IT DOES NOT LAST", "fatal: WHY" if the node stops, or kinds and metrics, separated
-// by commas.
+// Each row of testdata/warnings-*.tsv has three tab-separated columns: PACKAGE, MESSAGE and
+// VERDICT. The verdict is one of:
+//   - "event: REASON", if the condition does not last
+//   - "fatal: REASON", if the node stops
+//   - a comma-separated list of the health problem kinds and metrics that report the condition
 func TestEachWarningHasAVerdict(t *testing.T) {
 	t.Parallel()
 	warnings, literals := readServerSource(t)
@@ -44,8 +45,8 @@ func TestEachWarningHasAVerdict(t *testing.T) {
 		}
 	}
 	for _, w := range slices.SortedFunc(maps.Keys(rows), compareWarnings) {
-		// A function that passes a message on has the row *. The messages that reach it may have
-		// rows of their own.
+		// A helper that logs its argument appears in the table as "*". The strings that callers
+		// pass to it may have their own rows, so accept any string literal of the package.
 		if _, found := warnings[w]; !found && !literals[w] {
 			t.Errorf("package %s no longer has the message %q: remove its row", w.pkg, w.message)
 		}
@@ -75,7 +76,8 @@ func checkVerdict(verdict string, literals map[warning]bool) error {
 	return nil
 }
 
-// isMetric reports whether a package that writes metrics has the name, whole or in two parts.
+// isMetric reports whether name occurs as a string literal in a package that exports metrics. The
+// name may also be split into two literals after an underscore.
 func isMetric(name string, literals map[warning]bool) bool {
 	for _, pkg := range []string{"base/metrics", "node/monitoring/collect", "node/monitoring", "zookeeper", "cli/server"} {
 		if strings.Contains(name, "_") && literals[warning{pkg, name}] {
@@ -119,7 +121,8 @@ func readVerdicts(t *testing.T) map[warning]string {
 	return rows
 }
 
-// readServerSource returns the warnings with their places, and all texts of each package.
+// readServerSource parses the server packages. It returns their WARN and ERROR messages with the
+// source positions, and all string literals of each package.
 func readServerSource(t *testing.T) (warnings map[warning]string, literals map[warning]bool) {
 	warnings = map[warning]string{}
 	literals = map[warning]bool{}
@@ -151,14 +154,15 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 	return warnings, literals
 }
 
-// logsForAServer leaves out the tools, and the reader of key stores, whose caller logs its remarks
-// under one message.
+// logsForAServer reports whether a package writes to a server's log. That excludes the command-line
+// tools. It also excludes auth/keystore, which returns its warnings for the caller to log.
 func logsForAServer(pkg string) bool {
 	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server"
 	return !isTool && pkg != "auth/keystore"
 }
 
-// messageOf returns the message if a node logs at the level WARN or above, or may do so.
+// messageOf returns the message expression if the AST node is a log call whose level is, or may be,
+// WARN or higher. Otherwise it returns nil.
 func messageOf(n ast.Node, file *ast.File) ast.Expr {
 	if literal, ok := n.(*ast.CompositeLit); ok { // the controller's state machine returns its warnings
 		if name, ok := literal.Type.(*ast.Ident); ok && name.Name == "warning" && len(literal.Elts) > 0 {
@@ -187,7 +191,8 @@ func messageOf(n ast.Node, file *ast.File) ast.Expr {
 // isOtherPackage reports whether an expression names an imported package, as in http.Error.
 func isOtherPackage(x ast.Expr, file *ast.File) bool {
 	name, ok := x.(*ast.Ident)
-	if !ok || name.Name == "slog" || name.Name == "log" { // the second is a logger wherever it has these methods
+	// In a call such as log.Warn, "log" is always a logger variable and not the package.
+	if !ok || name.Name == "slog" || name.Name == "log" {
 		return false
 	}
 	return slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool {
@@ -200,7 +205,7 @@ func isBelowWarn(level ast.Expr) bool {
 	return ok && (s.Sel.Name == "LevelInfo" || s.Sel.Name == "LevelDebug")
 }
 
-// textOf joins the literals of a sum, with * for the rest.
+// textOf evaluates a string concatenation. Each operand that is not a literal becomes "*".
 func textOf(e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.BasicLit:

@@ -100,8 +100,8 @@ func (b *guardedBroker) visitor() visitor {
 	return visitor{t: b.t, url: b.RegistryURL(), header: http.Header{"Content-Type": {"application/json"}}}
 }
 
-// visitorFromNetwork starts a broker whose registry is set to all addresses. Its ports are really
-// on loopback.
+// visitorFromNetwork starts a broker whose schema registry is configured to listen on all
+// interfaces, and returns a client for the registry. A hook binds the actual sockets to loopback.
 func visitorFromNetwork(t *testing.T, settings string) visitor {
 	v, _, err := config.ParseBroker(guardedProperties(settings, "schema.registry.listener=http://:0", "log.dirs="+t.TempDir()))
 	if err != nil {
@@ -167,7 +167,7 @@ func (v visitor) expect(request string, status int, parts ...string) http.Header
 	return resp.Header
 }
 
-// expectAudit checks how often each pattern is in an audit log.
+// expectAudit checks the number of matches of each pattern in an audit log.
 func expectAudit(t *testing.T, file string, counts map[string]int) {
 	t.Helper()
 	events, err := os.ReadFile(file)

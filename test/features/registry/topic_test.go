@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// confluentRecord is a version as Confluent's registry writes it.
+// confluentRecord returns the _schemas record that Confluent's registry writes for a schema
+// version.
 func confluentRecord(subject string, version, id int, schema string) *kgo.Record {
 	return &kgo.Record{
 		Topic: "_schemas",

@@ -37,7 +37,7 @@ type zooKeeper struct {
 	addr     string
 	chroot   string
 	stranger *gozk.Conn // has no login
-	owner    *gozk.Conn // is kafka
+	owner    *gozk.Conn // logged in as the user "kafka"
 }
 
 func startZooKeeper(t *testing.T, chroot string, settings ...string) *zooKeeper {
@@ -80,7 +80,7 @@ func (z *zooKeeper) dial(props map[string]string) *gozk.Conn {
 	return conn
 }
 
-// ask sends srvr to a port with TLS, and returns why there is no answer.
+// ask sends the four-letter command srvr over TLS. It returns an error if no response arrives.
 func (z *zooKeeper) ask(addr string, props map[string]string) error {
 	z.t.Helper()
 	dialer, err := secure.NewDialer(props)
@@ -112,14 +112,14 @@ func (z *zooKeeper) create(by *gozk.Conn, p, data string, acl []gozk.ACL) {
 
 func (z *zooKeeper) setACL(by *gozk.Conn, p string, acl ...gozk.ACL) {
 	z.t.Helper()
-	kit.Eventually(z.t, func() error { // the copy of the metadata is written later
+	kit.Eventually(z.t, func() error { // retry until the broker has created the znode
 		_, err := by.SetACL(z.chroot+p, acl, -1)
 		return err
 	})
 }
 
-// awaitACLs waits until all znodes of the cluster are open, or belong to kafka. It leaves out the
-// trees in others.
+// awaitACLs waits until all znodes of the cluster are owned by the user "kafka", or, if protected
+// is false, until they are open to everyone. The remaining arguments are subtrees to skip.
 func (z *zooKeeper) awaitACLs(protected bool, others ...string) {
 	z.t.Helper()
 	var check func(p string) error
@@ -148,8 +148,8 @@ func (z *zooKeeper) awaitACLs(protected bool, others ...string) {
 	kit.Eventually(z.t, func() error { return check("/") })
 }
 
-// tool runs a tool, as a user of ZooKeeper unless that is "". It returns the output, which is in
-// the error too.
+// tool runs a command-line tool, which logs in to ZooKeeper as the given user unless user is empty.
+// It returns the tool's output. On failure, the error includes the output too.
 func (z *zooKeeper) tool(user string, args ...string) (string, error) {
 	b := &broker{t: z.t}
 	if user != "" {
@@ -227,8 +227,9 @@ func wantError(t *testing.T, err error, part string) {
 	}
 }
 
-// TestSetACLLater: zookeeper.set.acl protects the znodes that exist, removes what strangers have
-// left, and spares other applications.
+// TestSetACLLater enables zookeeper.set.acl on an existing cluster. The broker must protect the
+// existing znodes, and remove what unauthorized clients planted while the znodes were open. It must
+// not touch the znodes of other applications.
 func TestSetACLLater(t *testing.T) {
 	t.Parallel()
 	for _, chroot := range []string{"", "/apps/kafka"} {
@@ -282,8 +283,9 @@ func TestSetACLLater(t *testing.T) {
 	}
 }
 
-// TestSetACLRollingRestart: the znodes stay open, with a warning, until all brokers run with the
-// same user. Afterwards they stay protected until the tool opens them.
+// TestSetACLRollingRestart enables zookeeper.set.acl on one broker at a time. Until all brokers
+// have the setting and the same ZooKeeper user, the znodes must stay open and a warning must be
+// logged. After that, they must stay protected until the security migration tool opens them.
 func TestSetACLRollingRestart(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "", saslProvider)
@@ -326,9 +328,12 @@ func TestSetACLRollingRestart(t *testing.T) {
 	second.run().awaitTopics("a", "b", "c")
 }
 
-// TestSetACLInterrupted: a broker continues the work of one that has crashed, and does not trust
-// the requests that it left. It names a znode that it cannot change. The tool protects a cluster
-// whose brokers do not run, and removes other owners.
+// TestSetACLInterrupted simulates a broker that crashed while it was applying zookeeper.set.acl.
+// The next broker must finish setting the ACLs, and must ignore admin requests that were written
+// while the znodes were open. It must log any znode that it cannot change.
+//
+// The security migration tool must be able to protect a stopped cluster, and must remove other
+// users from the ACLs.
 func TestSetACLInterrupted(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "/kafka", saslProvider)
@@ -367,8 +372,8 @@ func TestSetACLInterrupted(t *testing.T) {
 	wantError(t, z.migrate("kafka", "secure"), "correct the path")
 }
 
-// TestSetACLWithoutEffect: a broker says so if ZooKeeper ignores ACLs, and does not start if
-// ZooKeeper does not know who it is.
+// With zookeeper.set.acl, a broker must log a message if ZooKeeper ignores ACLs (skipACL=yes). It
+// must refuse to start if ZooKeeper has not authenticated it.
 func TestSetACLWithoutEffect(t *testing.T) {
 	t.Parallel()
 	b := startZooKeeper(t, "", saslProvider, "skipACL=yes").broker(0).run(loginAs("kafka"), setACL)

@@ -32,7 +32,7 @@ type Case struct {
 	Message                                string // a part of our error or warning; "-" if there is none
 }
 
-// Cases reads the table.
+// Cases returns the test cases in verdicts.tsv.
 func Cases(t testing.TB) (cases []Case) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(Dir(), "..", "verdicts.tsv"))
@@ -61,7 +61,8 @@ func (c Case) String() string {
 	return strings.Join([]string{filepath.Base(c.Path), c.Use, c.Type, c.Password, c.KeyPassword}, ",")
 }
 
-// Usable reports whether a verdict has a key or a trusted certificate.
+// Usable reports whether the recorded result of loading a file is a key or a trusted certificate,
+// as opposed to an error or an empty store.
 func Usable(verdict string) bool { return verdict != "refused" && verdict != "nothing" }
 
 // Store returns the settings that load the file of this case.
@@ -102,8 +103,8 @@ func password(t testing.TB, column string) string {
 	return text
 }
 
-// Open loads a store for the given purpose, a value of Case.Use. It returns the verdict, and the
-// error or the warnings.
+// Open loads a key store or a trust store, depending on the use argument (see Case.Use). The
+// verdict lists the loaded entries, or is "refused". The message holds the error or the warnings.
 func Open(s keystore.Store, use string) (verdict, message string) {
 	var (
 		entries, warnings []string

@@ -120,7 +120,8 @@ func (r *report) endPackage(e event) {
 	case "pass":
 		fmt.Fprintf(r.out, "ok  \t%s\t%.1fs\n", e.Package, e.Elapsed)
 	case "fail":
-		// A test that hangs or panics never ends, so its lines are still here too.
+		// The saved output also includes tests that hung or panicked, because they never report a
+		// result.
 		r.failed = append(r.failed, e.Package)
 		for _, test := range slices.Sorted(maps.Keys(output)) {
 			fmt.Fprint(r.out, strings.Join(output[test], ""))

@@ -1,6 +1,6 @@
-// Package admin asks our broker about topics, configurations and the cluster in every version of
-// every request, and compares the answers with those of Apache Kafka 4.4.0, which are in testdata.
-// To write these anew, start Kafka and run
+// Package admin sends gregor every version of the admin requests for topics, configurations and the
+// cluster. It compares the responses with those of Apache Kafka 4.4.0, which are recorded in
+// testdata. To record them again, start Kafka and run:
 //
 //	go test ./test/protocol/admin -run Same -kafka localhost:9092
 package admin
@@ -90,17 +90,18 @@ func steps(text string) (all [][]string) {
 	return all
 }
 
-// kafkaRequest is a request as Kafka's errors show it: with the numbers of its connection.
+// kafkaRequest matches the description of the request in Kafka's authorization errors. That text
+// includes connection details, which differ between runs.
 var kafkaRequest = regexp.MustCompile(`Request (Request\(.*?\)|\w+) needs `)
 
-// alike leaves out what does not matter: how an error shows the request, and the order of what is
-// answered.
+// alike normalizes a transcript for comparison. It removes the request details from error messages,
+// and sorts the response lines of each step.
 func alike(text string) string {
 	var out strings.Builder
 	for _, step := range steps(kafkaRequest.ReplaceAllString(text, "Request R needs ")) {
 		slices.Sort(step[1:])
 		out.WriteString(strings.Join(step, "\n") + "\n")
 	}
-	// Kafka does not say whose password it was that the client may not change.
+	// When Kafka denies a password change, its response omits the user name.
 	return strings.ReplaceAll(out.String(), `"User":"nobody"`, `"User":""`)
 }

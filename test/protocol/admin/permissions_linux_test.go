@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Without users there are still hosts: the administrator comes from 127.0.0.1, and the client whose
-// permissions are tested from 127.0.0.2. Only Linux has all of 127.0.0.0/8.
+// The test has no authentication, so its ACLs tell clients apart by host. The administrator
+// connects from 127.0.0.1, and the client under test from 127.0.0.2. Only Linux routes all of
+// 127.0.0.0/8 to loopback.
 const clientHost = "127.0.0.2"
 
 // The first ACLs are created while there are none, when everybody may do everything.
@@ -38,8 +39,8 @@ func TestSamePermissionsAsKafka(t *testing.T) {
 	compare(t, string(want), permissions(t, addr))
 }
 
-// TestPermissionRecordings shows that Apache Kafka still answers as testdata says. To write it
-// anew:
+// TestPermissionRecordings checks that Apache Kafka's responses still match those recorded in
+// testdata. To record them again, run:
 //
 //	GREGOR_INTEROP=1 go test ./test/protocol/admin -run PermissionRecordings -rewrite
 func TestPermissionRecordings(t *testing.T) {
@@ -89,15 +90,16 @@ func (g grant) binding(host string) kmsg.CreateACLsRequestCreation {
 	return c
 }
 
-// question is a request, and the ACLs with which it is asked, one after the other and none before
-// them.
+// question is a request to test. It is sent first without any ACL, and then once with each set of
+// ACLs in the grants field.
 type question struct {
 	versions [2]int16
 	ask      func(version int16) kmsg.Request
-	grants   []string // each may have several, with commas between them
+	grants   []string // the sets of ACLs to try, each as a comma-separated list
 }
 
-// permissions asks each question without a permission, with wrong ones and with the right ones.
+// permissions sends each request with no ACLs, with insufficient ACLs, and with the required ACLs.
+// It returns the transcript of the responses.
 func permissions(t *testing.T, addr string) string {
 	s := newScript(t, addr, map[string]string{})
 	s.grant("127.0.0.1", "TOPIC * ALL", "GROUP * ALL", "CLUSTER kafka-cluster ALL",

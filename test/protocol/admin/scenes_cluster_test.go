@@ -160,7 +160,7 @@ func features(s *script) {
 	s.say("the active controller", 0, &kmsg.UnregisterControllerRequest{ControllerID: 1})
 }
 
-// greetings says which cluster and node the client wants to reach.
+// greetings sends ApiVersions v5 requests with correct, wrong and missing cluster ids and node ids.
 func greetings(s *script) {
 	id := s.Ask(0, kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse).ClusterID
 	for i, cluster := range []*string{nil, &id, p("another"), p("")} {

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// pair is the configuration of two brokers in racks "one" and "two", the first of which is the
-// controller too.
+// pair returns the ports and settings of two brokers, in racks "one" and "two". The first broker is
+// also the controller.
 func pair(t *testing.T) (ports [2]int, extra [2][]string) {
 	t.Helper()
 	ports = [2]int{kit.FreePort(t), kit.FreePort(t)}
@@ -64,7 +64,8 @@ func TestRecordingsInCluster(t *testing.T) {
 
 var clusterFile = filepath.Join("testdata", "cluster.txt")
 
-// playCluster asks the leader of a partition and its follower, before and after they change places.
+// playCluster sends requests to the leader and the follower of a partition, before and after the
+// follower becomes the leader.
 func playCluster(t *testing.T, addrs [2]string) string {
 	t.Helper()
 	one, two := newScript(t, addrs[0], "cluster", "run-"), newScript(t, addrs[1], "cluster", "run-")
@@ -96,7 +97,8 @@ func playCluster(t *testing.T, addrs [2]string) string {
 	return one.text.String()
 }
 
-// askBoth asks the leader and the follower in every leader epoch that there may be.
+// askBoth sends the same requests to the leader and to the follower, with each leader epoch from -1
+// to 2.
 func askBoth(when string, leader, follower *script, topic string) {
 	ask := func(s *script, who string) {
 		s.t.Helper()
@@ -192,8 +194,8 @@ func (s *script) leads(follower *script, topic string, end int64) {
 	})
 }
 
-// followed is the high watermark that a broker tells whoever reads from the nearest replica; -1 if
-// it has none.
+// followed sends a consumer fetch that a follower may also serve. It returns the high watermark
+// from the response, or -1 on an error.
 func (s *script) followed(topic string) int64 {
 	s.t.Helper()
 	p := s.Ask(12, s.fetchRequest(from{topic: topic})).(*kmsg.FetchResponse).Topics[0].Partitions[0]

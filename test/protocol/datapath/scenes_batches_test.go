@@ -33,7 +33,8 @@ func put64(at int, v int64) func(record.Batch) {
 	return func(b record.Batch) { binary.BigEndian.PutUint64(b[at:], uint64(v)) }
 }
 
-// batchesScene sends what is not one whole batch, and headers that do not fit what follows them.
+// batchesScene sends Produce requests with malformed record data, such as half a batch, two
+// batches, or a batch header that contradicts the records.
 func batchesScene(s *script) {
 	topic := s.topic("t", produceTo+1)
 	try := func(what string, records []byte) {

@@ -13,19 +13,19 @@ import (
 	"gregor/test/kit"
 )
 
-// script plays a scene and writes the answers down.
+// script sends the requests of one test scenario, and records the responses in a transcript.
 type script struct {
 	*kit.Conn
 	t     *testing.T
 	addr  string
 	scene string
-	run   string // what the names of this run's topics begin with; not written down
+	run   string // this run's topic name prefix; omitted from the transcript
 	text  *strings.Builder
 
 	ids       map[string][16]byte // topic ids by topic
 	sessions  map[int32]string    // names of fetch sessions
 	producers map[int64]string    // names of producer ids
-	own       int32               // the partition that is written as "p"; -1: none
+	own       int32               // the transcript shows this partition number as "p"; -1 for none
 }
 
 func newScript(t *testing.T, addr, scene, run string) *script {
@@ -33,8 +33,7 @@ func newScript(t *testing.T, addr, scene, run string) *script {
 		ids: map[string][16]byte{}, sessions: map[int32]string{}, producers: map[int64]string{}}
 }
 
-// errClosed is what a scene writes down when the broker closes the connection in place of an
-// answer.
+// errClosed appears in the transcript when the broker closes the connection instead of responding.
 var errClosed = errors.New("closes the connection")
 
 // send sends a request in a version.
@@ -59,8 +58,8 @@ func (s *script) receive(req kmsg.Request) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// every asks in each version from low to high, and writes down the answers: those of versions that
-// answer the same as one.
+// every calls ask for each API version from low to high, and adds the responses to the transcript.
+// Consecutive versions with the same response share one line.
 func (s *script) every(low, high int16, what string, ask func(version int16) string) {
 	s.t.Helper()
 	from, before := low, ""
@@ -76,8 +75,9 @@ func (s *script) every(low, high int16, what string, ask func(version int16) str
 	line(high)
 }
 
-// everyOwn is every for requests that write: each version has a partition of its own, number
-// version, so that all find the same there. It is written as "p".
+// everyOwn calls ask for each API version, and is meant for requests that modify a partition.
+// Version n uses partition n, so that all versions start from the same state. The transcript shows
+// that partition as "p".
 func (s *script) everyOwn(low, high int16, what string, ask func(version int16) string) {
 	s.t.Helper()
 	s.every(low, high, what, func(v int16) string {
@@ -87,9 +87,9 @@ func (s *script) everyOwn(low, high int16, what string, ask func(version int16) 
 	})
 }
 
-// everyPlay plays several steps in each version from low to high, and writes down those of versions
-// that answer the same as one. Topics of one version are named "name.version", which is written as
-// "name".
+// everyPlay runs a sequence of requests once for each API version from low to high. Consecutive
+// versions with the same responses share their lines in the transcript. Each version uses its own
+// topics, named "name.version". The transcript omits the version suffix.
 func (s *script) everyPlay(low, high int16, play func(version int16)) {
 	s.t.Helper()
 	from, before, written := low, "", s.text.String()
@@ -122,7 +122,7 @@ func versions(from, to int16) string {
 	return fmt.Sprintf("v%d-%d", from, to)
 }
 
-// say writes a line down, without what differs from one run to the next.
+// say adds a line to the transcript, without this run's topic name prefix.
 func (s *script) say(format string, args ...any) {
 	line := strings.ReplaceAll(fmt.Sprintf(format, args...), s.run, "")
 	s.text.WriteString(line + "\n")
@@ -152,7 +152,8 @@ func (s *script) topic(name string, partitions int32, configs ...string) string 
 	return name
 }
 
-// hasLeaders asks the partitions themselves: Kafka's brokers hear of them one after the other.
+// hasLeaders reports whether the broker serves all partitions of a topic. It sends ListOffsets for
+// every partition, because a Kafka broker starts to lead new partitions one at a time.
 func (s *script) hasLeaders(topic string, partitions int32) bool {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
@@ -175,7 +176,7 @@ func (s *script) hasLeaders(topic string, partitions int32) bool {
 // unknownID is the id of no topic.
 var unknownID = [16]byte{0: 7, 15: 7}
 
-// id is a topic's id; unknownID if the scene did not make it.
+// id returns a topic's id, or unknownID if the script did not create the topic.
 func (s *script) id(topic string) [16]byte {
 	if id, ok := s.ids[topic]; ok {
 		return id
@@ -183,7 +184,8 @@ func (s *script) id(topic string) [16]byte {
 	return unknownID
 }
 
-// name is how a partition is written, which an answer names by its topic or by the topic's id.
+// name formats a partition for the test's transcript. If topic is empty, as in responses that carry
+// only a topic id, it looks the topic up by id.
 func (s *script) name(topic string, id [16]byte, partition int32) string {
 	if topic == "" {
 		topic = "unknown"
@@ -200,7 +202,8 @@ func (s *script) name(topic string, id [16]byte, partition int32) string {
 	return fmt.Sprintf("%s-%d", topic, partition)
 }
 
-// label gives what differs from run to run a name: the first is PREFIX1.
+// label returns a stable name for a value that differs between runs, such as a producer id. The
+// name is the prefix plus a number, counting from 1 in order of appearance.
 func label[K comparable](names map[K]string, k K, prefix string) string {
 	if names[k] == "" {
 		names[k] = fmt.Sprint(prefix, len(names)+1)
@@ -222,7 +225,7 @@ func text(s *string) string {
 	return fmt.Sprintf("%q", *s)
 }
 
-// join puts answers whose order Kafka leaves to a hash table into one.
+// join sorts and concatenates the parts of a response. Kafka returns them in hash table order.
 func join(answers []string) string {
 	slices.Sort(answers)
 	return strings.Join(answers, "; ")

@@ -51,8 +51,8 @@ func TestCommitsFollowMaxMessageBytesOfTheOffsetsTopic(t *testing.T) {
 	}
 }
 
-// It waits for elections, so the gate has only TestOffsetOfATopicThatIsGoneIsNotReturned of the
-// coordinator.
+// This test waits for leader elections, so it runs only under `make soak`. In a normal run, the
+// coordinator's TestOffsetOfATopicThatIsGoneIsNotReturned covers the same behavior.
 func TestTopicIsCreatedAgainWhileItsCoordinatorIsDown(t *testing.T) {
 	kit.SoakOnly(t)
 	cluster := kit.StartCluster(t, kit.ClusterOptions{

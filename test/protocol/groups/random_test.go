@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// random plays a random history of two members and an administrator. What is asked depends on the
-// seed and on what was answered, so both brokers are asked the same as long as they answer the
-// same.
+// random returns a script of random requests from two group members and an admin client. The
+// requests depend only on the seed and on earlier responses. So gregor and Kafka receive the same
+// requests as long as their responses agree.
 func random(seed uint64) func(*script) {
 	return func(s *script) {
 		r := &randomHistory{script: s, rng: rand.New(rand.NewPCG(seed, 0))}
@@ -28,14 +28,15 @@ func random(seed uint64) func(*script) {
 	}
 }
 
-// neverMs is a timeout that does not end during a history, even if each of its steps waits for
-// slow. After a leader's timeout, Kafka chooses the next one by the hash of a random id.
+// neverMs is a timeout that cannot expire during a test, even if every step is slow. If the group
+// leader timed out, Kafka would choose its successor by the hash of a random member id, and the
+// test would not be repeatable.
 const neverMs = 600_000
 
 type actor struct {
 	name       string
 	static     *string // its instance id, in versions that have it
-	instance   *string // as it joined
+	instance   *string // the instance id that it sent in its last JoinGroup
 	id         string
 	generation int32
 	leads      bool
@@ -48,14 +49,16 @@ type randomHistory struct {
 	*script
 	rng    *rand.Rand
 	actors []*actor
-	// both is the preference of every member that offers two protocols. With different preferences
-	// the vote would be tied, and the recorded answers have no ties.
+	// both lists two assignment protocols in order of preference. All members that offer two
+	// protocols use this order, so that the vote is never tied. The responses recorded from Kafka
+	// contain no ties.
 	both []string
 }
 
 func (r *randomHistory) chance(percent int) bool { return r.rng.IntN(100) < percent }
 
-// instance makes a member static in every other history.
+// instance returns a group instance id for member i, or, half of the time, nil for a dynamic
+// member.
 func (r *randomHistory) instance(i int) *string {
 	if r.chance(50) {
 		return nil
@@ -67,7 +70,7 @@ func (r *randomHistory) step() {
 	a := r.actors[r.rng.IntN(len(r.actors))]
 	switch n := r.rng.IntN(100); {
 	case a.waiting != nil && n < 60:
-		// It waits; the administrator is busy, or nobody.
+		// The member is still waiting for a response, so it sends nothing in this step.
 	case n < 30:
 		r.join(a)
 	case n < 55:
@@ -94,7 +97,7 @@ func (r *randomHistory) step() {
 	r.settle()
 }
 
-// generation is the actor's, or now and then a wrong one.
+// generation returns the member's generation id, or occasionally a stale one.
 func (r *randomHistory) generation(a *actor) int32 {
 	if r.chance(10) {
 		return a.generation - 1
@@ -144,7 +147,7 @@ func (r *randomHistory) send(a *actor, what string, version int16, req kmsg.Requ
 	a.waiting, a.what = &c, fmt.Sprintf("%s %s", what, a.name)
 }
 
-// settle takes in the replies that have come.
+// settle processes the responses that have arrived for the members' pending requests.
 func (r *randomHistory) settle() {
 	for _, a := range r.actors {
 		if a.waiting == nil || a.waiting.waits() {

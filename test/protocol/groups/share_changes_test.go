@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// confirm acknowledges, and fails the test unless that is confirmed. Each range gets an entry of
-// its own for the partition.
+// confirm sends a ShareAcknowledge request, and fails the test unless it succeeds. The request
+// lists the partition once for each offset range.
 func (c *sharer) confirm(list ...ack) {
 	c.s.t.Helper()
 	topic := kmsg.ShareAcknowledgeRequestTopic{TopicID: c.s.topicID}
@@ -51,9 +51,9 @@ func (s *script) reassign(addr, topic string, replicas ...int32) {
 	})
 }
 
-// TestSharePartitionInACluster has the coordinators on broker 1 and the leader on broker 2. Locks
-// outlast a reassignment and a move between log directories, and a session that stays gets the new
-// state after each kind of reset.
+// TestSharePartitionInACluster puts the coordinators on broker 1 and the partition leader on broker
+// 2. Acquisition locks must survive a reassignment and a move between log directories. After the
+// group's offsets are reset or deleted, an open share session must see the new state.
 func TestSharePartitionInACluster(t *testing.T) {
 	t.Parallel()
 	cluster := kit.StartCluster(t, kit.ClusterOptions{Nodes: 2, Dirs: 2, Extra: slices.Concat(epochSettings, []string{
@@ -86,7 +86,8 @@ func TestSharePartitionInACluster(t *testing.T) {
 		}
 		a.confirm(acks(0, 0, accept), acks(2, 9, accept))
 
-		// The group that the last step deletes has the same epochs as the one after it.
+		// --delete runs twice. The second time, the deleted group and the recreated group have the
+		// same epochs.
 		for _, action := range []string{
 			"--reset-offsets --to-earliest --all-topics --execute", "--delete-offsets --topic " + s.topic, "--delete", "--delete",
 		} {
@@ -99,7 +100,8 @@ func TestSharePartitionInACluster(t *testing.T) {
 	}}, "1", quick)
 }
 
-// moveToDirectory moves a broker's replica of the scene's partition, and waits until it is there.
+// moveToDirectory moves the broker's replica of the test topic's partition 0 to the named log
+// directory, and waits until the move completes.
 func (s *script) moveToDirectory(broker *kit.Server, name string) {
 	s.t.Helper()
 	dir := filepath.Join(broker.Dir, name)
@@ -113,8 +115,9 @@ func (s *script) moveToDirectory(broker *kit.Server, name string) {
 	})
 }
 
-// TestLargeBatchWithMixedAcknowledgements checks that a state of many records of
-// __share_group_state is stored, pruned and loaded.
+// TestLargeBatchWithMixedAcknowledgements makes the state of a share partition so large that it
+// spans many records of __share_group_state. The state must survive the pruning of that topic and a
+// broker crash.
 func TestLargeBatchWithMixedAcknowledgements(t *testing.T) {
 	const records = 4000
 	playOurs(t, []string{"share.coordinator.state.topic.prune.interval.ms=50"}, func(s *script, broker *kit.Server) {
@@ -126,7 +129,8 @@ func TestLargeBatchWithMixedAcknowledgements(t *testing.T) {
 		admin := kadm.NewClient(kit.Client(t, s.addr))
 		s.until("the acknowledgement is pruned", func() bool {
 			start, _ := admin.ListStartOffsets(kit.Context(t), ident.ShareStateTopic)
-			return start[ident.ShareStateTopic][0].Offset > records*20/2000 // its records take at least so many offsets
+			// The stored state takes up at least this number of offsets in the state topic.
+			return start[ident.ShareStateTopic][0].Offset > records*20/2000
 		})
 		s.crash(broker)
 		var released []string

@@ -18,7 +18,8 @@ func TestClone(t *testing.T) {
 		cd "$1/build/dist"; sha256sum --check SHA256SUMS "$2/build/dist/SHA256SUMS"`, kit.Root(), clone)
 }
 
-// TestMakeInstall: a clone installs itself for all users, and removes itself.
+// TestMakeInstall runs `make install` and `make uninstall` in a fresh Git clone. The installed
+// files must be readable by all users.
 func TestMakeInstall(t *testing.T) {
 	begin(t)
 	clone := t.TempDir()

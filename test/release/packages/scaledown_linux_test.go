@@ -20,8 +20,8 @@ type hook struct {
 	}
 }
 
-// render returns the objects of the chart with some values, and its Jobs by the time at which Helm
-// runs them.
+// render runs `helm template` with the given values. It returns the chart's objects, and its Jobs
+// keyed by Helm hook, such as "pre-upgrade".
 func render(t *testing.T, values string) (r rendered, hooks map[string]hook) {
 	var all struct {
 		Objects rendered
@@ -40,8 +40,9 @@ json.dump({"objects": {o["kind"]: o for o in all}, "jobs": [o for o in all if o[
 
 func (h hook) command() []string { return h.Spec.Template.Spec.Containers[0].Command }
 
-// Only an upgrade that removes pods has Jobs. They get the client's settings, and no Service sends
-// clients to them.
+// The Helm chart creates Jobs only for an upgrade that removes pods. The Jobs must get the admin
+// client's settings. Their labels must differ from the brokers', so that no Service routes clients
+// to them.
 func TestScaleDownJobs(t *testing.T) {
 	begin(t)
 	for _, values := range []string{
@@ -69,8 +70,8 @@ func TestScaleDownJobs(t *testing.T) {
 	}
 }
 
-// TestScaleDown runs the Jobs of an upgrade from three pods to one, and then starts one of the
-// others again with its old volume.
+// TestScaleDown runs the Helm Jobs that scale a cluster from three pods to one. It then restarts
+// one of the removed pods with its old volume.
 func TestScaleDown(t *testing.T) {
 	begin(t)
 	before, _ := render(t, "replicas=3,controllers=1")
@@ -94,7 +95,8 @@ func TestScaleDown(t *testing.T) {
 	}
 	unregister.await("Node 2 has been removed").wait(0)
 	first.consume(local, "old")
-	first.start(hooks["pre-upgrade"].command()...).wait(0) // scaleDown.from may stay in the values
+	// The Job must succeed again, because users may leave scaleDown.from in their Helm values.
+	first.start(hooks["pre-upgrade"].command()...).wait(0)
 
 	pods[1].start(c.Command...)
 	c.ReadinessProbe.await(pods[1])

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// TestSchemasSurviveARollback turns the registry on in a cluster of a release, and lets that
-// release lead its topic again. Meanwhile the registry only reads, because the release would append
-// without comparing the offset.
+// TestSchemasSurviveARollback upgrades a cluster and enables the schema registry. It then rolls the
+// leader of _schemas back to the old release. The registry must become read-only, because that
+// release cannot make an append conditional on the log end offset.
 func TestSchemasSurviveARollback(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)

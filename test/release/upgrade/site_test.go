@@ -20,13 +20,13 @@ import (
 // site is an installation. Its methods are what an operator does to it.
 type site struct {
 	t     *testing.T
-	old   release       // what it was installed with
+	old   release       // the release that the cluster ran before the upgrade
 	nodes []*kit.Server // each with two log directories
 	zoo   *zookeeper.Server
 }
 
-// settings make the old version compact its logs and write checkpoints and snapshots while the test
-// runs.
+// settings returns broker settings with short intervals. They make the old release compact logs,
+// and write checkpoints and snapshots, during the test.
 func settings(extra []string) []string {
 	return append([]string{"log.cleaner.backoff.ms=50", "metadata.log.max.record.bytes.between.snapshots=2048",
 		"log.flush.start.offset.checkpoint.interval.ms=1000",
@@ -62,7 +62,7 @@ func (s *site) connect(options ...kgo.Opt) *kgo.Client {
 		kgo.AlwaysRetryEOF(), kgo.RequestRetries(1000))...)
 }
 
-// command adds the brokers to the arguments of a tool.
+// command splits a tool's arguments, and prepends --bootstrap-server with the brokers' addresses.
 func (s *site) command(args string) []string {
 	return append([]string{"--bootstrap-server", strings.Join(s.addrs(), ",")}, strings.Fields(args)...)
 }
@@ -84,7 +84,7 @@ func (s *site) awaitReplicas() {
 	}
 }
 
-// replace is one step of a rolling restart.
+// replace restarts one node with another binary, and waits until all replicas are in sync.
 func (s *site) replace(n *kit.Server, binary string) {
 	s.t.Helper()
 	kit.Must(s.t, n.Stop())
@@ -120,8 +120,8 @@ func (s *site) start(binary string) {
 	s.awaitReplicas()
 }
 
-// backUp copies and checks the directories of a stopped site. restore puts the copies in their
-// place.
+// backUp copies the data directories of the stopped cluster, and runs `gregor check` on the copies.
+// The returned function restores the backup.
 func (s *site) backUp() (restore func()) {
 	copies := map[string]string{}
 	save := func(dir string) string {
@@ -144,7 +144,8 @@ func (s *site) backUp() (restore func()) {
 	}
 }
 
-// allFeatures are the arguments of kafka-features in docs/upgrade.md.
+// allFeatures is the kafka-features command that docs/upgrade.md gives for upgrading the feature
+// levels.
 const allFeatures = "upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1"
 
 // raiseFeatures raises the features, and waits until each but kraft.version and ELR is at its

@@ -18,8 +18,9 @@ var (
 	adviceOnMetadataDir = regexp.MustCompile(`EXIT .*metadata\.log\.dir=(/[\w/]+)`)
 )
 
-// awaitAdvice waits until a node prints a line that matches advice, at or after position since in
-// the history, and returns the submatches. It returns nil if needless succeeds first.
+// awaitAdvice waits until a node logs a line that matches the advice pattern, and returns the
+// submatches. The since argument is the position in the history at which the search starts. If the
+// needless callback succeeds first, no advice is needed, and the result is nil.
 func (w *world) awaitAdvice(advice *regexp.Regexp, since int, needless func() error) (groups []string) {
 	w.await(fmt.Sprintf("the cluster does not serve, and no node advises %q", advice), func() error {
 		err := needless()
@@ -69,8 +70,9 @@ func (w *world) acceptOlderCopy(m *machine) {
 	w.start(m)
 }
 
-// restartBrokersIfAdvised restarts brokers if the logs recommend it. That happens when brokers have
-// seen the wrong controllers, and cannot detect that the right controllers are back.
+// restartBrokersIfAdvised restarts the brokers if a log message recommends it. That happens when
+// brokers have contacted controllers with a different metadata log, and cannot detect that the
+// original controllers are back.
 func (w *world) restartBrokersIfAdvised(since int) {
 	if w.awaitAdvice(adviceToRestart, since, w.nodesAgree) != nil {
 		w.stop(w.brokers()...)
@@ -78,8 +80,8 @@ func (w *world) restartBrokersIfAdvised(since int) {
 	}
 }
 
-// nodesKeepAgreeing is like nodesAgree, but allows for the time that a leader needs to notice that
-// it has lost its majority.
+// nodesKeepAgreeing checks twice that all nodes follow the same metadata log. The pause in between
+// gives a leader time to notice that it has lost its majority.
 func (w *world) nodesKeepAgreeing() error {
 	if err := w.nodesAgree(); err != nil {
 		return err
@@ -88,9 +90,9 @@ func (w *world) nodesKeepAgreeing() error {
 	return w.nodesAgree()
 }
 
-// recoverMetadata waits for the advice to recover, and follows it: it stops all nodes, and runs
-// gregor recover on m with the exports of the other nodes. It does nothing if the nodes reach
-// agreement by themselves.
+// recoverMetadata waits until a node's log recommends `gregor recover`. It then stops all nodes,
+// and runs that command on m with the metadata exported from the other nodes. It skips the command
+// if the nodes converge on one metadata log by themselves.
 func (w *world) recoverMetadata(m *machine, since int) {
 	if w.awaitAdvice(adviceToRecover, since, w.nodesKeepAgreeing) != nil {
 		w.stop(w.nodes()...)
@@ -107,13 +109,14 @@ func (w *world) recoverMetadata(m *machine, since int) {
 	w.startInAnyOrder()
 }
 
-// giveUp gives up partitions whose last log is gone, if they get no leader by themselves and a node
-// advises it.
+// giveUp acts as an operator who accepts the data loss of the given partitions, so that they can
+// serve again. It does so only if they stay leaderless and a node's log recommends it.
 func (w *world) giveUp(lost []partitionName) {
 	if len(lost) == 0 {
 		return
 	}
-	if w.within(failoverLimit, w.inService) == nil { // the operator must not do what an election would have done
+	// First give the cluster time to recover by itself through a leader election.
+	if w.within(failoverLimit, w.inService) == nil {
 		return
 	}
 	since := w.history.end()

@@ -20,16 +20,17 @@ const (
 // replicas in sync and all voters voting. The checks derive which partitions must be available from
 // this alone, never from what the nodes report about each other.
 type knowledge struct {
-	voters      []*machine // the controllers at the last full service, or ZooKeeper
+	voters      []*machine // ZooKeeper, or the voters when the cluster was last healthy
 	interrupted []*machine // servers that had downtime, and so may have left the ISR
 	powerLost   []*machine // servers whose logs a power failure may have shortened
 	altered     []*machine // servers whose files or directory settings were changed
 	unreachable []*machine // servers that a network fault currently affects
-	// notAhead lists the servers that, as the metadata proves, have no acknowledged record that the
-	// other servers did not receive.
+	// notAhead lists servers whose acknowledged records were all replicated to the other servers. A
+	// server is listed only if the cluster can tell that from its metadata.
 	notAhead []*machine
-	// leaderStays is set if a broker that only clients can reach remains leader, because its single
-	// follower cannot tell on which side the fault is.
+	// leaderStays is set while a leader in a two-broker cluster is reachable only by clients. No
+	// failover is expected then, because the only follower cannot tell whether the leader's network
+	// or its own has failed.
 	leaderStays bool
 }
 
@@ -46,8 +47,8 @@ func countOf[T any](list []T, match func(T) bool) (n int) {
 	return n
 }
 
-// interrupt notes that servers cease to serve. Without a majority of the voters, any broker may
-// lose its session.
+// interrupt records that the given servers have had downtime. If the remaining voters are not a
+// majority, it records that for all servers, because any broker may then lose its session.
 func (w *world) interrupt(machines ...*machine) {
 	k := &w.known
 	k.interrupted = append(k.interrupted, machines...)
@@ -64,8 +65,8 @@ func (w *world) isolate(machines ...*machine) {
 
 func (w *world) noteAltered(m *machine) { w.known.altered = append(w.known.altered, m) }
 
-// works reports whether a server runs, and nothing that the operator has done keeps it from its
-// work.
+// works reports whether a server is running, and is unaffected by any injected fault or operator
+// mistake.
 func (w *world) works(m *machine) bool {
 	return m.isRunning() && !m.process.stopping && !m.suspect.Load() && !m.foreign.Load() && m.unreadable == "" && w.hasWorkingDisks(m) &&
 		!slices.Contains(w.known.altered, m) && !slices.Contains(w.known.unreachable, m)
@@ -101,8 +102,8 @@ func (w *world) mustServe(name partitionName, replicas []int32, minISR int) bool
 		len(without(away, k.notAhead...)) == 0
 }
 
-// checkAvailability checks that each partition which must serve takes a record within
-// failoverLimit, while the operator does nothing.
+// checkAvailability determines which partitions must be available despite the current faults. Each
+// must acknowledge a write within failoverLimit, without help from the operator.
 func (w *world) checkAvailability() {
 	var due []partitionName
 	for _, t := range w.ledger.allTopics() {
@@ -115,8 +116,8 @@ func (w *world) checkAvailability() {
 	w.expectWrites(due, w.workingBrokers())
 }
 
-// perhapsCheckAvailability calls checkAvailability in half of the worlds. In the other half, faults
-// can end before the cluster has failed over.
+// perhapsCheckAvailability calls checkAvailability in half of the simulation runs. That check waits
+// for failover, so the other runs cover faults that end before the failover completes.
 func (w *world) perhapsCheckAvailability() {
 	if w.waitsForFailover {
 		w.checkAvailability()
@@ -161,7 +162,8 @@ func (p *producer) writeOnce(bootstrap string, name partitionName) error {
 	return p.write(v, name)
 }
 
-// probeOutcomes are the partitions that have not taken a record yet, with their latest errors.
+// probeOutcomes tracks the partitions that have not yet acknowledged a test write, and the latest
+// error of each.
 type probeOutcomes struct {
 	mu      sync.Mutex
 	waiting []partitionName
@@ -177,7 +179,8 @@ func (o *probeOutcomes) note(name partitionName, err error) {
 	}
 }
 
-// get returns the partitions that have not accepted a record yet, and the last error of the first.
+// get returns the partitions that have not acknowledged a write yet. The error is the latest error
+// of the first partition in that list.
 func (o *probeOutcomes) get() ([]partitionName, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

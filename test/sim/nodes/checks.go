@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// observations are what the checks remember while a world runs.
+// observations holds the state that the invariant checks collect during a simulation run.
 type observations struct {
 	mu               sync.Mutex
 	clusterID        string
@@ -88,8 +88,8 @@ func (w *world) forgetMetadataLeaders() {
 	clear(w.seen.metadataLeaders)
 }
 
-// checkPartitionLeader checks that no epoch of a partition has two leaders, as long as a record
-// that the first leader acknowledged still exists.
+// checkPartitionLeader checks that two brokers never lead a partition in the same leader epoch. The
+// check is skipped if the record that the first leader acknowledged has been destroyed on purpose.
 func (w *world) checkPartitionLeader(name partitionName, epoch int32, addr string, r *ackedRecord) {
 	o := &w.seen
 	o.mu.Lock()
@@ -113,9 +113,9 @@ func (w *world) checkProducerID(id int64) {
 	}
 }
 
-// checkRefusal checks that a start which was refused has changed nothing. It may have locked the
-// directories, and it may have prepared a metadata log and received records for it, because it
-// needs current metadata to decide.
+// checkRefusal checks that a node which refused to start has not changed its data. There are two
+// exceptions. It may have created lock files. It may also have created or extended its metadata
+// log, because it needs current metadata to decide whether it can start.
 func (w *world) checkRefusal(p *process, before tree) {
 	if p.ended.Load() {
 		return

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// directoriesOf returns all directories that the brokers have for a topic: its logs, and what is
-// set aside or waits for its deletion.
+// directoriesOf returns all partition directories of a topic on all brokers, including stray
+// directories and those that await deletion.
 func (w *world) directoriesOf(t *topic) (found []place) {
 	for _, m := range w.brokers() {
 		for _, logDir := range m.logDirs() {
@@ -45,9 +45,10 @@ func (w *world) awaitSpace(t *topic, why string, mayStay func(place) bool) {
 	})
 }
 
-// checkDeleted checks that a deleted topic leaves the disks. It tolerates a stray log that lost its
-// topic id in a power failure just after its creation, because the name alone does not identify the
-// topic.
+// checkDeleted checks that a deleted topic is removed from all disks.
+//
+// There is one exception. A new log can lose its topic id in a power failure. The broker then
+// cannot tell whether the log belongs to the deleted topic, and may keep it as a stray directory.
 func (w *world) checkDeleted(t *topic) {
 	w.awaitSpace(t, "its topic is deleted", func(p place) bool {
 		file := string(readFile(p.machine.disk, path.Join(p.dir, "partition.metadata")))
@@ -55,14 +56,15 @@ func (w *world) checkDeleted(t *topic) {
 	})
 }
 
-// checkNothingSetAside checks that no broker has set aside data of a topic. It applies only if each
-// partition has always had a replica that was known to be complete.
+// checkNothingSetAside checks that no broker has kept a renamed copy of one of the topic's logs, as
+// it does with records that may otherwise be lost. Call it only if each partition has always had a
+// replica that was known to be complete.
 func (w *world) checkNothingSetAside(t *topic) {
 	w.awaitSpace(t, "no committed record was in doubt", func(p place) bool { return path.Ext(p.dir) == "" })
 }
 
-// checkSpaceReturns deletes a topic, or lets all its records expire. Whatever has happened before,
-// none may stay on any disk.
+// checkSpaceReturns deletes a topic, or lets all its records expire. It then checks that no record
+// of the topic stays on any disk, whichever faults occurred earlier.
 func (w *world) checkSpaceReturns(t *topic) {
 	hasWrongClock := slices.ContainsFunc(w.machines, func(m *machine) bool { return m.clockOffset.Load() != 0 })
 	if hasWrongClock || w.oneIn(2) {

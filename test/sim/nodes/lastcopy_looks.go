@@ -9,17 +9,24 @@ import (
 	"gregor/internal/tiered/tasks"
 )
 
-// A broker cannot verify a remote copy and delete the local segment atomically, so the operator can
-// remove the copy in between. The resulting loss is tolerated only if the process that deleted the
-// record's last file had read the copy before it vanished, and its last such read for that file was
-// at most tasks.ProbeValidity before the deletion.
+// Before a broker deletes a local segment, it checks that the remote store has the segment. The two
+// steps are not atomic. If the simulated operator removes the remote object between them, records
+// are lost through no fault of the broker.
+//
+// The simulation tolerates such a loss only if both conditions hold:
+//   - The process that deleted the record's last local file had read the remote object while the
+//     object still existed.
+//   - Its last such read for that file was at most tasks.ProbeValidity before the deletion.
 
-// looks tracks the brokers' reads of remote copies, to decide which deletions of local files were
-// justified. It is safe for concurrent use.
+// looks tracks when brokers read segments in the remote store. The checks use it to decide whether
+// a broker was entitled to delete a local segment. It is safe for concurrent use.
 type looks struct {
-	mu      sync.Mutex
-	seenAt  map[sighting]time.Time // only of objects that the operator has removed
-	excused map[string]bool        // the values whose last deletion since the last census is excused
+	mu sync.Mutex
+	// seenAt holds the times of the reads. It covers only objects that the operator has removed.
+	seenAt map[sighting]time.Time
+	// excused has the values of the records whose most recent deletion is tolerated. It covers the
+	// time since the last check for lost records.
+	excused map[string]bool
 }
 
 type sighting struct {
@@ -42,8 +49,8 @@ func (l *looks) noteRemoval(content []byte, reads []objectRead) {
 	}
 }
 
-// noteRename implements overlaps. A broker deletes a segment, or a whole log, by giving it another
-// name.
+// noteRename is called when a process renames a file. A broker deletes a segment or a whole log by
+// renaming it first, so noteRename records such a rename as a deletion.
 func (l *looks) noteRename(by *process, newName string) {
 	var batches []byte
 	if strings.HasSuffix(newName, ".log.deleted") {

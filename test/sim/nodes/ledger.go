@@ -85,9 +85,9 @@ func (l *ledger) destructionCount() int {
 	return l.destructions
 }
 
-// acknowledge adds a record to the ledger. destructions is the value of destructionCount when the
-// record was sent. If the count has changed, the record is ignored, because its last copy may have
-// been destroyed while the acknowledgement was in flight.
+// acknowledge notes that a record was acknowledged, and so must not be lost. The destructions
+// argument is the number of data-destroying steps that had run when the record was sent. If another
+// such step has run since, the record is not noted, because that step may have destroyed it.
 func (l *ledger) acknowledge(name partitionName, r *ackedRecord, destructions int) (noted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -110,9 +110,10 @@ func (l *ledger) owed(name partitionName) (records []*ackedRecord) {
 	return records
 }
 
-// destroy runs a destructive step of the operator or a power failure, and allows the loss of the
-// records whose last copy the step removed. It compares the disks before and after, so a record
-// that the nodes themselves removed is still required.
+// destroy runs a step that may destroy data, such as an operator's mistake or a power failure. It
+// compares the disks before and after the step. If the step removed the last copy of a record,
+// later checks tolerate the loss of that record. Records that the nodes themselves removed still
+// fail the checks.
 func (w *world) destroy(step func()) {
 	if w.overlaps != nil {
 		w.overlaps.judgeLoss(step)
@@ -146,11 +147,11 @@ func (w *world) destroyIn(topics []*topic, step func()) {
 	}
 }
 
-// copies returns the values of all records that have a copy which counts.
+// copies returns the values of all records that the cluster can still recover from some disk.
 //
-// A partition with one replica must wait for its disk, so its log counts wherever the operator has
-// put it on the machine. A partition with more replicas goes on without a replica that has lost its
-// log, so only the current log.dirs count.
+// A partition with one replica stays offline until its disk returns, so all disks are searched,
+// even unmounted ones. A replicated partition carries on without a missing disk, so only the
+// current log.dirs are searched.
 func (w *world) copies(topics []*topic) map[string]bool {
 	values := map[string]bool{}
 	for _, t := range topics {
@@ -196,8 +197,8 @@ func (w *world) firstOffset(disk *vfstest.Mem, dir string) int64 {
 	return 0
 }
 
-// readLog adds the values of a log from its first offset on, up to the first batch that is torn or
-// does not follow the one before.
+// readLog adds the record values of the log in dir to the values set. The next argument is the
+// log's first offset. Reading stops at a torn batch or a gap in the offsets.
 func readLog(disk *vfstest.Mem, dir string, next int64, values map[string]bool) {
 	entries, _ := disk.ReadDir(dir)
 	for _, e := range entries {

@@ -18,7 +18,7 @@ type place struct {
 
 func (p place) String() string { return p.machine.name + ":" + p.dir }
 
-// disksThat returns the directories of nodes that match.
+// disksThat returns those directories of all nodes for which match returns true.
 func (w *world) disksThat(match func(place) bool) (disks []place) {
 	for _, m := range w.nodes() {
 		for _, dir := range m.allDirs() {
@@ -81,8 +81,9 @@ func (w *world) unmount(p place) (mount func()) {
 	})
 	return func() {
 		w.logf("mount %v again", p)
-		// The only replica of an earlier topic must have waited for its disk. Records below the
-		// mount point are not excused.
+		// Mounting hides any records that were written to the empty mount point. Tolerate their
+		// loss, except for single-replica topics that existed before the unmount. Those had to stay
+		// offline until the disk returned.
 		excusable := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool {
 			return len(t.replicas[0]) == 1 && slices.Contains(earlier, t)
 		})
@@ -90,8 +91,8 @@ func (w *world) unmount(p place) (mount func()) {
 	}
 }
 
-// replacedDisk gives a node one empty disk, or only empty disks. Often it is the broker that has
-// stopped last.
+// replacedDisk replaces one or all disks of a node with empty ones. In some runs, the other brokers
+// are stopped first, so that this node was the last one running.
 func replacedDisk(w *world) {
 	p := pick(w, w.replaceableDisks())
 	m := p.machine
@@ -174,15 +175,18 @@ func swappedDisks(w *world) {
 	w.blame(machines...)
 	swap()
 	w.startInAnyOrder()
-	w.liveWithFault()   // no new topic, because its logs could end up on a disk that is not in log.dirs
-	w.stop(machines...) // no power failure: the ledger would not find the swapped logs
+	// Do not create a topic meanwhile: its logs could end up on a disk that is not in log.dirs.
+	w.liveWithFault()
+	// Stop cleanly. After a power failure, the check for lost records would not find the swapped
+	// logs.
+	w.stop(machines...)
 	swap()
 	w.forgive()
 	w.startInAnyOrder()
 }
 
-// removedPartition removes the directory of a replica or only its segments, or puts an older copy
-// in its place.
+// removedPartition makes one of three mistakes with a replica's directory: it deletes the
+// directory, deletes only the segment files, or restores an old backup.
 func removedPartition(w *world) {
 	t := pick(w, w.ledger.allTopics())
 	index := w.random.IntN(len(t.replicas))
@@ -220,8 +224,8 @@ func (m *machine) logOf(name partitionName) string {
 	return ""
 }
 
-// partitionsWithoutLog returns the partitions for which no broker has a directory, or perhaps none
-// that was in sync at the end.
+// partitionsWithoutLog returns the partitions whose log directory is missing on all brokers, or may
+// be missing on all members of the last ISR.
 func (w *world) partitionsWithoutLog() (lost []partitionName) {
 	for _, t := range w.ledger.allTopics() {
 		for i := range t.replicas {
@@ -235,8 +239,8 @@ func (w *world) partitionsWithoutLog() (lost []partitionName) {
 	return lost
 }
 
-// mayHaveServedAlone reports whether the replicas of a partition that match may have acknowledged
-// records without the others.
+// mayHaveServedAlone considers the replicas of a partition that the match function selects. It
+// reports whether they may have acknowledged records while the other replicas were out of the ISR.
 func (w *world) mayHaveServedAlone(t *topic, index int, match func(*machine) bool) bool {
 	replicas := w.machinesThat(func(m *machine) bool { return slices.Contains(t.replicas[index], m.id) })
 	return countOf(replicas, match) >= t.minISR && len(without(replicas, w.known.interrupted...)) == 0
@@ -254,8 +258,8 @@ func removedMetaProperties(w *world) {
 	w.startInAnyOrder()
 }
 
-// restoredNode replaces one disk of a node, or all, by a backup. The backup is taken while the node
-// runs, or while it does not.
+// restoredNode restores one or all disks of a node from an old backup. In half of the runs, the
+// backup is taken while the node is running.
 func restoredNode(w *world) {
 	p := pick(w, w.replaceableDisks())
 	m := p.machine
@@ -293,8 +297,8 @@ func (w *world) clonableBrokers() []*machine { return slices.DeleteFunc(w.broker
 
 func hasClonableBroker(w *world) bool { return len(w.clonableBrokers()) > 0 }
 
-// clonedBroker starts a copy of a running broker at another address. The broker must stay, and the
-// clone must not serve.
+// clonedBroker starts a copy of a running broker, with the same id, at another address. The
+// original must keep running, and the clone must not serve.
 func clonedBroker(w *world) {
 	m := pick(w, w.clonableBrokers())
 	clone := newMachine("clone", m.id, 50)

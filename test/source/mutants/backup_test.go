@@ -1,7 +1,7 @@
 package mutants
 
-// backups has mistakes with which a damaged cluster would spoil its backup, or give a schema id
-// twice.
+// backups lists deliberate bugs that would let a damaged cluster corrupt its backup, or assign a
+// schema id twice.
 var backups = []mutation{{
 	name: "the generation before a loss is thinned out",
 	file: "tiered/backup/thin.go",

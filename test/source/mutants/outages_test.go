@@ -1,6 +1,7 @@
 package mutants
 
-// outages has mistakes that make others wait, and that the simulations do not reach.
+// outages lists deliberate bugs that let one fault, such as a hung disk, block unrelated work. The
+// simulations do not reach this code, so each entry names a test that must catch the bug.
 var outages = []mutation{
 	{"keep a coordinator on a disk without any space", "protocol/logreport/full.go",
 		" && !exhausted", "",

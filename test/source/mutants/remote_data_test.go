@@ -1,6 +1,7 @@
 package mutants
 
-// remoteData has mistakes with which the tasks of tiered storage would lose records.
+// remoteData lists deliberate bugs that would make the background tasks of tiered storage lose
+// records.
 var remoteData = []mutation{{
 	name: "an unfinished remote copy is deleted although it may still finish",
 	file: "tiered/tasks/plan_delete.go",

@@ -1,6 +1,7 @@
 package mutants
 
-// toControllers are mistakes in the move from ZooKeeper to controllers, and back.
+// toControllers lists deliberate bugs in the migration from ZooKeeper to KRaft controllers, and in
+// its rollback.
 var toControllers = []mutation{
 	{"move while brokers run", "node/tocontrollers/plan.go",
 		"if len(p.Running) == 0 {", "if len(p.Running) >= 0 {",

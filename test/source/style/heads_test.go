@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A reader takes the head of an if or a switch for its condition, and overlooks any other work that
-// is done there.
+// In `if init; cond` and `switch init; tag`, the init statement may only set a variable that is
+// then tested. Readers tend to overlook any other work that is done there.
 func TestHeadsOnlySetWhatTheyTest(t *testing.T) {
 	for _, path := range goFiles(t, ".") {
 		for _, at := range hiddenStatements(t, path, nil) {
@@ -43,8 +43,8 @@ func TestHiddenStatementsAreFound(t *testing.T) {
 	}
 }
 
-// hiddenStatements returns the heads that break the rule. If source is nil, it reads the file at
-// path.
+// hiddenStatements finds the if and switch statements whose init statement does more than set a
+// variable that the condition tests. If source is nil, it reads the file at path.
 func hiddenStatements(t *testing.T, path string, source any) (found []token.Position) {
 	t.Helper()
 	files, file := parse(t, path, source)

@@ -24,7 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fixture is the Balancer of broker 1, and brokers that answer only surveys.
+// fixture runs the Balancer of broker 1 against fake brokers, which answer only its queries for
+// disk space and settings.
 type fixture struct {
 	t        *testing.T
 	balancer *Balancer
@@ -35,7 +36,7 @@ type fixture struct {
 
 	controller  atomic.Int32
 	connections atomic.Int32
-	enabledAt2  atomic.Pointer[string] // what broker 2 says of balance.auto.enable
+	enabledAt2  atomic.Pointer[string] // the balance.auto.enable value that broker 2 reports
 }
 
 func newFixture(t *testing.T, controller int32, brokers int32) *fixture {
@@ -126,8 +127,8 @@ func (f *fixture) createTopic(name string, leader int32, replicas ...int32) {
 	}
 }
 
-// hasProblem checks, after two hours, that the only problem has this text, or that there is none
-// for "".
+// hasProblem advances the simulated clock by two hours. It then checks that there is exactly one
+// health problem, and that it contains text. An empty text means that no problem is expected.
 func (f *fixture) hasProblem(text string) {
 	f.t.Helper()
 	time.Sleep(2 * time.Hour)
@@ -238,7 +239,8 @@ func TestTopicThatWouldRefuseWritesDuringAMoveStays(t *testing.T) {
 	}
 }
 
-// The tally that follows random changes must equal one that is made from the last image.
+// The counts of replicas and reassignments are updated incrementally from random metadata changes.
+// They must equal the counts computed from scratch from the latest image.
 func TestTallyFollowsTheMetadata(t *testing.T) {
 	random := rand.New(rand.NewPCG(kit.Seed(), 0))
 	image := metadata.NewImage("cluster")

@@ -24,7 +24,8 @@ import (
 	"gregor/test/kit"
 )
 
-// site is the znodes and directories of two brokers of Apache Kafka that do not run.
+// site simulates a stopped Apache Kafka cluster with two brokers. It consists of their znodes and
+// data directories.
 type site struct {
 	t     *testing.T
 	root  string
@@ -65,7 +66,8 @@ func (s *site) write(id int, name, text string) {
 	kit.Must(s.t, os.WriteFile(s.path(id, name), []byte(text), 0o644))
 }
 
-// migrate starts the command. says waits for a text in its output, which ends with the exit code.
+// migrate runs the migration command in the background. The returned function waits for a text in
+// the command's output. When the command ends, "exit CODE" is appended to that output.
 func (s *site) migrate(ctx context.Context, args ...string) (says func(string)) {
 	out, err := os.CreateTemp(s.root, "output")
 	kit.Must(s.t, err)
@@ -113,7 +115,8 @@ func TestInterruptedMigrationCanBeContinued(t *testing.T) {
 	says("Step 2")
 	first, second := s.start(0), s.start(1)
 	says("to stop: broker 1\n")
-	// The ports are free while a broker runs. Hold one, so that the command cannot finish.
+	// gregor leaves the brokers' ports free as long as a Kafka broker still runs. Occupy one now,
+	// so that the migration cannot finish.
 	port, err := net.Listen("tcp", s.addrs[0])
 	kit.Must(t, err)
 	kit.Must(t, running.Close())
@@ -126,7 +129,7 @@ func TestInterruptedMigrationCanBeContinued(t *testing.T) {
 	})
 	interrupt()
 	says("--rollback goes back.\nexit 130")
-	kit.Eventually(t, func() error { // Apache Kafka's broker can have its port again
+	kit.Eventually(t, func() error { // the port must be free again for Apache Kafka's broker
 		l, err := net.Listen("tcp", s.addrs[1])
 		if err != nil {
 			return err

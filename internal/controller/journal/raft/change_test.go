@@ -36,7 +36,8 @@ func leadingAlone(t *testing.T) (*Engine, *keeper) {
 	return e, leadAlone(t, e)
 }
 
-// leadAlone starts the only voter, waits until it leads, and reports that addedVoter has caught up.
+// leadAlone starts the only voter and waits until it is the leader. It then simulates a fetch by
+// addedVoter, so that the leader sees that node as a caught-up observer.
 func leadAlone(t *testing.T, e *Engine) *keeper {
 	t.Helper()
 	t.Cleanup(func() { e.Close() })
@@ -56,9 +57,9 @@ func leadAlone(t *testing.T, e *Engine) *keeper {
 	return k
 }
 
-// A controller of Apache Kafka that adds itself fetches nothing until it has the answer. It gets
-// that although the log has grown since its last fetch, and although the change cannot be committed
-// without it.
+// An Apache Kafka controller that adds itself as a voter stops fetching until it gets the response.
+// The change cannot be committed without its fetches, so the leader must respond before the commit.
+// That must work even if the log has grown since the new voter's last fetch.
 func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		e, k := leadingAlone(t)
@@ -74,7 +75,9 @@ func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
 	})
 }
 
-// A node that is not a voter by its own log accepts only messages that name its directory.
+// A new voter does not know that it is a voter until it has replicated the change. Until then it
+// accepts only Raft messages that carry its directory id, so the leader's first message must
+// include that id.
 func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
 	e, err := OpenStepped(aloneOptions())
 	kit.Must(t, err)
@@ -89,8 +92,8 @@ func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
 	}
 }
 
-// A voter with a new disk asks for pre-votes, and learns that it is only an observer. A late answer
-// must not make it a voter again.
+// A voter restarts with a new disk and requests pre-votes. It then learns that it is only an
+// observer. A delayed pre-vote response must not turn it back into a voter.
 func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
 	m, err := OpenMember(ObserverOptions{
 		Options: Options{
@@ -132,7 +135,8 @@ func TestFailedSyncBeforeAVoterChangeStopsTheEngine(t *testing.T) {
 	k := leadAlone(t, e.Engine)
 
 	failure = errors.New("the disk has failed")
-	kit.Must(t, e.Append(k.epoch, k.next, 1, [][]byte{{1}})) // It shares a turn with the change.
+	// The event loop handles this append and the voter change in the same iteration.
+	kit.Must(t, e.Append(k.epoch, k.next, 1, [][]byte{{1}}))
 	if err := e.ChangeVoters(t.Context(), journal.VoterChange{Upgrade: true}); err == nil {
 		t.Error("the change succeeds on a failed disk")
 	}

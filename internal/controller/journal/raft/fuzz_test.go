@@ -13,8 +13,8 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// Whatever the files hold, opening the log ends with a log or with an error that says that it is
-// corrupt. A log that opened keeps what it is given.
+// FuzzOpen opens a metadata log whose files have arbitrary contents. Opening must either succeed or
+// report corruption. If it succeeds, the log must keep newly appended records.
 func FuzzOpen(f *testing.F) {
 	dir := f.TempDir()
 	e, fol, next := start(&testing.T{}, Options{Dir: dir, NodeID: 1})

@@ -67,8 +67,8 @@ func (p *voterProcess) has(t *testing.T, at int64) {
 	until(t, fmt.Sprintf("offset %d at node %d", at, p.o.NodeID), []*voterProcess{p}, func(p *voterProcess) bool { return p.end > at })
 }
 
-// A quorum of one grows to three while it runs, loses the first, which goes on as an observer, and
-// gets it back.
+// A running quorum grows from one voter to three. The first voter is then removed, continues as an
+// observer, and is added back.
 func TestQuorumGrowsAndShrinks(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -111,7 +111,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 	if leader == first {
 		t.Fatal("who was removed leads")
 	}
-	first.has(t, at) // as an observer
+	first.has(t, at) // the removed voter still replicates, as an observer
 	kit.Eventually(t, func() error {
 		if e, o := first.e.(*Member).current(); e != nil || o == nil {
 			return errors.New("who was removed is not an observer")
@@ -131,7 +131,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 		}
 	}
 
-	// All of them restart with what the log says of the voters.
+	// Restart all nodes. They must read the voter set from their logs.
 	for _, p := range nodes {
 		addr := p.s.l.Addr().String()
 		p.kill()

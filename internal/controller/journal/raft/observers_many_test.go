@@ -13,7 +13,7 @@ func TestManyObserversCostWhatTheyFetch(t *testing.T) {
 	for range batches {
 		next = put(t, e, f, next, strings.Repeat("x", 1000))
 	}
-	e.Describe() // waits for the end of the last turn
+	e.Describe() // waits until the event loop has finished its current iteration
 	var size int
 	var first *byte
 	from := journal.FetchPosition{LastEpoch: -1}

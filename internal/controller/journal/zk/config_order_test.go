@@ -28,8 +28,9 @@ func answerForAnn(code *kerr.Error) kmsg.Response {
 	}
 }
 
-// send submits a request, with handle in place of the controller. The channel receives nil if the
-// request is answered, or the error with which the mirror refuses it.
+// send passes an admin request through the Mirror. The handle function acts as the controller. The
+// returned channel receives nil when the request is answered, or the error if the Mirror rejects
+// it.
 func (c changes) send(req kmsg.Request, handle func() kmsg.Response) <-chan error {
 	result := make(chan error, 1)
 	c.mirror.InOrderWithTools(ClientRequest{
@@ -41,8 +42,8 @@ func (c changes) send(req kmsg.Request, handle func() kmsg.Response) <-chan erro
 	return result
 }
 
-// deleteByRequest deletes the user's credential of SCRAM-SHA-512, and then calls more before the
-// controller answers.
+// deleteByRequest sends an admin request that deletes the SCRAM-SHA-512 credential of user "ann".
+// The given functions run after the deletion, but before the controller responds.
 func (c changes) deleteByRequest(more ...func()) {
 	c.succeeds(<-c.send(deletionsOf("ann"), func() kmsg.Response {
 		if c.mirror.currentImage().ScramCredential(2, "ann") == nil {
@@ -56,7 +57,8 @@ func (c changes) deleteByRequest(more ...func()) {
 	}))
 }
 
-// holdMirror stops the goroutine of the mirror, so that the test takes its steps.
+// holdMirror stops the Mirror's background goroutine, so that the test can run the Mirror step by
+// step.
 func (c changes) holdMirror() {
 	c.mirror.Close()
 	c.mirror.ctx = c.t.Context()
@@ -119,7 +121,7 @@ func TestFewRequestsOvertakeIfZooKeeperIsSlow(t *testing.T) {
 		}
 		return deliver
 	})
-	// The first request holds the line until all others are in it.
+	// The first request blocks the queue until all other requests are queued behind it.
 	full := make(chan struct{})
 	var results []<-chan error
 	served := c.send(deletionsOf("bob"), func() kmsg.Response {

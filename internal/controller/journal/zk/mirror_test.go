@@ -16,7 +16,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// cluster is an image that grows by records, with a mirror of it.
+// cluster holds a metadata image that the test changes, and the Mirror that copies the image to
+// Kafka's znodes.
 type cluster struct {
 	*member
 	mirror *Mirror
@@ -69,7 +70,8 @@ func (c *cluster) settle() {
 	})
 }
 
-// fromEmpty lets a new mirror compare the znodes, as on a new controller, and checks the result.
+// fromEmpty gives the whole metadata image to a new Mirror, as after a controller failover. It
+// checks that the new Mirror leaves the znodes unchanged.
 func (c *cluster) fromEmpty() {
 	c.t.Helper()
 	before := c.dump()
@@ -100,7 +102,7 @@ func (c *cluster) fromEmpty() {
 
 var variable = regexp.MustCompile(`"timestamp":"\d+"`)
 
-// dump returns the znodes that people read, without values that differ in each run.
+// dump returns Kafka's standard znodes as text, without the values that differ between runs.
 func (w *world) dump() string {
 	w.t.Helper()
 	w.sync()
@@ -179,7 +181,8 @@ func TestMirroredZnodesMatchKafka(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// With twelve partitions the order depends on Scala's maps.
+	// Kafka lists the partitions in the order of a Scala hash map, which puts 11 first. gregor
+	// lists them in numeric order.
 	want := strings.Replace(outline(string(golden)), `{"11":[1],"0":[1]`, `{"0":[1]`, 1)
 	want = strings.Replace(want, `"10":[1]}`, `"10":[1],"11":[1]}`, 1)
 	if got := w.dump(); got != want {
@@ -188,8 +191,8 @@ func TestMirroredZnodesMatchKafka(t *testing.T) {
 	c.fromEmpty()
 }
 
-// The mirror writes all changes of topics and configurations, including deletions, and repairs
-// changes by others.
+// The mirror copies the metadata into Kafka's znodes. It must write every change of a topic or
+// configuration, including deletions. It must also restore znodes that other clients have modified.
 func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
@@ -269,7 +272,8 @@ func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 		c.fromEmpty()
 	}
 
-	// Somebody changes a znode: when a later change does not match, the mirror compares everything.
+	// Another client modifies the znodes. When one of the mirror's later writes runs into such a
+	// change, the mirror must compare all znodes with the metadata and repair them.
 	c.apply(&metadata.TopicRecord{Name: "u", TopicID: one}, partition(one, 0, 1), partition(one, 1, 1))
 	c.settle()
 	want := w.dump()
@@ -288,8 +292,8 @@ func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 	}
 }
 
-// TestNextMirrorTakesOverManyPartitions has 10,000 partitions. The mirror of another controller
-// takes over, and the old one writes nothing.
+// The active controller changes in a cluster with 1,000 partitions (10,000 under `make soak`). The
+// new controller must take over updating the znodes, and the old one must not change them any more.
 func TestNextMirrorTakesOverManyPartitions(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
@@ -324,7 +328,8 @@ func TestNextMirrorTakesOverManyPartitions(t *testing.T) {
 	d.apply(&metadata.PartitionChangeRecord{TopicID: metadata.UUID{0: 1}, PartitionID: 0, Leader: 2, LeaderRecoveryState: -1})
 	d.settle()
 	want := w.dump()
-	c.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{0: 1, 1: 9}}) // on a node that still believes to be the leader
+	// This node still believes that it is the leader.
+	c.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{0: 1, 1: 9}})
 	a.link.set(false, false)
 	kit.Until(w.t, "the old leader knows", func() bool { return !a.leads() })
 	w.all(b.mustAppend("on"), a, b)
@@ -347,7 +352,8 @@ func TestOversizedAssignmentIsOmitted(t *testing.T) {
 	c := a.mirrored()
 	topic := metadata.UUID{0: 1}
 	records := []metadata.Record{&metadata.TopicRecord{Name: "wide", TopicID: topic}}
-	replicas := make([]int32, 400) // more replicas than there are brokers, so that few partitions are enough
+	// An unrealistic replication factor makes the assignment oversized with only a few partitions.
+	replicas := make([]int32, 400)
 	for i := range replicas {
 		replicas[i] = int32(i) + 1_000_000_000
 	}

@@ -15,8 +15,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// protectedRoot is a protected cluster without a chroot. Its controller has seen adminPath and
-// configsPath.
+// protectedRoot is a test cluster with zookeeper.set.acl and without a chroot. Its controller has
+// already read /admin and /config.
 type protectedRoot struct {
 	*desk
 	tool  *Tool
@@ -38,7 +38,8 @@ func newProtectedRoot(t *testing.T) protectedRoot {
 
 func (r protectedRoot) changes() changes { return changes{r.cluster, r.tool} }
 
-// step reads the deletions twice, because the first time may only create their parent.
+// step processes the topic deletion requests in /admin/delete_topics. It makes two passes, because
+// the first pass might do no more than create that znode.
 func (r protectedRoot) step() error {
 	_, err := r.orders.step(r.deletions, nil)
 	if err == nil {
@@ -47,8 +48,8 @@ func (r protectedRoot) step() error {
 	return err
 }
 
-// replace has an owner delete a root. A client without a login then creates znodes with their
-// parents, and gives them to newOwners.
+// replace deletes a top-level znode such as /admin, using the owner's session. An unauthenticated
+// client then creates the given znodes and their parents, and sets their ACLs to newOwners.
 func (r protectedRoot) replace(root string, znodes map[string]string, newOwners []gozk.ACL) {
 	_, err := r.owner.removeTree(r.t.Context(), root)
 	r.succeeds(err)
@@ -62,7 +63,8 @@ func (r protectedRoot) replace(root string, znodes map[string]string, newOwners 
 			created[p] = true
 		}
 	}
-	for _, p := range slices.Backward(slices.Sorted(maps.Keys(znodes))) { // a user before its announcement
+	// The reverse order creates a user's znode before its notification in /config/changes.
+	for _, p := range slices.Backward(slices.Sorted(maps.Keys(znodes))) {
 		create(p)
 	}
 	for p := range created {
@@ -71,7 +73,7 @@ func (r protectedRoot) replace(root string, znodes map[string]string, newOwners 
 	}
 }
 
-// before calls f once, before the controller's next request that names a path.
+// before calls f once, just before the controller's next ZooKeeper request that mentions path p.
 func (c *cluster) before(p string, f func()) {
 	c.link.once(deliver, func(frame []byte) bool {
 		found := bytes.Contains(frame, []byte(p))
@@ -82,7 +84,8 @@ func (c *cluster) before(p string, f func()) {
 	})
 }
 
-// wantOwnersOrderToCount also checks that no other order has counted.
+// wantOwnersOrderToCount checks that no topic has been deleted so far. It then requests a deletion
+// in /admin/delete_topics as the znode's owner, and checks that the controller executes it.
 func (r protectedRoot) wantOwnersOrderToCount() {
 	r.t.Helper()
 	r.succeeds(r.step())

@@ -21,8 +21,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// world is a ZooKeeper with members of a log. By default the ZooKeeper server runs in this process.
-// GREGOR_ZOOKEEPER (host:port, or several servers of an ensemble) selects another one.
+// world is the test fixture: a ZooKeeper in which simulated brokers share a metadata log. By
+// default, the ZooKeeper server runs in this process. To use an external one, set GREGOR_ZOOKEEPER
+// to its host:port, or to the servers of an ensemble.
 type world struct {
 	logged   kit.Buffer // by all clients
 	t        *testing.T
@@ -34,7 +35,7 @@ type world struct {
 	inFlight int // zookeeper.max.in.flight.requests; 0: default
 
 	config zookeeper.Config  // of the server in this process
-	server *zookeeper.Server // nil: external
+	server *zookeeper.Server // nil if the test uses an external ZooKeeper
 }
 
 func newWorld(t *testing.T) *world {
@@ -42,7 +43,8 @@ func newWorld(t *testing.T) *world {
 	return newWorldAt(t, os.Getenv("GREGOR_ZOOKEEPER"), zookeeper.Secure{})
 }
 
-// newWorldAt uses some servers, or starts one with these settings if there are none.
+// newWorldAt connects to the given ZooKeeper servers. If that string is empty, it starts a server
+// with the given settings.
 func newWorldAt(t *testing.T, servers string, settings zookeeper.Secure) *world {
 	t.Helper()
 	w := &world{t: t, servers: servers, session: 30 * time.Second, history: history{at: map[int64]string{}, writers: map[int32]int32{}}}
@@ -116,7 +118,8 @@ func deleteTree(conn *gozk.Conn, p string) {
 
 func (w *world) path(p string) string { return w.chroot + p }
 
-// member is a client and an engine, with a handler that stores the events.
+// member is one simulated broker. It has a ZooKeeper client and an Engine, and records the Engine's
+// events.
 type member struct {
 	*world
 	id        int32
@@ -137,7 +140,7 @@ type events struct {
 	epoch   int32
 	loaded  []journal.Snapshot
 	state   []string // of the newest snapshot
-	lead    int32    // epoch of the newest Lead while this node leads, otherwise -1
+	lead    int32    // the epoch in which this node leads, or -1 if it is not the leader
 	next    int64
 	leads   int
 	follows int
@@ -217,7 +220,8 @@ func (d *events) Fail(err error) {
 	d.lead = -1
 }
 
-// history is what must be the same for all members.
+// history records the facts on which all members must agree: the record at each offset, and the
+// writer of each epoch.
 type history struct {
 	mu      sync.Mutex
 	at      map[int64]string // by offset
@@ -374,7 +378,7 @@ func (m *member) leads() bool {
 	return m.events.lead >= 0
 }
 
-// turns returns how often this member became leader.
+// turns returns the number of times that this member has become leader.
 func (m *member) turns() int {
 	m.events.mu.Lock()
 	defer m.events.mu.Unlock()
@@ -386,8 +390,8 @@ func without(m *member, members ...*member) []*member {
 	return slices.DeleteFunc(slices.Clone(members), func(o *member) bool { return o == m })
 }
 
-// append appends a batch at the offset after the newest Lead or append, and returns its last
-// offset.
+// append appends a batch to the metadata log, at the offset that this member expects next. It
+// returns the batch's last offset.
 func (m *member) append(values ...string) (last int64, err error) {
 	m.events.mu.Lock()
 	epoch, next := m.events.lead, m.events.next

@@ -12,10 +12,12 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// A line of the recording is SUBTOPOLOGY SUBTOPOLOGY...|EXISTING TOPICS|OUTCOME, and a subtopology
-// is ID:SOURCES:REPARTITION SOURCES:REPARTITION SINKS:CHANGELOGS:COPARTITION GROUPS. A topic is
-// NAME or NAME=SIZE. Slashes separate the groups, and each has the indexes of its sources, a plus
-// sign, and those of its repartition sources.
+// recording names a file with Kafka's results for random topologies. Its format is:
+//
+//	line:        SUBTOPOLOGY SUBTOPOLOGY...|EXISTING_TOPICS|OUTCOME
+//	subtopology: ID:SOURCES:REPARTITION_SOURCES:REPARTITION_SINKS:CHANGELOGS:GROUP/GROUP...
+//	topic:       NAME or NAME=PARTITIONS
+//	group:       SOURCE_INDEXES+REPARTITION_SOURCE_INDEXES (a copartition group)
 var recording = flag.String("recording", "testdata/kafka-4.4.0.txt",
 	"output of testdata/Record.java; this one is of the arguments 3 250 16")
 
@@ -93,7 +95,9 @@ func TestRandomTopologiesGetTheSizesThatKafkaGaveThem(t *testing.T) {
 		f := strings.Split(line, "|")
 		subs := parseTopology(f[0])
 		plan, err := Resolve(subs, parseExisting(f[1]))
-		if f[2] == fmt.Sprint("status ", IncorrectlyPartitioned) { // Resolve may accept the sizes of earlier releases
+		// Resolve also accepts the partition counts that earlier gregor releases chose. So if Kafka
+		// rejected the counts, apply only Kafka's rules.
+		if f[2] == fmt.Sprint("status ", IncorrectlyPartitioned) {
 			plan, err = resolve(subs, parseExisting(f[1]), kafkaRules)
 		}
 		if got := outcomeOf(subs, plan, err); got != f[2] {
@@ -102,7 +106,8 @@ func TestRandomTopologiesGetTheSizesThatKafkaGaveThem(t *testing.T) {
 	}
 }
 
-// In chained, subtopology 10 comes before 5 in a request, and after it in a HashMap.
+// chained is a topology that lists subtopology 10 before subtopology 5. Kafka visits the two in the
+// opposite order, because it iterates over a Java HashMap.
 const chained = "10:narrow:first:second:: 5:wide::first:: 9::second::log:"
 
 func TestApplicationsOfEarlierReleasesKeepRunning(t *testing.T) {
@@ -130,8 +135,9 @@ func TestApplicationsOfEarlierReleasesKeepRunning(t *testing.T) {
 	}
 }
 
-// In Kafka's order this chain takes a pass over all subtopologies for nearly each of them, and each
-// sink looks at all inputs.
+// The topology is a long chain of subtopologies, the last of which has many sources and sinks.
+// Kafka's algorithm needs quadratic time for both the chain and the sinks. Resolve must look up
+// each topic's partition count only a few times.
 func TestPlanningAsksForEachTopicAFewTimes(t *testing.T) {
 	const wide = 1000
 	subs := make([]records.Subtopology, maxSubtopologies)

@@ -11,7 +11,8 @@ import (
 
 const logSize, batchSize = 40, 4
 
-// model has one entry for each record, and what a coordinator would have stored.
+// model is a naive reference for Window. It tracks the state of each record separately, and the
+// state batches that the share coordinator would have stored.
 type model struct {
 	w       *Window
 	now     int64
@@ -101,8 +102,9 @@ func (m *model) failover(*rapid.T) {
 	m.each(func(e *entry) { e.owner, e.deliveries = "", e.deliveries-1 })
 }
 
-// TestEachRecordIsAcceptedOrBecomesOneDeadLetter: no record is delivered while it is held or done,
-// and each is accepted or becomes one dead letter.
+// The test runs random operations on a share partition. A record must never be delivered while it
+// is acquired or after it is finished. In the end, each record must be either accepted or sent to
+// the dead-letter topic exactly once.
 func TestEachRecordIsAcceptedOrBecomesOneDeadLetter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{w: New(0, nil)}

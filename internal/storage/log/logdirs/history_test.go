@@ -17,8 +17,9 @@ import (
 	"gregor/test/kit"
 )
 
-// history is the life of one log through kills, power failures and disks that fail, drawn from a
-// seed. The log is a copy of a compacted one or not, so it may have gaps.
+// history runs one log through a seeded random sequence of operations, crashes, power failures and
+// disk errors. In some runs the log has offset gaps, like a follower's replica of a compacted
+// topic.
 type history struct {
 	t     *testing.T
 	rnd   *rand.Rand
@@ -27,17 +28,17 @@ type history struct {
 	cfg   log.Config
 	gaps  bool
 
-	fuse     int  // changes of the disk until the process dies; 0: it lives on
-	dead     bool // the process
+	fuse     int  // counts down the disk writes until a crash; 0 means no crash
+	dead     bool // the simulated process has crashed
 	loseSync bool // the next sync of a segment fails, and loses what it was to write
 
 	d *Dirs
 	l *log.Log
 
 	written []string // "offset:value" of all that may be in the log
-	end     int64    // the offset after it
-	acked   int      // so many are there as long as only the process ends
-	flushed int      // so many are there whatever happens
+	end     int64    // the log end offset after the written records
+	acked   int      // the number of records that must survive a process crash
+	flushed int      // the number of records that must also survive a power failure
 	steps   []string
 }
 
@@ -68,8 +69,8 @@ func (h *history) hook(op vfs.Op, name string) error {
 	if !op.Changes() {
 		return nil
 	}
-	// Do not kill the process between a failed sync and the mark in the lock file. Nothing protects
-	// that window.
+	// After a failed sync, the broker records the failure in the lock file. A crash before that
+	// write is a known unprotected case, so never crash on an operation on the lock file.
 	if h.fuse > 0 && !h.dead && !strings.HasSuffix(name, logfile.LockFile) {
 		h.fuse--
 		h.dead = h.fuse == 0
@@ -87,8 +88,8 @@ func (h *history) hook(op vfs.Op, name string) error {
 	return nil
 }
 
-// start opens the log, once or again and again, until a start lives to its end. lost says that the
-// power was lost since the log was used.
+// start opens the log. A simulated crash may interrupt that, so it retries until it succeeds. The
+// lost argument is true if a power failure has occurred since the log was last open.
 func (h *history) start(lost bool) {
 	for {
 		h.dead, h.fuse = false, 0
@@ -136,7 +137,8 @@ func (h *history) start(lost bool) {
 	h.look(lost)
 }
 
-// look compares the log with what has to be there.
+// look checks that the log has all records that must have survived, and no unexpected ones. The
+// lost argument is true after a power failure.
 func (h *history) look(lost bool) {
 	got, err := logtest.Values(h.l, 0)
 	if err != nil {
@@ -155,12 +157,12 @@ func (h *history) look(lost bool) {
 	}
 	h.written, h.acked, h.end = got, len(got), h.l.EndOffset()
 	h.flushed = min(h.flushed, len(got))
-	if lost || h.cfg.FlushMessages == 1 { // a start has synced it
+	if lost || h.cfg.FlushMessages == 1 { // the records are on disk after the restart
 		h.flushed = len(got)
 	}
 }
 
-// step does something with the log; if the process dies, it is started again.
+// step performs a random operation on the log. If the simulated process crashes, step restarts it.
 func (h *history) step() {
 	h.clock.Ms += 100
 	if h.rnd.IntN(4) == 0 {
@@ -259,14 +261,18 @@ func abandonAll(d *Dirs) {
 	}
 }
 
-// TestHistories ends the process or the power at any change of the disk, starts included, and lets
-// syncs fail. What was flushed is always there, and what was acknowledged as long as the power
-// stays; nothing is there that was not written, nothing is missing in between, and every start
-// succeeds. With GREGOR_SEED=7 it begins with history 7.
+// TestHistories runs random operations on a log. A process crash or a power failure can occur at
+// any write to the disk, even during startup, and syncs can fail. These invariants must hold:
+//   - Flushed records always survive.
+//   - Acknowledged records survive a process crash.
+//   - The log has no gaps, and contains only records that were written.
+//   - Every start succeeds.
+//
+// GREGOR_SEED selects the first seed.
 func TestHistories(t *testing.T) {
 	histories := 500
 	if kit.Race {
-		histories = 50 // the gate plays all of them without the detector
+		histories = 50 // the run without the race detector covers all 500
 	}
 	for seed := range kit.Seeds(histories, 852770808037) {
 		h := newHistory(t, seed)

@@ -30,8 +30,8 @@ func batchesOfLog(f *dirsFixture, l *log.Log) (all []record.Batch) {
 	return all
 }
 
-// fillFrom gives a log one batch at a time, each for a segment of its own, and returns their
-// offsets.
+// fillFrom fills the missing offset ranges of a log with the leader's batches, one batch per
+// segment. It returns the offsets that the log asked for.
 func fillFrom(l *log.Log, leader []record.Batch) (fetched []int64, err error) {
 	c := log.DefaultConfig()
 	c.SegmentBytes = 100
@@ -91,7 +91,8 @@ func TestFillingAHoleSurvivesACrashAtEveryStep(t *testing.T) {
 	}
 }
 
-// Each segment ends the transaction that the one before has begun.
+// Each aborted transaction starts in one segment and ends in the next. One segment is removed, and
+// its records are fetched again from the leader. The log must still know all aborted transactions.
 func TestFilledHoleKeepsItsAbortedTransactions(t *testing.T) {
 	for _, c := range []struct {
 		removed      int64
@@ -163,7 +164,8 @@ func TestHoleThatTheLeaderHasCompactedAway(t *testing.T) {
 	}
 }
 
-// markCompacted makes the next start treat t-0 as compacted below an offset, unless that is -1.
+// markCompacted writes a cleaner checkpoint that says that partition t-0 is compacted up to offset.
+// It does nothing if offset is -1.
 func (f *dirsFixture) markCompacted(offset int64) {
 	if offset >= 0 {
 		f.must(vfs.WriteFile(f.disk, "/a/"+logfile.CleanerCheckpointFile, logfile.OffsetCheckpoint{topicT: offset}.Encode(), vfs.Synced))

@@ -58,7 +58,8 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 	}
 }
 
-// syncAllButID puts the records and names of /a/t-0 on disk, as the system may do by itself.
+// syncAllButID syncs the segment and directory entries of /a/t-0, but not the file with the topic
+// id. The kernel's background writeback can produce the same state.
 func (f *dirsFixture) syncAllButID() {
 	f.must(logio.SyncFileIfThere(f.disk, "/a/t-0/00000000000000000000.log"))
 	f.must(f.disk.SyncDir("/a/t-0"))
@@ -83,7 +84,8 @@ func newFixtureWithDiskClock(t *testing.T, now *time.Time) *dirsFixture {
 	return f
 }
 
-// wantServed checks that t-0 has its one record when the metadata names an id.
+// wantServed assigns partition t-0 with the given topic id to the broker. It checks that the log is
+// then online and has its one record.
 func (f *dirsFixture) wantServed(d *Dirs, id [16]byte) {
 	f.t.Helper()
 	f.must(d.Select(Placement{TopicPartition: topicT, TopicID: id}))
@@ -92,7 +94,8 @@ func (f *dirsFixture) wantServed(d *Dirs, id [16]byte) {
 	}
 }
 
-// wantInDoubt checks that t-0 stays closed for a later topic of its name, also after a restart.
+// wantInDoubt assigns t-0 to the broker with a new topic id. The broker cannot tell which topic the
+// existing log belongs to, so it must refuse to open the log, even after a restart.
 func (f *dirsFixture) wantInDoubt() {
 	f.t.Helper()
 	for range 2 {
@@ -105,8 +108,9 @@ func (f *dirsFixture) wantInDoubt() {
 	}
 }
 
-// copyAfterPowerFailure leaves /a/t-0 with a record and without its id, and replaces a path with a
-// copy that has other file times.
+// copyAfterPowerFailure simulates a power failure after which /a/t-0 has a record but no topic id.
+// It then shifts the clock and replaces the given path with a copy of itself, so that the file
+// times change.
 func copyAfterPowerFailure(t *testing.T, path string, later time.Duration) *dirsFixture {
 	now := time.Now()
 	f := newFixtureWithDiskClock(t, &now)
@@ -179,7 +183,7 @@ func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
 }
 
 func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
-	// The other copy is of the deleted topic, or empty.
+	// A second copy of the partition is in /b. It either has the deleted topic's id, or is empty.
 	for file, content := range map[string][]byte{
 		logfile.PartitionMetadataFile: logfile.EncodePartitionMetadata(idOfT), "00000000000000000000.log": nil,
 	} {
@@ -266,7 +270,7 @@ func TestAnIDIsRestoredAfterAFailedSyncWithoutAReboot(t *testing.T) {
 	f.wantServed(d, idOfT)
 }
 
-// failingStat cannot describe one file.
+// failingStat is a file system on which Stat fails for one path.
 type failingStat struct {
 	vfs.FS
 	path string
@@ -306,7 +310,9 @@ func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
 				lines, err := logio.ReadFile(f.disk, "/a/"+logfile.NewIDsFile)
 				f.must(err)
 				put(t, l, "a")
-				f.must(vfs.WriteFile(f.disk, "/a/"+logfile.NewIDsFile, lines, vfs.Synced)) // Older releases write no line.
+				// Simulate an older release, which does not add the new topic id to
+				// .gregor_new_ids.
+				f.must(vfs.WriteFile(f.disk, "/a/"+logfile.NewIDsFile, lines, vfs.Synced))
 				if story != "rolled back" {
 					f.disk.Kill()
 					d = f.open()
@@ -320,7 +326,7 @@ func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
 				f.powerFails()
 				if story != "written again" {
 					f.wantInDoubt()
-					// as the error says
+					// Write the topic id to partition.metadata, as the error message advises.
 					f.must(vfs.WriteFile(f.disk, "/a/t-0/"+logfile.PartitionMetadataFile, logfile.EncodePartitionMetadata(id), vfs.Synced))
 				}
 				d = f.open()
@@ -374,7 +380,8 @@ type withoutBootID struct{ vfs.FS }
 
 func (withoutBootID) BootID() string { return "" }
 
-// churnTopics creates and deletes so many logs in /a that their ids are due to be pruned.
+// churnTopics creates and deletes enough logs in /a that the file of new topic ids
+// (.gregor_new_ids) becomes due for pruning.
 func (f *dirsFixture) churnTopics(d *Dirs) {
 	const nameLength = 200
 	for i := range newIDsSlack / nameLength {

@@ -53,8 +53,8 @@ func TestLackOfDescriptorsIsRetriable(t *testing.T) {
 	}
 }
 
-// What is not written to costs the disk no sync: a thousand partitions are made, led and closed
-// without one.
+// Creating a partition, assigning it a leader epoch and closing it must cause no fsync as long as
+// the partition has no records.
 func TestEmptyLogsAreNotSynced(t *testing.T) {
 	var syncs atomic.Int64
 	fsys := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {

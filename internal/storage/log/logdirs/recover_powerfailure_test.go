@@ -78,8 +78,8 @@ func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 	}
 }
 
-// After a failed sync the system counts pages as clean that are not on disk. What the next start
-// reads must not depend on them.
+// After a failed fsync, the kernel marks the pages as clean although they are not on disk. The next
+// start must write them again, so that the records it recovers also survive a power failure.
 func TestFailedSyncIsWrittenAgain(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	disk := vfstest.NewMem(clock.Now)
@@ -108,7 +108,7 @@ func TestFailedSyncIsWrittenAgain(t *testing.T) {
 	}
 	abandonAll(d)
 	disk.Kill()
-	if d, err = crashDirs(disk, clock); err != nil { // it reads both
+	if d, err = crashDirs(disk, clock); err != nil { // recovery sees both records in the page cache
 		t.Fatal(err)
 	}
 	abandonAll(d)
