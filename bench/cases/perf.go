@@ -43,8 +43,8 @@ func producerFigures(out string) (harness.Figures, error) {
 	return f, nil
 }
 
-// consumerFigures reads the table that kafka-consumer-perf-test prints: a line of names and one of
-// values. The speed is that of fetching, without the time to join a group.
+// consumerFigures parses the output of kafka-consumer-perf-test: a header line and a line of
+// values. The throughput that it returns excludes the time spent joining the group.
 func consumerFigures(out string) (harness.Figures, error) {
 	var names []string
 	for line := range strings.Lines(out) {

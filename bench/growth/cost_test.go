@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// cost is what one call has taken of the whole process.
+// cost is the time and memory that one call takes, measured across the whole process, and the size
+// of its response.
 type cost struct {
 	micros, allocations, bytes float64
 	answerBytes                float64
@@ -33,8 +34,8 @@ func (b *broker) measure(calls int, call func()) cost {
 	}
 }
 
-// leastCost takes the best of three rounds of about 4 ms. Garbage collection and other work only
-// add to a round.
+// leastCost measures the function three times, for about 4 ms each, and returns the lowest cost.
+// The minimum is the best estimate, because garbage collection and other work can only add cost.
 func (b *broker) leastCost(call func()) cost {
 	began := time.Now()
 	call()
@@ -47,8 +48,8 @@ func (b *broker) leastCost(call func()) cost {
 	return least
 }
 
-// change has the costs of a request at N and at 10N. Its margins leave room for trees that have
-// become a level deeper.
+// change holds the cost of one request before and after the broker's state has grown tenfold. Its
+// methods tolerate a small increase, because tree structures may have become one level deeper.
 type change struct{ few, many cost }
 
 func (c change) answersMore() bool { return c.many.answerBytes > 1.5*c.few.answerBytes }

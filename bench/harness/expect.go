@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// Expectation holds the expected ratios of a server's figures to the limit server's in the same
-// run, by case and figure. On a shared machine, processor time is stable enough for this, but
-// throughput is not.
+// Expectation holds the expected benchmark results, by case and figure. Each is a ratio to the
+// result of the "limit" server, which shows in the same run what the hardware can do at best. On a
+// shared machine, ratios of CPU time are stable enough to check, but ratios of throughput are not.
 type Expectation map[string]map[string]float64
 
 // fallen is the threshold for a regression: a ratio may be up to a quarter worse than expected.
@@ -28,9 +28,12 @@ func ReadExpectation(path string) (e Expectation, err error) {
 	return e, nil
 }
 
-// RatioToLimit returns the median of the per-round ratios to the limit server. The two runs of a
-// round are close in time, and so comparable. A round without the figure counts as the worst,
-// because a disk can stall for a whole short run.
+// RatioToLimit compares one figure of a server with that of the "limit" server, which shows what
+// the hardware can do at best.
+//
+// The two servers ran alternately, so the runs of each pair are close in time and comparable. The
+// result is the median of the ratios of all pairs. A run may lack the figure, because a disk can
+// stall for the whole of a short run. Such a pair gets the worst possible ratio.
 func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	a, limit := o.Column(server), o.Column(LimitName)
 	if a == nil || limit == nil || len(a.Runs) == 0 || len(a.Runs) != len(limit.Runs) {
@@ -55,8 +58,8 @@ func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	return spread(ratios).Median, nil
 }
 
-// Check returns the cases that have regressed, in the order of outcomes. It reports each comparison
-// to say.
+// Check returns the names of the benchmark cases that have regressed, in their original order. It
+// passes one line about each comparison to the say callback.
 func (e Expectation) Check(outcomes []Outcome, server string, say func(string)) (bad []string, err error) {
 	for _, o := range outcomes {
 		for _, figure := range sortedKeys(e[o.Name]) {

@@ -12,11 +12,11 @@ import (
 	"gregor/bench/limit"
 )
 
-// Limit is the Server for package limit, the physical limit. It runs in a second process of this
-// program.
+// Limit runs the minimal server of package limit, which shows the best speed that any broker could
+// reach on this hardware. The server runs in a second process of this program.
 type Limit struct {
-	// Disk writes full segments to the disk. Without it they are deleted before the system writes
-	// them.
+	// Disk makes the server sync full segments to disk. Otherwise they are deleted while they are
+	// still only in the page cache.
 	Disk bool
 }
 
@@ -28,8 +28,9 @@ func (l Limit) Name() string {
 	return LimitName
 }
 
-// Has implements Chooser. The limit server cannot run production cases, and its Disk variant
-// matters only where many segments roll.
+// Has reports whether this server takes part in a benchmark case. It cannot run the production
+// cases. With Disk set it runs only the case "large", because syncing matters only if many segments
+// roll.
 func (l Limit) Has(c *Case) bool { return !c.Production && (!l.Disk || c.Name == "large") }
 
 // limitInstance restarts its process for every topic, because the partition count and the flush

@@ -239,7 +239,7 @@ func (c *conn) fetch(ctx context.Context, f *fields, correlation int32) error {
 	c.out = binary.BigEndian.AppendUint64(c.out, uint64(r.end))
 	c.out = binary.BigEndian.AppendUint64(c.out, 0)
 	c.out = binary.BigEndian.AppendUint32(c.out, 0xffffffff) // no aborted transactions
-	c.out = binary.BigEndian.AppendUint32(c.out, 0xffffffff) // no other replica
+	c.out = binary.BigEndian.AppendUint32(c.out, 0xffffffff) // no preferred read replica
 	c.out = binary.BigEndian.AppendUint32(c.out, uint32(r.bytes))
 	c.end(at, r.bytes)
 	if r.bytes == 0 {

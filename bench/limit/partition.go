@@ -118,7 +118,8 @@ func (p *partition) active(size, records int64) (*segment, error) {
 		old := p.segments[0]
 		p.segments = p.segments[1:]
 		old.dropped = true
-		if p.options.SyncFull && old.readers == 0 { // a file with blocks on the disk takes long to remove
+		// Delete a synced file in the background, because freeing its disk blocks is slow.
+		if p.options.SyncFull && old.readers == 0 {
 			p.syncs.Go(func() { _ = old.closeUnused() })
 			return p.segments[len(p.segments)-1], nil
 		}
@@ -127,7 +128,8 @@ func (p *partition) active(size, records int64) (*segment, error) {
 	return p.segments[len(p.segments)-1], nil
 }
 
-// closeUnused removes a dropped file when nobody sends from it; the partition is locked.
+// closeUnused closes and deletes the file of a dropped segment, unless a fetch is still reading it.
+// The caller holds the partition's lock.
 func (s *segment) closeUnused() error {
 	if !s.dropped || s.readers > 0 {
 		return nil
@@ -162,7 +164,7 @@ func (p *partition) flush(upTo int64) error {
 	return nil
 }
 
-// span is whole batches in a file; release must be called when they are sent.
+// span is a byte range of a segment file that holds whole batches. Call release after sending them.
 type span struct {
 	partition *partition
 	segment   *segment
@@ -171,7 +173,8 @@ type span struct {
 	grown     <-chan struct{} // when bytes is 0: closed when there is more
 }
 
-// read finds at most maxBytes from an offset on, and at least a batch if there is one.
+// read locates up to maxBytes of batches, starting at offset. If the first batch is larger than
+// maxBytes, it is returned anyway.
 func (p *partition) read(offset, maxBytes int64) (span, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Commits commits an offset of a group without members at a fixed interval, until ctx ends. It
-// returns how long each took from the moment when it was due, so a stall counts for all the commits
-// that it has delayed.
+// Commits sends OffsetCommit requests for a group without members at a fixed interval, until ctx is
+// done. It returns their latencies. Each is measured from the scheduled send time, so a stall shows
+// up in every commit that it delays.
 func Commits(ctx context.Context, c *Conn, group, topic string, interval time.Duration) (took []time.Duration, err error) {
 	req := &kmsg.OffsetCommitRequest{Version: 8, Group: group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{{
 		Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{LeaderEpoch: -1}},

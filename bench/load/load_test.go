@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// What the frames say is what kmsg reads in them.
+// The load generator encodes its Produce and Fetch requests by hand. kmsg must decode them to the
+// intended values.
 func TestFramesAreRequests(t *testing.T) {
 	p := Produce{Topic: "t", Acks: -1, Batch: Batch(3, 10, 1)}
 	frame := p.frame(2)
@@ -43,7 +44,8 @@ func read(t *testing.T, frame []byte, req kmsg.Request) {
 	}
 }
 
-// What is written is there, counted, and read again.
+// The load generator produces to a real broker. Its counts must match the records that the broker
+// stored, and it must be able to fetch them back.
 func TestLoadOnABroker(t *testing.T) {
 	addr := broker(t)
 	kit.CreateTopic(t, addr, "loaded", 2)

@@ -5,15 +5,16 @@ import (
 	"fmt"
 )
 
-// role is what a connection does.
+// role is the behavior of one connection: which requests it sends, and how it handles responses.
 type role interface {
 	start(l *loop, now int64) error
-	// reply takes a reply of size bytes, of which head is the beginning, without its length and
-	// correlation id.
+	// reply handles a response of the given size. The head argument holds its first bytes, starting
+	// after the length and the correlation id.
 	reply(l *loop, head []byte, size int, now int64) error
 }
 
-// stream is one connection. It sends requests from a block, and keeps only the start of each reply.
+// stream is one connection of the load generator. It sends pre-encoded requests from a buffer, and
+// keeps only the first bytes of each response.
 type stream struct {
 	fd      int
 	addr    string

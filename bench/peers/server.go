@@ -15,7 +15,8 @@ type Programs struct {
 	RabbitMQ string // rabbitmq-server as RabbitMQ has it: /usr/lib/rabbitmq/bin/rabbitmq-server with Debian's package
 }
 
-// Servers returns the peers whose programs are configured.
+// Servers returns the NATS and RabbitMQ variants to benchmark. It leaves out a product if the path
+// of its binary is not set.
 func (p Programs) Servers() (all []harness.Server) {
 	if p.NATS != "" {
 		all = append(all, natsKind{binary: p.NATS}, natsKind{binary: p.NATS, fast: true})
@@ -33,7 +34,7 @@ const (
 	segmentBytes = 64 << 20
 )
 
-// system is what a messaging system does for the workloads of this package.
+// system is the interface through which the workloads use NATS or RabbitMQ.
 type system interface {
 	produce(ctx context.Context, t *harness.Target, l drive.Load, record []byte) (load.Result, error)
 	// consume reads the given number of records from each partition. It counts only the bytes of

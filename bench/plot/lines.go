@@ -6,9 +6,11 @@ import (
 	"gregor/bench/harness"
 )
 
-// latency draws each server's latency by percentile. Each step to the right covers a tenth as many
-// requests, which magnifies the tail, where servers differ. kind is "" for acknowledgements, and
-// "delivered " for deliveries to a reader. It returns "" if there is nothing to draw.
+// latency plots each server's latency by percentile, or returns "" if there is no data. The x axis
+// is logarithmic (90%, 99%, 99.9% and so on), because servers differ most in the tail.
+//
+// The kind argument is "" for the time until the acknowledgement, or "delivered " for the time
+// until a consumer receives the record.
 func latency(r harness.Report, o harness.Outcome, kind string) string {
 	type line struct {
 		server string

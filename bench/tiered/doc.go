@@ -1,11 +1,13 @@
-// Package tiered measures tiered storage with whole nodes, and prints one table with the goals. A
-// goal that is missed fails the run.
+// Package tiered benchmarks tiered storage on complete nodes. It prints one table of results and
+// goals, and fails if a goal is missed.
 //
 //	make bench-tiered
 //
-// The goals are for gregor on SeaweedFS, which shares the processors with the broker and the load.
-// The part for S3 of Aiven's plugin is not on Maven Central, so Apache Kafka runs on a directory,
-// and beside it gregor on a directory.
+// The goals apply to gregor with SeaweedFS as the remote store. SeaweedFS shares the CPUs with the
+// broker and the load generator.
+//
+// Apache Kafka uses Aiven's plugin with a local directory as its remote store, because the plugin's
+// S3 module is not on Maven Central. For comparison, gregor is also measured with a directory.
 //
 // The cases measure:
 //

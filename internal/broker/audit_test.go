@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An API whose name says that it changes something is recorded, unless only nodes send it.
+// Every API with a name such as Create*, Delete* or Alter* must be recorded in the audit log. APIs
+// that are only used between nodes are exempt.
 func TestChangesAreNotMarkedAsNone(t *testing.T) {
 	changing := regexp.MustCompile(`^(Create|Delete|Alter|Incremental|Update|Remove|Unregister|Elect|Expire|Renew)|Delete$`)
 	betweenNodes := []kmsg.Key{kmsg.AlterPartition, kmsg.UpdateRaftVoter, kmsg.DeleteShareGroupState}
@@ -26,12 +27,14 @@ func TestChangesAreNotMarkedAsNone(t *testing.T) {
 	}
 }
 
-// In each version of each change, the resources of the request get the results of the response.
+// The test covers every version of every API that changes something. In the audit record, each
+// resource that the request names must have the result that the response reports for it.
 func TestEachChangeFindsItsResults(t *testing.T) {
 	tb := startGuardedBroker(t)
 	context := change.Context{Image: tb.b.image(), TokenID: func([]byte) string { return "id" }}
 	for _, s := range servedVersions() {
-		if s.changes == change.None || s.Key == kmsg.LeaveGroup && s.version < 3 { // only a member can leave in these versions
+		// LeaveGroup before v3 is not audited, because an admin cannot use it to remove members.
+		if s.changes == change.None || s.Key == kmsg.LeaveGroup && s.version < 3 {
 			continue
 		}
 		req := filledRequest(t, s.Key, s.version)

@@ -25,7 +25,7 @@ func TestEachAPISaysWhatItChanges(t *testing.T) {
 	b.tableOf([]api{{API: server.API{Key: kmsg.Heartbeat, Serve: b.heartbeat}, needs: authorize.Everybody}})
 }
 
-// An API that nobody made a rule for must not be served.
+// Every API needs an authorization rule. Building the API table panics if one is missing.
 func TestEachAPIHasRule(t *testing.T) {
 	b := new(Broker)
 	b.tableOf(append(b.apis(), b.quorumAPIs()...))
@@ -91,7 +91,9 @@ func TestEnvelopeIsAuthorized(t *testing.T) {
 	for name, c := range map[string]struct {
 		superUsers []string
 		envelope   *kerr.Error
-		topics     int // that the controller is asked to create
+		// topics is the number of topics in the request that reaches the controller, or -1 if no
+		// request does.
+		topics int
 	}{
 		"neither":         {nil, kerr.ClusterAuthorizationFailed, -1},
 		"only the client": {[]string{"User:ann"}, kerr.ClusterAuthorizationFailed, -1},
@@ -123,8 +125,8 @@ func TestEnvelopeIsAuthorized(t *testing.T) {
 	}
 }
 
-// Requests of other nodes of gregor need ClusterAction. They are not answered, because their
-// responses have no errors.
+// The requests that only gregor nodes send to each other require ClusterAction. Without that
+// permission the connection is closed, because their responses have no error code.
 func TestPrivateRequestsAreAuthorized(t *testing.T) {
 	h := startAuthorizedController(t, loaded())
 	c := h.dial()

@@ -17,10 +17,10 @@ func TestOnlyTheCordonOfADecommissionIsDeletedForAnotherBroker(t *testing.T) {
 	)
 	ours := map[string]string{config.CordonKey: "*", mark: "true", protection: "required"}
 	for name, c := range map[string]struct {
-		broker  string // see worldOf
+		broker  string // a broker id: 3 is fenced, 9 is not registered
 		stored  map[string]string
 		deleted []string
-		want    []string // nil: the request is checked as in Kafka
+		want    []string // the keys that are deleted; nil if the request gets no special handling
 	}{
 		"fenced":                {"3", ours, []string{config.CordonKey}, []string{config.CordonKey, mark}},
 		"unregistered":          {"9", ours, []string{config.CordonKey}, []string{config.CordonKey, mark}},

@@ -27,12 +27,14 @@ import (
 
 // controllerHost is a controller listener with a quorum and a controller that the test controls.
 type controllerHost struct {
-	*testBroker // without a broker
+	*testBroker // only for its helper methods; no broker runs
 	l           *ControllerListener
 	quorum      *testQuorum
 	ctl         *clusterController
 	dialed      func(addr string) error // result of probes; nil: every connection is refused
-	waits       atomic.Int32            // answers that have waited for the broker of this node
+	// waits counts the responses that were held until the broker on the same node had the new
+	// metadata.
+	waits atomic.Int32
 }
 
 const testController2 = 3000 // node id of the controller under test
@@ -124,7 +126,7 @@ func (h *controllerHost) register(ids ...int32) {
 	h.image = d.Image(h.image.Offset()+1, 1)
 }
 
-// secretRequest is a private request that contains a text.
+// secretRequest is a request outside the Kafka protocol, with a string as its payload.
 type secretRequest struct {
 	kmsg.Request
 	text string
@@ -191,7 +193,7 @@ type testQuorum struct {
 	mu       sync.Mutex
 	status   journal.Status
 	log      string
-	snapshot string // of everything before snapEnd
+	snapshot string // covers the log before offset snapEnd
 	snapEnd  int64
 	news     chan struct{}
 	fetched  []int32
@@ -455,8 +457,8 @@ func TestFetchMetadataServesTheMetadataLog(t *testing.T) {
 	}
 }
 
-// A node with an empty log knows no voters. It learns where the leader is, also if it has the id of
-// a voter that runs Apache Kafka.
+// A node with an empty metadata log does not know the voters, so the Fetch response must include
+// the leader's endpoint. This also holds if the node has the id of a voter that runs Apache Kafka.
 func TestFetchMetadataTellsAnEmptyNodeWhereTheLeaderIs(t *testing.T) {
 	c := startController(t).dial()
 	for _, id := range []int32{7, testApacheVoter} {
@@ -493,7 +495,7 @@ func TestFetchMetadataWaits(t *testing.T) {
 		len(resp.Brokers) != 1 || resp.Brokers[0].Host != "c1" || resp.Brokers[0].Port != 9094 {
 		t.Errorf("%+v", resp)
 	}
-	// The end of a connection ends its wait.
+	// Closing the connection cancels its waiting fetch.
 	h.quorum.change(func() { h.quorum.status.Leader = testController2 })
 	gone := h.dial()
 	gone.Send(metadataFetch(17, 2, 600_000))
@@ -697,8 +699,11 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 		}
 		return nil
 	}
-	// Broker 1 accepts every probe. 2 does not answer. 3 has reconnected. The controller of 4 is
-	// not active.
+	// None of these brokers may be reported as dead when its connection closes:
+	//   - Broker 1 still accepts connections.
+	//   - Connection attempts to broker 2 time out.
+	//   - Broker 3 has opened a second connection.
+	//   - Broker 4 sent its heartbeat while the controller was not active.
 	c1, c2, c3, c3again, c4 := h.dial(), h.dial(), h.dial(), h.dial(), h.dial()
 	kit.Do[*kmsg.BrokerHeartbeatResponse](c1.Conn, heartbeatOf(1))
 	kit.Do[*kmsg.BrokerHeartbeatResponse](c2.Conn, heartbeatOf(2))

@@ -51,7 +51,9 @@ func TestParkedJoinHoldsNoBudget(t *testing.T) {
 		kit.Until(t, "the member waits", func() bool { return len(described().Members) == i+1 })
 	}
 	tb.createTopic("t", 1, "max.message.bytes", "1000000")
-	if p := tb.dial().produce(9, "t", 0, -1, batch(strings.Repeat("x", 150_000))); p.ErrorCode != 0 { // there is memory for it
+	// This large request succeeds only if the waiting JoinGroup requests have released their
+	// memory.
+	if p := tb.dial().produce(9, "t", 0, -1, batch(strings.Repeat("x", 150_000))); p.ErrorCode != 0 {
 		t.Errorf("%+v", p)
 	}
 }

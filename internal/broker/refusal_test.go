@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// refusedWith has the APIs that are refused because of a topic, a group or a transactional id.
+// refusedWith maps each authorization error for a topic, a group or a transactional id to the APIs
+// that return it to a client without permissions.
 var refusedWith = map[*kerr.Error][]kmsg.Key{
 	kerr.TopicAuthorizationFailed: {
 		kmsg.ListOffsets, kmsg.DeleteRecords, kmsg.OffsetForLeaderEpoch, kmsg.DescribeProducers, kmsg.CreateTopics, kmsg.DeleteTopics,
@@ -34,8 +35,8 @@ var refusedWith = map[*kerr.Error][]kmsg.Key{
 	},
 }
 
-// needsOnCluster has the APIs that need an operation on the cluster. WriteTxnMarkers takes either
-// of two.
+// needsOnCluster maps each ACL operation on the Cluster resource to the APIs that require it.
+// WriteTxnMarkers appears twice, because either Alter or ClusterAction is enough.
 var needsOnCluster = map[kmsg.ACLOperation][]kmsg.Key{
 	kmsg.ACLOperationAlter: {
 		kmsg.AlterReplicaLogDirs, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.CreateACLs, kmsg.DeleteACLs,
@@ -56,8 +57,8 @@ var needsOnCluster = map[kmsg.ACLOperation][]kmsg.Key{
 	},
 }
 
-// notRefusedByRule has the APIs whose rules let the request of every client through, with the
-// reason.
+// notRefusedByRule lists the APIs whose requests reach the handler without an ACL check. Each value
+// says why that is safe.
 var notRefusedByRule = map[kmsg.Key]string{
 	kmsg.ApiVersions:               "it comes before the login",
 	kmsg.SASLHandshake:             "it is the login",
@@ -81,7 +82,8 @@ var notRefusedByRule = map[kmsg.Key]string{
 	kmsg.DescribeShareGroupOffsets: "the handler checks: TestSamePermissionsAsKafka in test/protocol/admin",
 }
 
-// guardedName is the name of every topic, group and transactional id in a filled request.
+// guardedName is the name that the generated test requests use for every topic, group and
+// transactional id.
 const guardedName = "orders"
 
 // servedVersion is one version of an API on one kind of listener.
@@ -103,7 +105,8 @@ func servedVersions() []servedVersion {
 	var all []servedVersion
 	add := func(rows []api, controller bool) {
 		for _, row := range rows {
-			if row.Private { // see TestPrivateRowsNeedClusterAction
+			// Skip the APIs that only gregor has. TestPrivateRowsNeedClusterAction covers them.
+			if row.Private {
 				continue
 			}
 			for v := row.Min; v <= row.Max; v++ {
@@ -117,8 +120,8 @@ func servedVersions() []servedVersion {
 	return all
 }
 
-// clusterOperations returns the operations on the cluster of which the API needs one; nil if it is
-// about something else.
+// clusterOperations returns the ACL operations on the Cluster resource that permit the API. Any one
+// of them is enough. It returns nil if the API is not authorized on the cluster.
 func (s servedVersion) clusterOperations() []kmsg.ACLOperation {
 	if s.Key == kmsg.Fetch && s.controller || s.Key == kmsg.AddPartitionsToTxn && s.version >= 4 {
 		return []kmsg.ACLOperation{kmsg.ACLOperationClusterAction}
@@ -135,7 +138,8 @@ func (s servedVersion) clusterOperations() []kmsg.ACLOperation {
 	return ops
 }
 
-// denial returns the error for a client without permissions; nil if the lists above have none.
+// denial returns the authorization error that a client without permissions must get from this API.
+// It returns nil if the test's tables list none.
 func (s servedVersion) denial() *kerr.Error {
 	if s.clusterOperations() != nil {
 		return kerr.ClusterAuthorizationFailed
@@ -195,8 +199,8 @@ func fillFields(v reflect.Value) {
 	}
 }
 
-// refusesAll reports whether a response, or an item of it, has the error: either itself, or in each
-// of its items.
+// refusesAll reports whether the whole response was refused with the wanted error. Either v has
+// that error code itself, or all of its nested items, such as topics and partitions, do.
 func refusesAll(v reflect.Value, want *kerr.Error) bool {
 	v = reflect.Indirect(v)
 	if code := v.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
@@ -251,9 +255,9 @@ func callerNamed(tb *testBroker, principal string, key kmsg.Key) *caller {
 	return new(tb.b.callerAt(principal, "/10.0.0.1", int16(key)))
 }
 
-// Whatever a client without any permission asks for, nothing of it reaches the handler, and the
-// client reads the authorization error of the API for all of it. The exceptions are
-// notRefusedByRule and refusedWithoutCode.
+// A client without permissions sends every version of every API. None of the named resources may
+// reach the handler, and each must get the API's authorization error. Exempt are the APIs without
+// an ACL check before the handler, and versions whose response has no error code to set.
 func TestRefusalHasErrors(t *testing.T) {
 	tb := startGuardedBroker(t)
 	for _, s := range servedVersions() {
@@ -315,7 +319,7 @@ func TestClusterAPIsNeedTheirOperation(t *testing.T) {
 	}
 }
 
-// The private requests in the tables are served with ClusterAction, and not without it.
+// The controller APIs that only gregor has require the ClusterAction permission.
 func TestPrivateRowsNeedClusterAction(t *testing.T) {
 	tb := startGuardedBroker(t)
 	addACLs(t, tb.b.authorizer, allowACL("User:node", toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName))
@@ -333,8 +337,8 @@ func TestPrivateRowsNeedClusterAction(t *testing.T) {
 	}
 }
 
-// The handlers that authorize by themselves refuse each topic and partition of a client without
-// permissions, in every version.
+// Some APIs, such as Produce and Fetch, check ACLs in their own handlers. In every version, a
+// client without permissions must get TOPIC_AUTHORIZATION_FAILED for each topic and partition.
 func TestHandlersRefuseTopics(t *testing.T) {
 	tb := startGuardedBroker(t)
 	c := tb.dial()
@@ -364,7 +368,7 @@ func TestHandlersRefuseTopics(t *testing.T) {
 		for _, req := range reqs {
 			resp := kit.Do[kmsg.Response](c.Conn, req)
 			if m, ok := resp.(*kmsg.MetadataResponse); ok {
-				m.Brokers = nil // every client may know them
+				m.Brokers = nil // the broker list needs no permission
 			}
 			if !refusesAll(reflect.ValueOf(resp), kerr.TopicAuthorizationFailed) {
 				t.Errorf("%v is answered with %+v, want TOPIC_AUTHORIZATION_FAILED (%d) for all of it", s, resp, topicDenied)

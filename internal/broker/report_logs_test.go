@@ -27,8 +27,9 @@ func TestReportLogsIsOffered(t *testing.T) {
 	}
 }
 
-// The controller is told if another process of a registering broker is still connected, or is the
-// controller's own.
+// A broker registers with an id that another process is using. That process either has an open
+// connection to the controller, or is the controller's own process. In both cases, the listener
+// must pass IDInUse to the controller.
 func TestRegistrationBesideALiveProcess(t *testing.T) {
 	h := startController(t)
 	h.register(1)

@@ -53,8 +53,8 @@ func TestProducersAndConsumersReportAWrongPassword(t *testing.T) {
 	}
 }
 
-// A listener without TLS closes the connection during the handshake, but so does a broker that
-// stops.
+// The broker closes the connection during the TLS handshake. Its listener may not use TLS, or it
+// may just be shutting down. So the tools warn about security.protocol, but keep retrying.
 func TestVerifiableToolsWarnAndWaitWhenConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	addr := startBrokerWithGroups(t)

@@ -40,7 +40,8 @@ func TestDoubtfulSettingsCauseWarnings(t *testing.T) {
 	}
 }
 
-// A topic from before 4.0 keeps removed settings and can still be changed.
+// A topic that was created before Kafka 4.0 may have configs that 4.0 removed. It may keep them,
+// and its other configs can still be changed.
 func TestATopicMayKeepRemovedSettings(t *testing.T) {
 	broker := parse(t, nil)
 	old := map[string]string{"message.format.version": "2.8-IV1", "retention.ms": "5"}

@@ -32,8 +32,8 @@ func securityFile(t *testing.T, text string) (option string) {
 	return "-Djava.security.properties=" + path
 }
 
-// TestUnsupportedJavaProtectionsAreRefused: what asks for a protection that is not given refuses
-// the start, and the error has no value.
+// If a Java option asks for a security feature that gregor does not provide, the broker refuses to
+// start. The error must not contain the option's value, which may be a secret.
 func TestUnsupportedJavaProtectionsAreRefused(t *testing.T) {
 	const oauth = "sasl.enabled.mechanisms=OAUTHBEARER"
 	for _, c := range []struct {
@@ -71,7 +71,8 @@ func TestUnsupportedJavaProtectionsAreRefused(t *testing.T) {
 	}
 }
 
-// TestHarmlessJavaOptionsAreAccepted: these start, and all that is said about them shares one line.
+// Harmless Java options do not prevent the broker from starting. Any notices about them are
+// combined into one line.
 func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 	for _, c := range []struct {
 		props map[string]string
@@ -110,8 +111,9 @@ func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 	}
 }
 
-// TestJavaOptionsAreSettings: a property counts as -D and in a security file, unless Java would
-// ignore it and it only weakens.
+// A Java property takes effect whether it is given with -D or in a java.security file. The
+// exception is a property that weakens security: it is ignored in a place where Java would ignore
+// it too.
 func TestJavaOptionsAreSettings(t *testing.T) {
 	const weakening = "com.sun.security.onlyCheckRevocationOfEECert"
 	v := parse(t, withJava("PLAINTEXT",
@@ -142,8 +144,8 @@ func TestJavaOptionsAreNotDescribed(t *testing.T) {
 	}
 }
 
-// TestJavaPropertiesAreNotDynamic: a change is refused, and one that an older version has stored
-// does not count.
+// Java properties such as ocsp.enable cannot be set as dynamic broker configs. If an older version
+// has stored such a config, it is ignored.
 func TestJavaPropertiesAreNotDynamic(t *testing.T) {
 	static := parse(t, withJava("PLAINTEXT", "-Docsp.enable=true"))
 	for _, name := range []string{"ocsp.enable", "listener.name.a.ocsp.enable", "listener.name.a." + allowedURLsKey,
@@ -160,8 +162,8 @@ func TestJavaPropertiesAreNotDynamic(t *testing.T) {
 	}
 }
 
-// TestNewListenerMeetsJavaOptions: an option that had nothing to decide at the start is judged when
-// a listener needs it.
+// An unsupported Java TLS option is tolerated while the broker has no TLS listener. Adding a TLS
+// listener dynamically must then fail, with an error that names the option.
 func TestNewListenerMeetsJavaOptions(t *testing.T) {
 	static := parse(t, withJava("PLAINTEXT", "-Dcom.redhat.fips=true"))
 	err := ValidateBrokerUpdate(static, map[string]string{"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9093"}, true)
@@ -186,8 +188,8 @@ func TestTheJavaTableIsConsistent(t *testing.T) {
 	}
 }
 
-// TestDigestCountsOnlyWithALoginAtZooKeeper: the login configuration of a broker on ZooKeeper may
-// be for its listeners alone.
+// Disabling DIGEST-MD5 is an error only if the broker uses SASL to log in to ZooKeeper. A JAAS file
+// alone does not imply that, because the file may only be for the broker's listeners.
 func TestDigestCountsOnlyWithALoginAtZooKeeper(t *testing.T) {
 	for login, refused := range map[string]bool{"true": true, "false": false} {
 		props := map[string]string{

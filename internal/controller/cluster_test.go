@@ -17,8 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A node that has fallen behind the start of the log gets a snapshot while it runs. Its publishers
-// get the difference, without the records of an unfinished transaction.
+// A running node has fallen behind the start of the metadata log, and receives a snapshot. Its
+// metadata publishers must get only the delta from the previous image. The delta must not include
+// records of an unfinished metadata transaction.
 func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -172,7 +173,8 @@ func (j *quorumJournal) ChangeVoters(_ context.Context, c journal.VoterChange) e
 	return j.refuse
 }
 
-// For clients kraft.version is an ordinary feature. It is stored in the quorum (KIP-853).
+// Clients upgrade kraft.version with UpdateFeatures, like any other feature. But the controller
+// passes the upgrade to the Raft layer, which stores that version itself (KIP-853).
 func TestUpdateFeaturesUpgradesTheQuorum(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{
@@ -243,7 +245,8 @@ func TestQueuedHeartbeatsPrecedeTimeouts(t *testing.T) {
 			busy := make(chan struct{})
 			c.enqueue(event{do: func() {
 				<-busy
-				c.machine.soft.lastTickMs = c.o.Now().UnixMilli() // it was busy in small steps, not paused
+				// Make the delay look like many short events, and not like a pause of the process.
+				c.machine.soft.lastTickMs = c.o.Now().UnixMilli()
 			}})
 			time.Sleep(9001 * time.Millisecond)
 			beat()

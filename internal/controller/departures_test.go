@@ -39,7 +39,8 @@ func (w *logsWorld) shutDown(id int32) {
 
 func (w *logsWorld) unregister(id int32) { w.ask(&kmsg.UnregisterBrokerRequest{BrokerID: id}) }
 
-// followOlderController is a failover from a controller that keeps no departures.
+// followOlderController simulates a failover from a controller of an older release. Such a
+// controller does not record where a log ended when its replica left the ISR.
 func (w *logsWorld) followOlderController() {
 	w.ask(&kmsg.ControllerRegistrationRequest{ControllerID: 101})
 	w.failover()
@@ -59,8 +60,9 @@ func permutations(steps []string) (all [][]string) {
 	return all
 }
 
-// All brokers are killed, and broker 3 never returns. The others serve, in whatever order the
-// controllers learn of all that.
+// All three brokers are killed. Brokers 1 and 2 restart with intact logs, and broker 3 never
+// returns. The partition must become available for every order of the two restarts, the fencing of
+// broker 3, and a controller failover.
 func TestIntactReplicasServeWithoutTheSilentOne(t *testing.T) {
 	for i, order := range permutations([]string{"start 1", "start 2", "fence 3", "failover"}) {
 		for _, minISR := range []string{"1", "2"} {
@@ -95,8 +97,8 @@ func TestIntactReplicasServeWithoutTheSilentOne(t *testing.T) {
 	}
 }
 
-// Broker 1 returns, and broker 2, which has led last, does not. Broker 1 leads only if it provably
-// has all committed records.
+// Both replicas go down. Broker 1 restarts, but the last leader, broker 2, does not. Broker 1 is
+// elected only if it provably has all committed records.
 func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
 	intact := restart{intact: true}
 	for name, c := range map[string]struct {
@@ -146,8 +148,9 @@ func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
 	}
 }
 
-// A leader commits without asking the controller after a controlled shutdown of its follower. A
-// leader that runs Apache Kafka never asks.
+// Normally a leader tells the controller before it commits records without a follower that has left
+// the ISR. It does not after the follower's controlled shutdown, and an Apache Kafka leader never
+// does. In these cases the follower may lack committed records, and must not be elected.
 func TestReplicaIsBehindIfTheLeaderNeedNotAsk(t *testing.T) {
 	for _, apache := range []bool{false, true} {
 		inEachCluster(t, func(w *logsWorld) {
@@ -191,8 +194,9 @@ func TestReplicaThatLeftLongAgoBlocksNothing(t *testing.T) {
 	}
 }
 
-// A follower helps to commit records until the leader learns of its removal. So the log end in the
-// request that removes the follower is not stored as its end offset.
+// A leader's request to remove a follower from the ISR includes the leader's log end offset. The
+// controller must not record that offset as the end of the follower's log. The follower keeps
+// helping to commit records until the leader learns that the removal took effect.
 func TestRemovalFromTheISRNamesNoEnd(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -204,8 +208,8 @@ func TestRemovalFromTheISRNamesNoEnd(t *testing.T) {
 	})
 }
 
-// An out-of-sync replica is not elected in place of the only replica with the latest records, whose
-// disk may merely be unmounted.
+// The only replica with the latest records restarts without its log, perhaps only because a disk is
+// not mounted. The controller must wait for that disk, and must not elect an out-of-sync replica.
 func TestOnlyCopyOfCommittedRecordsIsAwaited(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -226,8 +230,8 @@ func TestOnlyCopyOfCommittedRecordsIsAwaited(t *testing.T) {
 	})
 }
 
-// The last leader reports its log end when it stops. If that log is lost, a replica that reaches
-// the same end is elected.
+// The last leader reports its log end offset when it shuts down, and then loses its disk. Another
+// replica is elected only if its log reaches that offset.
 func TestReplicaWithAllOfALostLogLeads(t *testing.T) {
 	for end, want := range map[int64]int32{50: 2, 51: none} {
 		inEachCluster(t, func(w *logsWorld) {
@@ -242,17 +246,19 @@ func TestReplicaWithAllOfALostLogLeads(t *testing.T) {
 	}
 }
 
-// Broker 2 leads in epoch 1, and fails with uncommitted records. Broker 3 commits those of epoch 0
-// at the same offsets. Then all lose power.
+// Broker 2 leads in epoch 1, writes records that are never committed, and fails. Broker 3 has
+// records of epoch 0 at the same offsets, and commits them. Then all brokers lose power. Broker 2
+// must not win the election just because its log has the later epoch.
 func TestLaterEpochDoesNotBeatCommittedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
-		leaderHad int32 // the last epoch of broker 3 when broker 2 left
+		leaderHad int32 // the latest epoch in broker 3's log when broker 2 left the ISR
 		third     logreport.Log
 		want      int32
 	}{
-		"the last leader has its log":   {0, logWith(0, 13), 3},
-		"the last leader has lost it":   {0, logIn(logreport.Lost), 4},
-		"the later epoch was committed": {1, logWith(0, 13), 2}, // and the others are restored copies
+		"the last leader has its log": {0, logWith(0, 13), 3},
+		"the last leader has lost it": {0, logIn(logreport.Lost), 4},
+		// Here the brokers with the older epoch must have been restored from backups.
+		"the later epoch was committed": {1, logWith(0, 13), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inEachCluster(t, func(w *logsWorld) {
@@ -270,8 +276,9 @@ func TestLaterEpochDoesNotBeatCommittedRecords(t *testing.T) {
 	}
 }
 
-// With unclean.leader.election.enable a partition whose logs are all lost begins again, wherever
-// and whenever that is set.
+// All replicas of a partition have lost their logs. With unclean.leader.election.enable, the
+// partition gets a leader with an empty log. The config may be set on the topic or cluster-wide,
+// before or after the loss.
 func TestUncleanSettingGivesUpLostLogs(t *testing.T) {
 	value := "True"
 	for name, set := range map[string]func(*logsWorld){
@@ -308,8 +315,8 @@ func TestUncleanSettingGivesUpLostLogs(t *testing.T) {
 	}
 }
 
-// A replica can join the ISR and lead although its broker, which runs Apache Kafka with two disks,
-// has never reported its directory.
+// An Apache Kafka broker with two log directories has never told the controller which of them holds
+// a replica. The replica can still join the ISR and become leader.
 func TestUnassignedReplicaOfApacheKafkaLeads(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.silent = []int32{2}

@@ -52,7 +52,8 @@ func TestRefusedProducerHarmsNobody(t *testing.T) {
 		l.hold() // requests that wait for a commit must keep waiting
 		early = b.ask(ask{add: 1})
 		b.want(b.ask(ask{add: 10, txn: lastProducer + 1, guard: 1}), 0, errFenced)
-		b.want(b.ask(ask{add: 10, txn: 7}), 0, errFenced) // not verified
+		// This write is refused because its transaction was not verified first.
+		b.want(b.ask(ask{add: 10, txn: 7}), 0, errFenced)
 		b.want(b.mark(Marker{ProducerID: lastProducer + 1}), 0, errFenced)
 		b.wantNone(early)
 		marked := b.mark(Marker{ProducerID: 7, Commit: true})

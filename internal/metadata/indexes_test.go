@@ -27,7 +27,11 @@ func TestIndexesFollowRecordsAndSnapshots(t *testing.T) {
 	image := imageAfter(t, NewImage("c"), &TopicRecord{Name: "t", TopicID: UUID{1}})
 	for i, step := range []struct {
 		records []Record
-		want    string // the supporter of f, the validated topic, and the topics with settings
+		// want has three parts:
+		//   - the id of a broker that supports the feature "f", or -1
+		//   - the name of a topic that has key validation enabled
+		//   - the number of topics that have configs
+		want string
 	}{
 		{[]Record{register(1, "f", 0), register(2, "ff", 1), validate(GroupConfig, "true")}, `-1 "" 0`},
 		{[]Record{register(4, "f", 1), register(3, "f", 1), validate(TopicConfig, "true")}, `3 "t" 1`},

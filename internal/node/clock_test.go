@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// After a step of the wall clock the broker, a member of a group and an open transaction go on, and
-// new timestamps have the new time.
+// The wall clock jumps. That must not expire the broker's session, a group member or an open
+// transaction. New timestamps must use the new time.
 func TestStepOfTheWallClockEndsNoSession(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64

@@ -44,7 +44,9 @@ func TestControllerThatCannotCommitCallsNoBrokerCurrent(t *testing.T) {
 	t.Parallel()
 	c, disks := startOnSickDisks(t, 2, 0)
 	nodes := activeFirst(t, c.nodes)
-	kit.CreateTopic(t, nodes[0].Addr(""), "orders", 1) // after this, no record of the start holds up the heartbeats
+	// Creating a topic ensures that all metadata records from the startup are committed. Otherwise
+	// heartbeat responses would wait for them.
+	kit.CreateTopic(t, nodes[0].Addr(""), "orders", 1)
 	heal := disks.hang(t, metadataLogOf(nodes[1]))
 	wantNotCurrent(t, nodes[0])
 	heal()
@@ -76,7 +78,9 @@ func TestSilentZooKeeperHoldsUpDeletionsButNoHeartbeats(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kit.CreateTopic(t, n.Addr(""), "orders", 1) // after this, no record of the start holds up the heartbeats
+	// Creating a topic ensures that all metadata records from the startup are committed. Otherwise
+	// heartbeat responses would wait for them.
+	kit.CreateTopic(t, n.Addr(""), "orders", 1)
 	link.silence.Lock()
 	wantNotCurrent(t, n)
 	beat := &kmsg.BrokerHeartbeatRequest{BrokerEpoch: n.broker.registration.Epoch()}

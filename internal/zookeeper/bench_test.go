@@ -119,8 +119,8 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkNodes is a start that reads 100,000 nodes with 100 bytes each, and the memory that they
-// take.
+// BenchmarkNodes measures the restart of a server that has 100,000 znodes of 100 bytes each. It
+// also reports the memory per znode.
 func BenchmarkNodes(b *testing.B) {
 	var before, after runtime.MemStats
 	s, c := benchServer(b)

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// A Kafka client that tries again and again is named once.
+// A Kafka client connects to the ZooKeeper port by mistake, and keeps retrying. The server logs
+// this only once.
 func TestKafkaClientIsNamedOnce(t *testing.T) {
 	var log bytes.Buffer
 	l := &loop{s: &Server{log: slog.New(slog.NewTextHandler(&log, nil))}}

@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-// TestPasswordMatchesApaches has a password that Apache ZooKeeper 3.8.4 gave.
+// The expected session password was captured from Apache ZooKeeper 3.8.4.
 func TestPasswordMatchesApaches(t *testing.T) {
 	if got := hex.EncodeToString(password(72059191144415236)); got != "e77b9fa10c0f53ca463b7cbf0425c7a4" {
 		t.Error(got)
@@ -42,7 +42,7 @@ func TestHandshakeValidatesTheSession(t *testing.T) {
 		}
 		p.closed()
 	}
-	a.must(create("/a", "")) // and a's session was not touched by all that
+	a.must(create("/a", "")) // the failed attempts have not affected the real session
 
 	p := ts.dial()
 	ahead := proto.ConnectRequest{TimeoutMs: 5000, LastZxidSeen: 1 << 40}
@@ -98,7 +98,9 @@ func TestOnlySilentSessionsExpire(t *testing.T) {
 		t.Fatal(h, e)
 	}
 	silent.closed()
-	pinging := ts.session(3000) // not earlier, because nobody pings during the wait above
+	// Create this session only now. It could have expired during the wait above, which sends no
+	// pings.
+	pinging := ts.session(3000)
 	pinging.must(ephemeral("/pinging"))
 	began := time.Now()
 	kit.Until(t, "the session without a connection ends", func() bool {
@@ -160,7 +162,8 @@ func TestExpiryQueueExtendsSessionsAfterAPause(t *testing.T) {
 	if len(e.at) != 0 || len(e.buckets) != 0 {
 		t.Error(e)
 	}
-	// A process that did not run for a minute gives its clients the minute back.
+	// The server process is paused for a minute. That minute does not count against the session
+	// timeouts.
 	e.touch(4, 400, 1000)
 	if over := e.due(60_400); over != nil {
 		t.Error("expired at once", over)

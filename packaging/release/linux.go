@@ -15,8 +15,8 @@ import (
 
 const linuxFiles = "packaging/linux/"
 
-// linuxPackage builds a deb or an rpm that installs home, the contents of the tar.gz, in
-// /usr/lib/gregor.
+// linuxPackage builds a deb or rpm package. The home argument holds the files of the release's
+// tar.gz, which the package installs in /usr/lib/gregor.
 func (s *source) linuxPackage(format, arch string, home tree) ([]byte, error) {
 	staging, err := os.MkdirTemp("", "gregor-release-")
 	if err != nil {

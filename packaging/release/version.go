@@ -33,9 +33,11 @@ func readVersions() (v versions, _ error) {
 	return v, err
 }
 
-// linuxVersion returns the version of the deb and the rpm. It is the long version, because a plain
-// 1.2.0 would sort below the builds 1.2.0+N that precede the tag. The tilde makes both systems sort
-// 1.2.0-rc.1 below 1.2.0.
+// linuxVersion returns the version of the deb and rpm packages. It always includes the +N build
+// suffix. Without it, the release 1.2.0 would sort below the development builds 1.2.0+N that came
+// before it.
+//
+// Hyphens become tildes, because dpkg and rpm sort 1.2.0~rc.1 below 1.2.0.
 func (v versions) linuxVersion() string { return strings.ReplaceAll(v.long, "-", "~") }
 
 // imageName returns the name of the image with the version as its tag, which may not contain a

@@ -44,7 +44,7 @@ func commitNumber(number string) string {
 
 func TestEachBuildSortsAboveThePreviousOne(t *testing.T) {
 	enterRepository(t)
-	linux := "0.0.0+1739.g988d746" // the packages of release 0.3.0
+	linux := "0.0.0+1739.g988d746" // the version that the deb and rpm of release 0.3.0 have
 	for _, step := range []struct{ script, wantImage string }{
 		{"true", `0.4.0_1.g\w{7}`},
 		{commitNumber("0.4.0"), `0.4.0_2.g\w{7}`},

@@ -16,15 +16,18 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// runScript runs a script. Unlike other shells it interrupts its processes when it gets SIGTERM,
-// and waits for them. So a broker below it stops cleanly with its container.
+// runScript runs a shell script. Unlike other shells, it reacts to SIGTERM by interrupting its
+// child processes and waiting for them. So a broker that the script started shuts down cleanly when
+// the container stops.
 func runScript(name, text string, params []string) error {
 	script, err := syntax.NewParser().Parse(strings.NewReader(text), name)
 	if err != nil {
 		return err
 	}
 	signals := []os.Signal{syscall.SIGTERM}
-	if !term.IsTerminal(0) { // a terminal sends Ctrl-C to all processes, and a second signal ends a broker at once
+	// Forward SIGINT only if there is no terminal. A terminal sends Ctrl-C to the child processes
+	// itself, and a second signal would make a broker exit without a clean shutdown.
+	if !term.IsTerminal(0) {
 		signals = append(signals, os.Interrupt)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
@@ -91,7 +94,8 @@ func replaceShell(h interp.HandlerContext, args []string) {
 	}
 	var env []string
 	seen := map[string]bool{}
-	for name := range h.Env.Each { // names each variable once for each scope
+	// A variable that is set in several scopes is yielded several times.
+	for name := range h.Env.Each {
 		if v := h.Env.Get(name); v.Exported && v.IsSet() && !seen[name] {
 			env, seen[name] = append(env, name+"="+v.String()), true
 		}

@@ -30,7 +30,8 @@ func TestMain(m *testing.M) {
 	kit.Main(m)
 }
 
-// parallelInGate lets a test run beside others, except in the soak, where it checks times.
+// parallelInGate calls t.Parallel, except in a soak run. In a soak run the tests check timings,
+// which parallel tests would distort.
 func parallelInGate(t *testing.T) {
 	if !kit.Soak() {
 		t.Parallel()
@@ -102,8 +103,8 @@ func TestLongPoll(t *testing.T) {
 	kit.AtMost(t, "sending and receiving 20 records", time.Since(start), 10*time.Second)
 }
 
-// TestGroup lets members join and leave while records flow: every record is consumed, and after an
-// orderly end none twice.
+// Members join and leave a group while records are produced. Every record must be consumed. After
+// all members have left cleanly, the group must be empty and have no lag.
 func TestGroup(t *testing.T) {
 	for name, balancer := range map[string]kgo.GroupBalancer{
 		"range": kgo.RangeBalancer(), "cooperative-sticky": kgo.CooperativeStickyBalancer(),
@@ -113,9 +114,10 @@ func TestGroup(t *testing.T) {
 			s := kit.Start(t, kit.Options{})
 			kit.CreateTopic(t, s.Addr, "shared", 6)
 			g := newGathering()
-			// Every partition gets records: when all are consumed, each has an owner and the
-			// generation is in the log. A member that leaves in a generation that never began is,
-			// after a restart, a member still, until its session is over.
+			// Send records to every partition. Once they are all consumed, the rebalance must be
+			// complete, and its generation must be in __consumer_offsets. Only then does a member
+			// leave. If it left during a rebalance, the restarted broker would keep it in the group
+			// until its session expired.
 			producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0
 			send := func() {
@@ -220,7 +222,8 @@ func TestAutomaticTopic(t *testing.T) {
 	}
 }
 
-// TestRetention deletes what is too old and too much, and says so by the log's start.
+// When a partition exceeds retention.bytes, its oldest segments are deleted, and its log start
+// offset advances.
 func TestRetention(t *testing.T) {
 	s := kit.Start(t, kit.Options{
 		Extra: []string{"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=100", "log.segment.delete.delay.ms=100"},
@@ -245,7 +248,7 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// TestTopicsAreListedInOrder runs a tool on a broker.
+// `gregor topics --list` prints the topics sorted by name.
 func TestTopicsAreListedInOrder(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	names := []string{"c", "a", "b"}

@@ -15,8 +15,9 @@ import (
 var compacting = []string{"log.cleaner.backoff.ms=200", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
 	"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"}
 
-// TestCompactedDirectoryChangesHands: what one broker has compacted, with transactions, the other
-// goes on with and compacts again, and dump-log reads every file in between.
+// gregor and Apache Kafka take turns on one data directory, which holds a compacted topic with
+// transactions. Each must be able to read, extend and compact what the other has compacted. After
+// each turn, dump-log must be able to read every file.
 func TestCompactedDirectoryChangesHands(t *testing.T) {
 	t.Parallel()
 	for _, first := range kit.Size([]bool{false}, []bool{false, true}) {
@@ -96,7 +97,8 @@ func waitCompacted(t *testing.T, s *kit.Server, want map[string]string) {
 	})
 }
 
-// readToEnd reads what is committed up to the record of the key "end" with a value.
+// readToEnd consumes with read_committed until it sees a record with the key "end" and the given
+// value.
 func readToEnd(t *testing.T, s *kit.Server, value string) (records []*kgo.Record) {
 	t.Helper()
 	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("compacted"),

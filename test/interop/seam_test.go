@@ -94,8 +94,9 @@ func (r *recorder) pass(ctx context.Context, t *testing.T, c net.Conn) {
 	both.Wait()
 }
 
-// TestProtocolSeam decodes with Apache Kafka's classes what our nodes say to each other: brokers to
-// the controller, and to other brokers, and the metadata log and its snapshot as they are fetched.
+// TestProtocolSeam records the traffic between gregor nodes, and checks that Apache Kafka's Java
+// classes can decode it. The traffic includes requests from brokers to the controller and to other
+// brokers, and fetches of the metadata log and its snapshot.
 func TestProtocolSeam(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -131,7 +132,7 @@ func TestProtocolSeam(t *testing.T) {
 	ctx := kit.Context(t)
 	cl := kit.Client(t, second.Addr, kgo.DefaultProduceTopic("seam"))
 	admin := kadm.NewClient(cl)
-	// Broker 2 has to ask the controller for both.
+	// Send CreateTopics and InitProducerId to broker 2. Both make it contact the controller.
 	create := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "seam", 6, 3
@@ -167,10 +168,10 @@ func TestProtocolSeam(t *testing.T) {
 		return n == 6
 	}
 	kit.Until(t, "broker 3 is back in the ISRs", inSync)
-	node(4) // after a snapshot, so it takes that
+	node(4) // joins after a metadata snapshot was taken, so it fetches the snapshot
 	second.Kill()
 
-	// The files hold whole messages but perhaps for the last; that is enough.
+	// The last message in a capture file may be incomplete, which the Java decoder tolerates.
 	out, err := k.Java(ctx, classes, "Seam", dir).CombinedOutput()
 	t.Logf("\n%s", out)
 	if err != nil || !strings.Contains(string(out), "all is Kafka's") {

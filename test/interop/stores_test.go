@@ -17,15 +17,16 @@ import (
 	"gregor/test/kit/corpus"
 )
 
-// leftToSoak reports whether the gate omits a case that takes seconds: very many iterations, or
-// Bouncy Castle from Maven.
+// leftToSoak reports whether to skip a slow case because this is not a soak run. The slow cases use
+// very many key derivation iterations, or need Bouncy Castle from Maven.
 func leftToSoak(c corpus.Case) bool {
 	name := filepath.Base(c.Path)
 	return !kit.Soak() && (strings.Contains(name, "many-iterations") || name == "nss.p12" || name == "bouncy.bcfks")
 }
 
-// TestStoreVerdicts shows that the table of the corpus has the verdicts of Apache Kafka, and that
-// we trust what it does in the cacerts of its Java.
+// TestStoreVerdicts opens the sample keystores and truststores with Apache Kafka, and checks that
+// the expected results in our table match. It also checks that gregor and Kafka trust the same
+// certificates from Java's cacerts file.
 func TestStoreVerdicts(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -50,8 +51,8 @@ func TestStoreVerdicts(t *testing.T) {
 	}
 	version, home, verdicts := lines[0], lines[1], lines[2:]
 	for i, c := range cases {
-		// The versions between the two have gained algorithms one by one, and so have the updates
-		// of Java 17.
+		// Java 25 must give the result recorded for 25. Any other Java may give the result recorded
+		// for 17 or for 25, because algorithms were added gradually, even in updates of Java 17.
 		if verdicts[i] != c.Java25 && (verdicts[i] != c.Java17 || version == "25") {
 			t.Errorf("%s: Java %s says %q, and the table %q for 17 and %q for 25", c, version, verdicts[i], c.Java17, c.Java25)
 		}
@@ -63,7 +64,8 @@ func TestStoreVerdicts(t *testing.T) {
 	}
 }
 
-// TestStoreConversions runs the command of each refusal as a user would, and opens what it makes.
+// When gregor rejects a keystore or truststore, the error suggests a command that converts it.
+// TestStoreConversions runs each such command in a shell, and opens the resulting file.
 func TestStoreConversions(t *testing.T) {
 	t.Parallel()
 	advice := regexp.MustCompile(`; use (.*) instead(?: with \S+\.type=(\w+))?.*To make it, run: (.*)$`)
@@ -125,8 +127,8 @@ func TestStoreConversions(t *testing.T) {
 	}
 }
 
-// typed runs a line of a shell. It has no terminal, so programs read the answers to their questions
-// from the input.
+// typed runs a shell command without a terminal, so that programs read the answers to their prompts
+// from the given input.
 func typed(t *testing.T, dir, line, input string) {
 	t.Helper()
 	cmd := exec.CommandContext(kit.Context(t), "sh", "-c", line)

@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestStreamsGroupsTool compares kafka-streams-groups. No tool can make a streams group, so the
-// test sends the heartbeats.
+// TestStreamsGroupsTool compares gregor's kafka-streams-groups with Apache Kafka's. No tool can
+// create a streams group, so the test creates the groups by sending heartbeats.
 func TestStreamsGroupsTool(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{

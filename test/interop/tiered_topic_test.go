@@ -18,7 +18,8 @@ var quickMetadata = kgo.MetadataMinAge(50 * time.Millisecond)
 // tieredText is in every value. It can be compressed, and shows whether an object is encrypted.
 var tieredText = strings.Repeat("tiered storage ", 700)
 
-// tieredTopic is a topic with one partition that keeps no local record, and what was written to it.
+// tieredTopic is a single-partition topic that keeps its records only in the remote store. The
+// struct also remembers the records that the test has produced.
 type tieredTopic struct {
 	*tieredCluster
 	name      string
@@ -26,7 +27,9 @@ type tieredTopic struct {
 	all       []*kgo.Record
 	committed []*kgo.Record
 	open      []*kgo.Record // of the running transaction
-	marks     []*kgo.Record // each is later than all records and markers before it
+	// marks are the records that the test looks up by timestamp. Each has a higher timestamp than
+	// all records and transaction markers before it.
+	marks []*kgo.Record
 }
 
 func (c *tieredCluster) createTopic(name string, broker int32) *tieredTopic {
@@ -55,7 +58,9 @@ func (p *tieredTopic) write(n int) {
 		records = append(records, &kgo.Record{Value: fmt.Append(nil, i, " ", tieredText), Timestamp: later})
 	}
 	kit.Produce(p.t, p.producer, records...)
-	if len(p.open) > 0 { // so the last marker was written before
+	// Use this record for timestamp lookups only if its transaction was already open. Then the
+	// previous transaction's marker is already written, and has an earlier timestamp.
+	if len(p.open) > 0 {
 		p.marks = append(p.marks, records[0])
 	}
 	p.all = append(p.all, records...)
@@ -73,8 +78,8 @@ func (p *tieredTopic) end(how kgo.TransactionEndTry) {
 	p.open = nil
 }
 
-// writeTransactions writes one that is aborted in a later segment than it begins in, between two
-// that are committed.
+// writeTransactions writes three transactions: a committed one, an aborted one, and another
+// committed one. The aborted one spans a segment boundary.
 func (p *tieredTopic) writeTransactions() {
 	p.t.Helper()
 	p.write(20)
@@ -89,7 +94,8 @@ func (p *tieredTopic) writeTransactions() {
 // endOffset is the offset after the marker of the last transaction.
 func (p *tieredTopic) endOffset() int64 { return p.all[len(p.all)-1].Offset + 2 }
 
-// awaitRemote waits until a broker has deleted all its records.
+// awaitRemote waits until a broker has deleted all its local records of the topic, so that they are
+// only in the remote store.
 func (p *tieredTopic) awaitRemote(broker int32) {
 	p.t.Helper()
 	await(p.t, fmt.Sprintf("broker %d has no local record of %s", broker, p.name), func(context.Context) error {
@@ -109,7 +115,8 @@ func (p *tieredTopic) awaitOffset(timestamp, want int64) {
 		"--bootstrap-server", p.addr(), "--topic", p.name, "--time", fmt.Sprint(timestamp))
 }
 
-// checkServed checks what the leader serves, once it has no local record.
+// checkServed waits until all records are only in the remote store. Then it checks the leader's
+// responses to ListOffsets and Fetch.
 func (p *tieredTopic) checkServed() {
 	p.t.Helper()
 	p.awaitOffset(-2, p.all[0].Offset)
@@ -136,7 +143,8 @@ func (p *tieredTopic) compare(what string, want, got []*kgo.Record) {
 	}
 }
 
-// checkProducer checks that the leader knows the producer, of which it has never had a record.
+// checkProducer checks that DescribeProducers lists the producer, although the leader has never had
+// any of its records in the local log.
 func (p *tieredTopic) checkProducer() {
 	p.t.Helper()
 	last := p.all[len(p.all)-1]
@@ -150,8 +158,8 @@ func (p *tieredTopic) checkProducer() {
 	})
 }
 
-// deleteFirst deletes the first records, up to where a segment of the bucket begins, and waits
-// until their objects are gone.
+// deleteFirst deletes the records before offset, and waits until their objects are gone from the
+// bucket. The offset must be the base offset of a remote segment.
 func (p *tieredTopic) deleteFirst(offset int64) {
 	p.t.Helper()
 	p.ask("records are deleted", func(ctx context.Context, admin *kadm.Client) error {

@@ -13,10 +13,11 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestClusterOnEnsemble runs three of our brokers on an ensemble of three Apache ZooKeeper servers,
-// which loses one and then two of the three. With two of three everything works; with one the
-// brokers go on with what they lead, and nothing about topics can be changed until a second is
-// back. Nothing acknowledged is lost.
+// TestClusterOnEnsemble runs three gregor brokers on three Apache ZooKeeper servers.
+//   - With one server down, everything works.
+//   - With two down, the brokers keep serving the partitions that they lead. Topics cannot be
+//     changed until one of the two is back.
+//   - No acknowledged record is lost.
 func TestClusterOnEnsemble(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
@@ -39,7 +40,7 @@ func TestClusterOnEnsemble(t *testing.T) {
 			err = resp.Err
 		}
 		if err != nil && strings.Contains(err.Error(), "TOPIC_ALREADY_EXISTS") {
-			err = nil // by an attempt whose answer was lost
+			err = nil // an earlier attempt created the topic, but its response was lost
 		}
 		return err
 	}

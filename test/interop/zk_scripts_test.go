@@ -11,8 +11,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// zkScripts are histories that go through what the protocol can say, one subject each. Each has its
-// own part of the tree.
+// zkScripts are request sequences that each cover one area of the ZooKeeper protocol. Each script
+// uses its own subtree of znodes.
 var zkScripts = []struct {
 	name string
 	play func(*side)
@@ -85,7 +85,8 @@ func scriptCreates(s *side) {
 	s.do("a", createOf(root("/e"), zk.Ephemeral))
 	s.do("b", createOf(root("/e"), zk.Ephemeral))
 	s.do("b", get(root("/e")))
-	// Numbers come from the parent's count of changes; a deletion is one, too.
+	// The number of a sequential znode counts all children ever created under its parent, including
+	// those that are not sequential or have been deleted.
 	s.do("a", create(root("/seq")))
 	for range 3 {
 		s.do("a", createOf(root("/seq/n-"), zk.Sequential))
@@ -121,7 +122,8 @@ func scriptPaths(s *side) {
 		for _, op := range []int32{zk.OpGetACL, zk.OpGetEphemerals, zk.OpGetAllChildrenNumber} {
 			s.do("a", zk.Named(op, path))
 		}
-		// Apache's does not give such a path back as it was
+		// The sync response echoes the path. Skip invalid UTF-8 and characters above U+FFFF, which
+		// Apache ZooKeeper does not echo unchanged.
 		if utf8.ValidString(path) && !strings.ContainsFunc(path, func(r rune) bool { return r > 0xffff }) {
 			s.do("a", zk.Named(zk.OpSync, path))
 		}
@@ -235,7 +237,8 @@ func scriptACL(s *side) {
 		s.do("b", zk.Delete(path+"/child", -1))
 		s.do("b", zk.SetACL(path, zk.Open, -1))
 	}
-	// One who may read sees whose it is, but not the hash; one who may administer sees it.
+	// With the READ permission, getACL shows the user name of a digest entry but hides the password
+	// hash. With the ADMIN permission, it shows the hash too.
 	s.do("a", zk.Create(zk.OpCreate, "/acl/hash", []byte("x"), append(all(zk.PermAll), entry(zk.PermRead, "world", "anyone")), 0, 0))
 	s.do("a", zk.Named(zk.OpGetACL, "/acl/hash"))
 	s.do("b", zk.Named(zk.OpGetACL, "/acl/hash"))
@@ -342,13 +345,15 @@ func scriptMultiFails(s *side) {
 		zk.Read(zk.OpGetChildren, "/fails", false), zk.SetACL("/fails", zk.Open, -1),
 		zk.Create(zk.OpCreateTTL, "/fails/t", nil, zk.Open, zk.TTL, -5), zk.Multi(zk.OpMulti), zk.Raw(77, nil),
 	} {
-		s.connect("c", 10_000) // some end the connection
+		// Reconnect each time, because some of these requests make the server close the connection.
+		s.connect("c", 10_000)
 		s.do("c", zk.Multi(zk.OpMulti, create("/fails/1"), create("/fails/1/2"), wrong, create("/fails/3"), zk.Delete("/fails/none", -1)))
 		s.do("c", zk.Multi(zk.OpMulti, wrong))
 		s.do("a", list("/fails"))
 		s.bye("c")
 	}
-	s.do("a", createOf("/fails/s-", zk.Sequential)) // the counts are those of before
+	// The failed multis must not have advanced the parent's sequence number.
+	s.do("a", createOf("/fails/s-", zk.Sequential))
 	s.do("a", get("/fails"))
 }
 
@@ -373,12 +378,12 @@ func scriptWatches(s *side) {
 	}
 	s.do("a", create("/watches"))
 	s.do("b", watch("/watches"))
-	s.do("b", watch("/watches")) // once is enough
+	s.do("b", watch("/watches")) // a duplicate watch causes no second event
 	s.do("b", zk.Read(zk.OpExists, "/watches", true))
 	s.do("b", zk.Read(zk.OpGetChildren, "/watches", true))
 	s.do("c", zk.Read(zk.OpGetChildren2, "/watches", true))
 	s.do("a", zk.SetData("/watches", []byte("1"), -1))
-	s.do("a", zk.SetData("/watches", []byte("2"), -1)) // fired once
+	s.do("a", zk.SetData("/watches", []byte("2"), -1)) // no event: a watch fires only once
 	s.do("a", create("/watches/x"))
 	s.do("a", create("/watches/y"))
 	s.do("b", zk.Read(zk.OpExists, "/watches/z", true))
@@ -392,25 +397,27 @@ func scriptWatches(s *side) {
 		s.do(name, zk.Read(zk.OpGetChildren, "/watches/z", true))
 		s.do(name, zk.Read(zk.OpGetChildren, "/watches", true))
 	}
-	s.do("a", zk.Delete("/watches/z", -1)) // data, then children, then the parent's children
+	// The watches fire in this order: the znode's data, its children, and the parent's children.
+	s.do("a", zk.Delete("/watches/z", -1))
 	s.do("b", zk.Read(zk.OpExists, "/watches/z", true))
 	s.do("c", createOf("/watches/z", zk.Ephemeral))
 	s.do("b", watch("/watches/z"))
 	s.do("b", zk.Read(zk.OpGetChildren, "/watches", true))
-	s.bye("c") // its node goes with it
+	s.bye("c") // closing the session deletes its ephemeral znode
 	s.do("b", watch("/watches/x"))
 	s.do("b", zk.Read(zk.OpGetChildren, "/watches/x", true))
 	s.do("a", zk.SetACL("/watches/x", zk.Open, -1)) // no event
-	s.do("a", zk.SetData("/watches/x", nil, 99))    // nor for what fails
+	s.do("a", zk.SetData("/watches/x", nil, 99))    // a failed write fires no watch
 	s.do("a", zk.Delete("/watches/x", -1))
 	s.do("b", zk.Read(zk.OpExists, "/watches/x", true))
 	s.drop("b")
 	s.resume("b", nil)
-	s.do("a", create("/watches/x")) // a watch is the connection's
+	s.do("a", create("/watches/x")) // no event: the watch ended with the old connection
 }
 
-// No client has two kinds of watches at the same path: in ZooKeeper 3.8 the one takes the other's
-// place (ZOOKEEPER-4466, mended in 3.9), in ours both are there.
+// scriptPersistentWatches never sets two kinds of watch on one path from the same client, because
+// the servers differ there. ZooKeeper 3.8 replaces the first watch with the second (ZOOKEEPER-4466,
+// fixed in 3.9), whereas gregor keeps both.
 func scriptPersistentWatches(s *side) {
 	for _, name := range []string{"a", "b", "c"} {
 		s.connect(name, 10_000)
@@ -540,7 +547,7 @@ func scriptSessions(s *side) {
 	s.do("a", zk.Named(zk.OpGetEphemerals, "/sessions/e"))
 	s.do("a", zk.Bare(zk.OpPing))
 	s.bye("a")
-	s.resume("a", nil) // it has ended
+	s.resume("a", nil) // fails, because the session is closed
 	s.do("b", zk.Delete("/sessions", -1))
 	s.do("b", createOf("/e-of-b", zk.Ephemeral))
 	s.do("b", createOf("/e2-of-b", zk.Ephemeral))
@@ -557,7 +564,7 @@ func scriptExpiry(s *side) {
 	s.do("b", createOf("/expiry/e", zk.Ephemeral))
 	s.do("a", zk.Read(zk.OpExists, "/expiry/e", true))
 	s.drop("b")
-	s.await("a") // nobody is heard of for three seconds
+	s.await("a") // the watch fires when the session of "b" expires after 3 s
 	s.do("a", list("/expiry"))
 	s.resume("b", nil)
 	s.do("a", create("/expiry/e")) // the end of the session took one zxid
@@ -566,7 +573,8 @@ func scriptExpiry(s *side) {
 	s.do("c", createOf("/expiry/c", zk.Ephemeral))
 	s.do("a", zk.Read(zk.OpExists, "/expiry/c", true))
 	silent := s.conns["c"]
-	s.order = s.order[:len(s.order)-1] // else it would be asked, and not be silent
+	// Remove "c" from the clients that the script polls. Polling would keep its session alive.
+	s.order = s.order[:len(s.order)-1]
 	s.await("a")
 	_, err := silent.Receive()
 	s.say("  c ended: %v", err != nil)
@@ -600,8 +608,8 @@ func scriptOthers(s *side) {
 	cut := func(op int32) zk.Request { return zk.Raw(op, *new(zk.Builder).Str("/others")) }
 	multi := func(op int32) *zk.Builder { return new(zk.Builder).Int(op).Bool(false).Int(-1) }
 	for i, r := range []zk.Request{
-		// A check by itself is left out: if it is right, it ends the thread of Apache's server that
-		// everybody needs.
+		// This list omits a "check" operation outside a multi. A successful one kills a thread of
+		// Apache ZooKeeper that all clients depend on.
 		zk.Reconfig("server.2=localhost:1:2;3"), zk.Bare(zk.OpReconfig),
 		zk.Raw(zk.OpSASL, *new(zk.Builder).Bytes([]byte("x"))), zk.Raw(zk.OpCreate, nil),
 		cut(zk.OpCreate), zk.Raw(zk.OpCreate2, *new(zk.Builder).Int(-5)),
@@ -623,7 +631,7 @@ func scriptOthers(s *side) {
 		s.do(name, zk.Read(zk.OpExists, "/others", false))
 		s.bye(name)
 	}
-	// These end the connection.
+	// An unknown opcode makes the server close the connection.
 	for i, op := range []int32{-1, 0, 10, 23, 99, 108, 1 << 30, -1 << 31} {
 		name := fmt.Sprint("u", i)
 		s.connect(name, 10_000)

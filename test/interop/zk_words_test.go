@@ -14,8 +14,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// zkVaries are what differs from run to run in the answers to four-letter words, with what is put
-// in its place.
+// zkVaries matches the parts of the output of ZooKeeper's four-letter commands that vary between
+// runs. Each match is replaced with a fixed placeholder.
 var zkVaries = []struct {
 	pattern *regexp.Regexp
 	with    string
@@ -35,8 +35,8 @@ var zkVaries = []struct {
 	{regexp.MustCompile(`(Session Sets) \(\d+\)`), "$1 (N)"},
 }
 
-// zkMonitored is what mntr is documented to say of every server; a release adds counters of its
-// insides as it likes.
+// zkMonitored lists the keys that ZooKeeper documents for the mntr command on every server. The
+// other keys are internal counters, which vary between releases.
 var zkMonitored = []string{
 	"zk_version", "zk_server_state", "zk_avg_latency", "zk_min_latency", "zk_max_latency", "zk_packets_received", "zk_packets_sent",
 	"zk_num_alive_connections", "zk_outstanding_requests", "zk_znode_count",
@@ -49,8 +49,8 @@ var (
 	zkConnections = regexp.MustCompile(`(?:Connections: |zk_num_alive_connections\t)(\d+)`)
 )
 
-// zkAtRest reports whether the answer to a word shows no request in progress, and no connection but
-// those of the sessions and the word.
+// zkAtRest reports whether the output of a four-letter command shows an idle server. That means no
+// request in progress, one connection per session, and one more for the command itself.
 func zkAtRest(text string, sessions int) bool {
 	if count := zkConnections.FindStringSubmatch(text); count != nil && count[1] != strconv.Itoa(sessions+1) {
 		return false
@@ -63,8 +63,9 @@ func zkAtRest(text string, sessions int) bool {
 	return !zkBusy.MatchString(text)
 }
 
-// wordAtRest asks until the server is at rest. A server counts a request or a connection as ended
-// only after the client has seen its end.
+// wordAtRest repeats a four-letter command until its output shows an idle server. Retries are
+// needed because the server updates its counters only after the client has seen a response or a
+// closed connection.
 func wordAtRest(s *side, word string) string {
 	var text string
 	kit.Eventually(s.t, func() error {
@@ -93,14 +94,14 @@ func scriptWords(s *side, word string) {
 			return !slices.Contains(zkMonitored, key)
 		})
 		slices.Sort(lines)
-	case "envi": // what is Java's or Go's, and what is the system's, differs
+	case "envi": // the java.*, go.* and os.* lines differ between the servers
 		lines = slices.DeleteFunc(lines, func(line string) bool { return regexp.MustCompile(`^(java|os|go)\.`).MatchString(line) })
-	case "dump": // how sessions and connections fall into the steps of the clock depends on the moment
+	case "dump": // how sessions and connections are grouped by expiry time depends on timing
 		if i := slices.Index(lines, "Connections dump:"); i >= 0 {
 			lines = lines[:i+1]
 		}
 		lines = zkSortBlocks(slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "expire at") }))
-	case "cons", "stat", "wchc", "wchp": // in the order of hash tables
+	case "cons", "stat", "wchc", "wchp": // the line order depends on hash tables
 		lines = zkSortBlocks(lines)
 	}
 	s.say("> %s", word)
@@ -109,7 +110,8 @@ func scriptWords(s *side, word string) {
 	}
 }
 
-// zkSortBlocks sorts lines that are indented below the line that they belong to, and these blocks.
+// zkSortBlocks groups the lines into blocks, each a heading followed by indented lines. It sorts
+// the indented lines within each block, and then sorts the blocks.
 func zkSortBlocks(lines []string) []string {
 	var blocks []string
 	for _, line := range lines {
@@ -155,7 +157,7 @@ func TestZooKeeperWords(t *testing.T) {
 			s.do("c", zk.Numbered(zk.OpAddWatch, "/words", zk.WatchPersistentRecur))
 			for _, word := range words {
 				if word == "ruo" {
-					continue // both wait for more
+					continue // with only three letters, either server would wait for the fourth
 				}
 				scriptWords(s, word)
 			}
@@ -190,7 +192,7 @@ func TestZooKeeperWords(t *testing.T) {
 	})
 }
 
-// ids are the sessions that have a name.
+// ids maps each session id to the name that the script uses for that client.
 func (s *side) ids() map[int64]string {
 	all := map[int64]string{}
 	for _, name := range s.order {

@@ -28,7 +28,8 @@ func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 		// tries, which here take about 150 ms.
 		kgo.UnknownTopicRetries(-1),
 	}, options...)
-	// Use dialAgain unless it conflicts with the caller's options, as it does with DialTLSConfig.
+	// Use a dialer that makes franz-go retry refused connections, unless a custom dialer conflicts
+	// with the caller's options, as it does with DialTLSConfig.
 	if again := append([]kgo.Opt{kgo.Dialer(dialAgain)}, options...); kgo.ValidateOpts(again...) == nil {
 		options = again
 	}

@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// story is a world whose faults are chosen, for a history that random faults reach too rarely. It
-// has the partition a-0 on three of five nodes, none of which is the first active controller.
+// story is a simulated cluster with scripted faults, for sequences of events that random faults
+// rarely produce. It has five nodes. Partition a-0 has replicas on three of them, none of which is
+// the initial active controller.
 type story struct {
 	*cluster
 	t        *testing.T
@@ -52,7 +53,7 @@ func (s *story) await(what string, holds func() bool) {
 	}
 }
 
-// writeAt writes a batch with acks=1, as soon as a node leads.
+// writeAt waits until the given node leads partition a-0, and then produces a batch with acks=1.
 func (s *story) writeAt(leader *node) {
 	s.t.Helper()
 	s.await("the next replica leads", func() bool {
@@ -64,8 +65,9 @@ func (s *story) writeAt(leader *node) {
 	s.await("the batch is written", func() bool { return p.sent > 0 })
 }
 
-// Two leaders fail with different uncommitted records. A third commits those of the first, and
-// writes none. Then all nodes end. The checker finds out if the second leader's later epoch wins.
+// Two leaders fail one after the other, each with different uncommitted records. A third leader
+// commits the first leader's records, and writes none of its own. Then all nodes restart. The
+// committed records must survive, although the second leader's log has a later epoch.
 func TestCommittedRecordsOutliveALaterEpoch(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(2, 20)) {
 		s := newStory(t, seed)

@@ -37,8 +37,8 @@ type node struct {
 
 	directory [16]byte // id of its metadata directory
 	disks     int      // the number of disks that the node has had
-	// lossy is set if the node may have lost records that it confirmed to leaders, and the leaders
-	// may not know that yet.
+	// lossy is set if the node may have lost records that it had replicated, while the partition
+	// leaders may still believe that it has them.
 	lossy  bool
 	starts int
 }
@@ -73,8 +73,8 @@ func (n *node) now() time.Time {
 	return epoch.Add(n.ahead + time.Duration(float64(n.c.w.now)*n.rate))
 }
 
-// exec runs do in the process, unless the process has ended. If the node is paused, do runs after
-// the pause.
+// exec runs the given function as an event of the simulated process, unless the process has exited.
+// If the node is paused, the function runs after the pause.
 func (p *process) exec(what string, do func()) {
 	n := p.n
 	if n.proc != p {
@@ -100,7 +100,8 @@ func (p *process) exec(what string, do func()) {
 	p.poke()
 }
 
-// guard runs do, during which the disk may crash the node, and reports whether the node survived.
+// guard calls the given function, and reports whether the node survived. The simulated disk may
+// crash the node in the middle of a write.
 func (n *node) guard(do func()) (lives bool) {
 	began := n.c.w.seq
 	defer func() {
@@ -127,7 +128,7 @@ func (n *node) guard(do func()) (lives bool) {
 	return true
 }
 
-// after runs do in the process once d has passed on the node's clock.
+// after schedules a function to run in the simulated process once d has passed on the node's clock.
 func (p *process) after(d time.Duration, what string, do func()) {
 	p.n.c.w.after(time.Duration(float64(d)/p.n.rate), func() { p.exec(what, do) })
 }
@@ -149,8 +150,8 @@ func (p *process) delay() time.Duration {
 	return w.between(0, 200*time.Microsecond)
 }
 
-// poke steps the components that have goroutines in production, in random order, until all are
-// idle.
+// poke schedules the components that would run as goroutines in production. They take single steps,
+// in random order, until all are idle.
 func (p *process) poke() {
 	if p.stepping {
 		return
@@ -305,8 +306,8 @@ func fetching(v *config.Values) fetcher.Config {
 	return f
 }
 
-// follow makes the replicas follow the metadata. It is called once the metadata contains the
-// broker's registration.
+// follow subscribes the replica manager to metadata updates. It is called once the metadata
+// contains the broker's registration.
 func (p *process) follow() {
 	for _, publisher := range []metadata.Publisher{p.repl} {
 		if err := p.ctrl.AddPublisher(context.Background(), publisher); err != nil {

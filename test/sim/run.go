@@ -152,7 +152,9 @@ func (c *cluster) finish() {
 	for _, p := range c.clients {
 		t := c.check.image.Topic(p.topic)
 		if c.check.partitions[partitionKey{t.ID, p.index}].deleted > 0 && p.acks == replica.AcksAll {
-			continue // a leader may have forgotten the producer with its records, see finalPartition
+			// After records were deleted, the leader may have lost this producer's state, so some
+			// batches may never be acknowledged. See finalPartition.
+			continue
 		}
 		if len(p.open) > 0 {
 			w.failf("producer %d of %s-%d still has %d batches that are not acknowledged; the first is at sequence %d",

@@ -15,9 +15,11 @@ var (
 	failingInput = regexp.MustCompile(`go test -run=\S+`) // Go's advice after it has written an input to testdata
 )
 
-// report prints each failure with the command that replays it, and the jobs that have not run on
-// this commit. It returns an error unless something has run, all of that has passed, and no job has
-// failed the last time that it ran.
+// report prints each failure with the command that reproduces it, and lists the jobs that have not
+// run on this commit. It returns an error in these cases:
+//   - No job ran.
+//   - A job failed in this soak run.
+//   - A job failed in an earlier soak run, and has not passed since.
 func report(out io.Writer, jobs []job, h *history, results []result) error {
 	failed := 0
 	for _, r := range results {
@@ -50,7 +52,8 @@ func report(out io.Writer, jobs []job, h *history, results []result) error {
 	return nil
 }
 
-// replays returns the commands that repeat a failure, for no more tests than necessary.
+// replays returns the commands that reproduce a failure. Where possible, they run only the tests
+// that failed.
 func replays(r result, output string) (commands []string) {
 	if pkg, ok := strings.CutPrefix(r.job.name, "fuzz "); ok {
 		for _, advice := range failingInput.FindAllString(output, -1) {
@@ -68,7 +71,7 @@ func replays(r result, output string) (commands []string) {
 		return []string{r.command}
 	}
 	slices.Sort(tests)
-	// \b ends the pattern, because make would read a dollar sign.
+	// End the pattern with \b instead of $, because make would expand a dollar sign.
 	pattern := `^(` + strings.Join(slices.Compact(tests), "|") + `)\b`
 	return []string{r.command + fmt.Sprintf(r.job.narrow, pattern)}
 }

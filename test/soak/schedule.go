@@ -6,9 +6,11 @@ import (
 	"time"
 )
 
-// schedule chooses the job that ran longest ago, in this soak or an earlier one. Among the jobs
-// that have never run, the kind that has had the least time goes next, so that a first short soak
-// has some of each kind.
+// schedule chooses the next job of a soak run. It prefers the job that ran least recently, counting
+// earlier soak runs too.
+//
+// Among jobs that have never run, it prefers the kind of job that has used the least time so far.
+// So even a short first run covers every kind.
 type schedule struct {
 	jobs    []job // the jobs that may still run
 	history *history

@@ -28,8 +28,9 @@ const (
 	at10N = " at 10N"
 )
 
-// Cases returns the cases. Those that make many files are Fresh, so that their files are not
-// removed before the run ends.
+// Cases returns the production benchmark cases. A case that creates many files sets Fresh, so that
+// the harness deletes its files only after all measurements. An earlier deletion would distort the
+// results.
 func Cases() []harness.Case {
 	all := slices.Concat(committedCases(), backlogCases(), compressionCases(), newTopicCases(), aclCases(), transactionCases(),
 		clientCases(), brokerCases(), partitionCases())
@@ -39,9 +40,11 @@ func Cases() []harness.Case {
 	return all
 }
 
-// cluster returns the configuration of a cluster. Apache Kafka gets twice the heap of its scripts.
-// Its JIT compiler threads are kept alive, because the processor time of an exited thread could not
-// be separated from the broker's.
+// cluster returns the configuration of a cluster. Apache Kafka gets a 2 GB heap, twice the default
+// of its start script.
+//
+// The JVM is told to keep its JIT compiler threads alive. Their CPU time is reported separately
+// from the broker's, which is impossible once a thread has exited.
 func cluster(nodes int, extra ...string) harness.Config {
 	// Java processes that start together on few processors can need more than the default minute to
 	// find their controller.
@@ -54,8 +57,8 @@ func cluster(nodes int, extra ...string) harness.Config {
 	}
 }
 
-// warmHeap has Java touch its heap at the start, so that no request pays for it. It is not for a
-// case that measures the start.
+// warmHeap makes the JVM touch its whole heap at startup, so that requests cause no page faults
+// there. Do not use it in a case that measures the startup time.
 func warmHeap(c harness.Config) harness.Config {
 	c.Java = append(c.Java, "-XX:+AlwaysPreTouch")
 	return c
@@ -96,8 +99,8 @@ func writeEach(ctx context.Context, all []load.Partition) error {
 	return load.WriteEach(ctx, all, events.Batch(time.Now()))
 }
 
-// restartCold restarts the only broker without the segments of some topics in the page cache, and
-// waits until it serves all.
+// restartCold stops the only broker, evicts the segments of the topics with topicPrefix from the
+// page cache, and starts the broker again. It waits until the given partitions have a leader.
 func restartCold(ctx context.Context, t *harness.Target, topicPrefix string, all []load.Partition) error {
 	node := t.Node(0)
 	if err := node.Shutdown(ctx); err != nil {
@@ -112,17 +115,18 @@ func restartCold(ctx context.Context, t *harness.Target, topicPrefix string, all
 	return load.AwaitLeaders(ctx, t.Addrs()[0], all, 1)
 }
 
-// cost is a figure: the servers' processor time for a query, in microseconds.
+// cost describes one measurement: the CPU time, in microseconds, that the servers spend on a query.
 type cost struct {
 	figure string
 	conn   *load.Conn
 	query  load.Query
 }
 
-// costs are measured in turns, and share the time of a round.
+// costs is a set of queries whose CPU time is measured. The time of each benchmark round is divided
+// among them.
 type costs []cost
 
-// measure lets the server settle, and makes the rounds.
+// measure warms the server up with the queries, and then measures their cost.
 func (cs costs) measure(t *harness.Target) error {
 	err := t.Settle(func() error {
 		_, err := cs.round(t)
@@ -152,7 +156,7 @@ func (cs costs) round(t *harness.Target) (harness.Figures, error) {
 	return f, nil
 }
 
-// overhead returns what the machine did beside the brokers' work.
+// overhead returns the CPU cores used by the benchmark client and by the JVM's JIT compiler.
 func overhead(u harness.Usage) harness.Figures {
 	return harness.Figures{clientCores: u.Cores(u.Client), jitCores: u.Cores(u.JIT)}
 }
@@ -170,7 +174,7 @@ func percentileMs(h *hdrhistogram.Histogram, q float64) float64 {
 	return harness.Ms(time.Duration(h.ValueAtQuantile(q)))
 }
 
-// oneRound returns work that only lets the time of a round pass.
+// oneRound returns a function that sleeps for the duration of one benchmark round.
 func oneRound(ctx context.Context, t *harness.Target) func() error {
 	return func() error { return load.Sleep(ctx, t.Time) }
 }

@@ -19,11 +19,13 @@ type Mode int
 
 const (
 	Each Mode = iota // each record is published and acknowledged separately, as all clients do
-	Fast             // records form an endless batch (fast ingest), acknowledged periodically and in order
+	// Fast uses the "fast ingest" of NATS. The records form one endless batch, which the server
+	// acknowledges periodically and in order.
+	Fast
 )
 
-// Produce is a load of records for the streams, which take turns. The connections are to each
-// server that leads streams.
+// Produce is a workload that publishes records to the NATS streams in round-robin order. It
+// connects to every server that leads a stream.
 type Produce struct {
 	drive.Load
 	Streams
@@ -75,8 +77,8 @@ func (p Produce) open(ctx context.Context, addr string, partitions []int, conn, 
 			if p.Mode == Each {
 				f.add(fmt.Sprintf("PUB %s %s.", p.subject(partition), w.inbox), "", p.Record)
 			} else {
-				// The last token before the flow is the batch's name, which no other connection may
-				// have.
+				// In the reply subject, "<conn>-<partition>" is the batch id. It must be unique
+				// across connections.
 				f.add(fmt.Sprintf("PUB %s %s.%d.%d-%d.%d.fail.", p.subject(partition), w.inbox, turn, conn, partition, p.PerRequest),
 					".1.$FI", p.Record)
 			}
@@ -91,7 +93,7 @@ type writer struct {
 	mode   Mode
 	inbox  string
 	slots  *drive.Slots
-	count  int      // the number of slots
+	count  int      // the maximum number of requests in flight
 	frames []*frame // one frame per partition, used in turn
 	sent   int      // the number of requests sent
 }

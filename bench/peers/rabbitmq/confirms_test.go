@@ -2,8 +2,9 @@ package rabbitmq
 
 import "testing"
 
-// Confirms come in any order, some for all messages up to theirs; a request is done when all of its
-// are, in order.
+// Publisher confirms can arrive in any order. A confirm with the "multiple" flag covers all
+// messages up to its tag. A request is complete once all its messages are confirmed and all earlier
+// requests are complete.
 func TestConfirms(t *testing.T) {
 	c := newConfirms(3, 2) // requests 0, 1, 2 are messages 1-2, 3-4, 5-6
 	for i, step := range []struct {
@@ -12,7 +13,7 @@ func TestConfirms(t *testing.T) {
 		done     int // requests that are done now
 	}{
 		{4, false, 0}, {2, false, 0}, {1, false, 1}, {3, true, 1}, {6, true, 1},
-		{7, false, 0}, {8, true, 1}, // used again
+		{7, false, 0}, {8, true, 1}, // a fourth request reuses the slot of the first
 	} {
 		if err := c.confirm(step.tag, step.multiple); err != nil {
 			t.Fatalf("step %d: %v", i, err)

@@ -26,8 +26,8 @@ func (q Queues) Create(ctx context.Context) error {
 		_, err := c.call(queueDeclare, long(append(short(u16(nil, 0), name), durable), string(arguments)), queueDeclareOk)
 		return err
 	}
-	// On a machine that is busy a new queue's process may not be up in the time that the server
-	// gives it (INTERNAL_ERROR).
+	// Try up to three times. On a busy machine, RabbitMQ can time out while it starts a new queue,
+	// and then returns INTERNAL_ERROR.
 	err := q.each(ctx, declare)
 	for range 2 {
 		if err == nil {

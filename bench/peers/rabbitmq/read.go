@@ -10,8 +10,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Read is a load of readers, each of which reads one stream from its start on, chunk by chunk as
-// the server stores them.
+// Read is a workload in which each reader consumes one RabbitMQ stream from the beginning. The
+// readers receive whole chunks, as the server stores them.
 type Read struct {
 	Streams
 	Readers int   // readers per stream
@@ -83,7 +83,8 @@ func (f Read) read(ctx context.Context, partition int) (got load.Result, err err
 	return got, nil
 }
 
-// each calls do for the records of a chunk that has no batches in it.
+// each calls the given function for every record of a stream chunk. It returns an error if the
+// chunk contains batched entries.
 func each(chunk []byte, do func([]byte)) error {
 	entries := int(binary.BigEndian.Uint16(chunk[chunkEntriesAt:]))
 	data := chunk[chunkDataAt:]

@@ -8,7 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A change is confirmed only when a slow destination has its event.
+// The audit topic is briefly unavailable. The response to an admin request must wait until the
+// request's audit event has been stored there.
 func TestConfirmedChangeIsStored(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		l, out := openLog(t)
@@ -27,8 +28,8 @@ func TestConfirmedChangeIsStored(t *testing.T) {
 	})
 }
 
-// If the destination does not accept confirmed changes, they go to the node's log, and only the
-// first change waits.
+// If the audit topic does not accept the events of successful admin requests, the events go to the
+// server log. Only the first request waits for the topic.
 func TestConfirmedChangeIsLoggedIfTheDestinationFails(t *testing.T) {
 	for name, to := range map[string]*memory{"broken": {broken: true}, "too small": {maxBytes: 100}} {
 		kit.Bubble(t, func(t *testing.T) {

@@ -239,8 +239,8 @@ func TestClaimsOfUnsecuredTokensAreChecked(t *testing.T) {
 	}
 }
 
-// A client asks the provider once, again before the token expires, and goes on with the last one if
-// there is no answer.
+// The client caches its token, and requests a new one before it expires. If the identity provider
+// does not supply a new one, the client keeps using the cached token.
 func TestSourceCachesAndRefreshesItsToken(t *testing.T) {
 	p := newProvider(t, "one")
 	var asked atomic.Int32

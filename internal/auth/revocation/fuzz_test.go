@@ -11,8 +11,8 @@ import (
 	"golang.org/x/crypto/ocsp"
 )
 
-// FuzzLists holds that no list makes a revoked certificate good, since none that the fuzzer can
-// make is signed.
+// FuzzLists checks that no fuzzed CRL gets a revoked certificate accepted. The fuzzer cannot forge
+// the CA's signature.
 func FuzzLists(f *testing.F) {
 	ca := newAuthority("ca")
 	ann := ca.issue("ann")
@@ -41,7 +41,8 @@ func expectKeptOut(t *testing.T, who *identity, setting, url string, answer []by
 	}
 }
 
-// FuzzPoints holds that the distribution points of a certificate have no reasons that do not exist.
+// FuzzPoints checks that the parsed CRL distribution points of a certificate never contain
+// undefined revocation reasons.
 func FuzzPoints(f *testing.F) {
 	f.Add(element(0x30, element(0x30, pointName(listURL), element(0x81, []byte{6, 0x40}))))
 	f.Fuzz(func(t *testing.T, data []byte) {

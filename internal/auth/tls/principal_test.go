@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The names are those of Apache Kafka 4.4.0's SslPrincipalMapper. A wanted text that begins with
-// "!" is part of an error.
+// The expected principal names come from Apache Kafka 4.4.0's SslPrincipalMapper. An expected value
+// that begins with "!" is a substring of the error message.
 func TestPrincipalRulesMatchKafka(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "CN=x,O=y", "CN=x,O=y"},

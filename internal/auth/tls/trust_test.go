@@ -43,8 +43,8 @@ func handshakeOverTCP(t *testing.T, server *Server, client *Client) (serverErr, 
 	return <-done, clientErr
 }
 
-// The principal comes from the client's certificate, so a server takes only a valid certificate of
-// an authority that it trusts, also if it does not require one.
+// The server rejects a client certificate that is expired or from an untrusted CA, even with
+// ssl.client.auth=requested. That is necessary because the principal is taken from the certificate.
 func TestClientCertificateIsVerified(t *testing.T) {
 	trusted, other := kit.NewAuthority(t), kit.NewAuthority(t)
 	later := time.Now().Add(time.Hour)

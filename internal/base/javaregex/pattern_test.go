@@ -75,8 +75,8 @@ func TestSplitCutsAsJavaDoes(t *testing.T) {
 	}
 }
 
-// A pattern that needs exponential time ends with an error, and none at all where package regexp
-// can run it.
+// Some patterns take exponential time with backtracking. If Go's regexp package supports such a
+// pattern, the match finishes normally. Otherwise it ends with a timeout error.
 func TestSlowPatternsFinishOrTimeOut(t *testing.T) {
 	text := strings.Repeat("a", 60)
 	p, err := Compile("(a+)+b")

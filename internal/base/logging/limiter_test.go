@@ -14,7 +14,7 @@ import (
 
 var ann, bob = Source{Principal: "User:ann"}, Source{Principal: "User:bob"}
 
-// pass lets the time of a bubble pass.
+// pass advances the synctest clock by d, and waits until all other goroutines are blocked.
 func pass(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
@@ -39,8 +39,9 @@ func limiterOf(t *testing.T, size int) (*Limiter, func() []LeftOut) {
 	}
 }
 
-// Each repetition is counted once: by the next line, or by a report if the line does not occur
-// again.
+// Every suppressed repetition of a log line is counted exactly once. The count is attached to the
+// next occurrence that is logged. If the line does not occur again, the count is reported
+// separately.
 func TestRepeatsAreCounted(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		l, reported := limiterOf(t, 5)

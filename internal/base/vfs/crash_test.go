@@ -20,9 +20,9 @@ func outcomes(crash func(*rand.Rand) *vfstest.Mem) []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// TestCrashLosesWhatWasNotSynced checks that power failures leave each of the listed states and no
-// other. Each history begins with the durable file f. The first state is the one with nothing but
-// what was synced.
+// Each case starts with a synced file "f", performs some operations, and simulates power failures.
+// The possible results must be exactly the states in want. The first of those states contains only
+// the synced data.
 func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -128,8 +128,8 @@ func TestCrashRepeatsWithItsSeed(t *testing.T) {
 	}
 }
 
-// TestCrashGivesAnotherMachine checks that the result of a crash is durable, has another boot id
-// and no locks, and shares nothing with the file system before.
+// Crash returns a file system like that of a rebooted machine. All its data is synced, it has a new
+// boot id, and no locks are held. It shares no data with the original file system.
 func TestCrashGivesAnotherMachine(t *testing.T) {
 	m, f := memWith("f", "old")
 	must(m.Lock("lock"))

@@ -33,8 +33,8 @@ func TestLockExcludes(t *testing.T) {
 	})
 }
 
-// TestLockKeepsTheBootID checks that only NoteBoot changes the boot id, and that nothing of a
-// longer one stays.
+// The lock file stores the id of the system boot. Taking the lock keeps that id, and only NoteBoot
+// changes it. A shorter new id must leave no trailing bytes of the old one.
 func TestLockKeepsTheBootID(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "lock")

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/config"
 )
 
-// TestCredentialsComeFromAPropertyOrAJAASFile: they come from sasl.jaas.config, or from the section
-// KafkaClient of a file that a property or KAFKA_OPTS names.
+// A tool takes its credentials from sasl.jaas.config, or else from the KafkaClient section of a
+// JAAS file. The path of that file comes from a property or from KAFKA_OPTS.
 func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
@@ -31,7 +31,7 @@ func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 	for _, test := range []struct {
 		opts  string
 		props map[string]string
-		want  string // a user, or what the error says
+		want  string // the user name, or part of the error message
 	}{
 		{"", map[string]string{"sasl.jaas.config": inline}, "carol"},
 		{"-Djava.security.auth.login.config=" + alice, map[string]string{"sasl.jaas.config": inline}, "carol"},

@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// startMirror starts a server with TLS that is an identity provider, and a registry whose one
-// subject says who has asked.
+// startMirror starts an HTTPS server that acts as both an OAuth token endpoint and a schema
+// registry. The registry lists a single subject, whose name echoes the caller's credentials.
 func startMirror(t *testing.T, keyStore string) (url string) {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()

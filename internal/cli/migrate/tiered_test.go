@@ -17,7 +17,7 @@ func TestCheckReportsIncompatibleTieredStorage(t *testing.T) {
 	const partitions = "rlmm.config.remote.log.metadata.topic.num.partitions"
 	for _, c := range []struct {
 		to       program
-		settings string // a key without a value is hidden
+		settings string // a key without "=" is a config whose value the broker hides
 		problem  string
 		warning  string
 	}{

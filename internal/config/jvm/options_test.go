@@ -10,7 +10,8 @@ import (
 
 type pairs = map[string]string
 
-// read writes files, and reads variables in which DIR stands for their directory.
+// read writes the files to a temporary directory, and then reads the JVM options from env. In both,
+// "DIR" is replaced with the path of that directory.
 func read(t *testing.T, p Program, env, files pairs) Options {
 	t.Helper()
 	dir := t.TempDir()
@@ -30,8 +31,8 @@ func texts(options Options) []string {
 	return all
 }
 
-// TestLaterVariablesOverrideEarlierVariables: each variable overrides those before it, and an
-// option knows its variable.
+// The environment variables with JVM options are listed in increasing order of precedence. Each
+// parsed option must record which variable it came from.
 func TestLaterVariablesOverrideEarlierVariables(t *testing.T) {
 	env := pairs{}
 	for _, name := range []string{
@@ -114,8 +115,8 @@ func TestUnreadableSourcesAreReported(t *testing.T) {
 	}
 }
 
-// FuzzWords: no text makes a splitter fail or invent letters, and all split a plain text in the
-// same way.
+// FuzzWords tests the three functions that split JVM options into words. None may panic or return
+// more bytes than it was given. For input without quotes or "#", all three must agree.
 func FuzzWords(f *testing.F) {
 	for _, seed := range []string{`-Da="b c" 'd`, "\"'-Da b'\"", "# a\n\"b\\\n c\\", `""`, "-cp", "file://%"} {
 		f.Add(seed)

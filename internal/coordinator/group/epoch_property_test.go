@@ -12,7 +12,8 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// follower is a client that follows the protocol. It takes its time to give up tasks.
+// follower is a simulated group member that obeys the protocol. It may be slow to release revoked
+// partitions or tasks.
 type follower struct {
 	id         string
 	topics     []string
@@ -51,8 +52,10 @@ func compacted(all []coordinator.Record) (kept []coordinator.Record) {
 	return kept
 }
 
-// TestEpochGroupsSettleWithOneOwnerForEachTask: whatever happens, no task has two owners, the log
-// has the whole state, and the group settles.
+// The test applies random events to a consumer, share or streams group, and checks that:
+//   - No partition or task has two owners, except in a share group.
+//   - Replaying the log reproduces the group's state.
+//   - The group eventually becomes stable.
 func TestEpochGroupsSettleWithOneOwnerForEachTask(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, kind := newWorld(), Kind(rapid.IntRange(0, 2).Draw(t, "kind"))
@@ -112,7 +115,9 @@ func checkEpochGroup(t *rapid.T, w *world, all []*follower) {
 	g, owners := w.m.epochGroups["g"], map[string]string{}
 	for _, f := range all {
 		if g == nil || g.kind == Share || g.members[f.id] == nil {
-			continue // a member that was removed is fenced when it commits
+			// A removed member may still use its partitions. That is harmless, because its offset
+			// commits are fenced.
+			continue
 		}
 		for _, task := range f.has {
 			claims := []string{fmt.Sprint(task.As(assign.Active), " in process ", f.id[:1]), fmt.Sprint(task)}

@@ -20,7 +20,8 @@ import (
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{world: newWorld()}
-		// In a file state_X the steps are independent: each starts with the same state.
+		// In files named state_*, the steps are independent: each starts from the same initial
+		// state.
 		each := strings.HasPrefix(filepath.Base(path), "state_")
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "given" {
@@ -223,7 +224,7 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		w.release()
 	case "hold-jobs":
 		w.holdJobs = true
-	case "run-job": // the oldest one, unless index says otherwise
+	case "run-job": // runs the held job with the given index, by default the oldest
 		w.runJob(a.number("index", 0))
 	case "release-jobs":
 		w.releaseJobs()
@@ -364,7 +365,7 @@ func (s *scenario) given(t *testing.T, state string, static bool) {
 	}
 }
 
-// state returns the last line of a step.
+// state returns a one-line summary of a group. It is printed after each step of a scenario.
 func (s *scenario) state(id string) string {
 	if g := s.world.m.epochGroups[id]; g != nil {
 		return s.world.summary(g)

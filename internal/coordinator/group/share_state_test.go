@@ -12,7 +12,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// workFor returns the work that comes with the answer to a request.
+// workFor submits a client request to the group coordinator. It returns the resulting Work: the
+// requests that the broker must now send to the share coordinator.
 func (w *world) workFor(req kmsg.Request) Work {
 	w.token++
 	var out coordinator.Effects[kmsg.Response]
@@ -109,8 +110,9 @@ func resetOf(partitionsAndOffsets ...int) *kmsg.AlterShareGroupOffsetsRequest {
 	return &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}}
 }
 
-// From each ledger that Apache Kafka can leave, a member gets all partitions, and no state in use
-// is deleted or initialized again.
+// Each case is a ShareGroupStatePartitionMetadata record that Apache Kafka can leave behind, for
+// example after a failed offset reset. Starting from that record, a member must be assigned all
+// partitions. Share state that is in use must not be deleted or initialized again.
 func TestShareGroupContinuesFromEveryLedgerOfKafka(t *testing.T) {
 	of := func(topic string, partitions ...int32) []records.NamedPartitions {
 		return []records.NamedPartitions{{TopicID: idOf(topic), Name: "<UNKNOWN>", Partitions: partitions}}
@@ -136,7 +138,8 @@ func TestShareGroupContinuesFromEveryLedgerOfKafka(t *testing.T) {
 			w := newWorld()
 			w.setTopic("u", 1)
 			c.ledger.Group = "g"
-			w.log = append(w.log, records.Encode(&c.ledger)) // a reset creates a group without a record of its epoch
+			// Write no group epoch record. A group that was created by an offset reset has none.
+			w.log = append(w.log, records.Encode(&c.ledger))
 			w.elect()
 			w.finishWork(wantWork(t, w.shareBeat("a"), c.want))
 			w.finishWork(w.shareBeat("a"))
@@ -146,8 +149,8 @@ func TestShareGroupContinuesFromEveryLedgerOfKafka(t *testing.T) {
 	}
 }
 
-// Whatever happens between the growth of a topic and the next heartbeat, the new partitions start
-// at offset 0 and are assigned.
+// Partitions are added to a topic that a share group consumes. They must be initialized at offset 0
+// and assigned, even if a failover or another disturbance comes before the next heartbeat.
 func TestNewPartitionsGetState(t *testing.T) {
 	for name, between := range map[string]func(*world){
 		"nothing":  func(*world) {},
@@ -176,8 +179,9 @@ func TestNewPartitionsGetState(t *testing.T) {
 	}
 }
 
-// A first subscription starts where share.auto.offset.reset says, also after a partial failure, a
-// failover and growth.
+// When a share group first subscribes to a topic, all partitions start according to
+// share.auto.offset.reset. That must hold even if the initialization partly fails, the coordinator
+// fails over, or partitions are added meanwhile.
 func TestNewTopicStaysNewUntilAllPartitionsHaveState(t *testing.T) {
 	w := newWorld()
 	work := wantWork(t, w.shareBeat("a"), "initialize t/0 t/1")
@@ -202,7 +206,8 @@ func TestPartitionThatLostItsStateGetsItAgain(t *testing.T) {
 	check := wantWork(t, w.shareBeat("a"), "check t/0 t/1")
 	check.Missing = check.Check[1:]
 
-	// An answer from an earlier epoch may be about offsets that were deleted on purpose.
+	// A new member raises the group epoch before the answer "state is missing" arrives. That stale
+	// answer must be ignored, because the state may have been deleted on purpose.
 	w.shareBeat("b")
 	w.finishWork(check)
 	check.StateEpoch = wantWork(t, w.shareBeat("a"), "check t/0 t/1").StateEpoch
@@ -281,8 +286,10 @@ func TestHeartbeatLeavesTheLedgerAloneUnlessSomethingIsToDo(t *testing.T) {
 	}
 }
 
-// A recreated group repeats the epochs of its predecessor. State that the predecessor's check found
-// missing was deleted on purpose, so the result must not make the new group start at offset 0.
+// The coordinator asks whether a share group's partitions have stored state. Before the answer
+// "missing" arrives, the group is deleted and recreated, and reaches the same epoch again. The
+// stale answer must not make the new group start at offset 0, because the state was deleted on
+// purpose.
 func TestCheckOfADeletedGroupIsIgnored(t *testing.T) {
 	w := sharingWorld(2, "a")
 	w.elect()
@@ -303,8 +310,8 @@ func TestCheckOfADeletedGroupIsIgnored(t *testing.T) {
 	wantWork(t, w.shareBeat("a"), "check t/0 t/1")
 }
 
-// If the group forgot the topic, its next subscription would go on from the position that was not
-// deleted.
+// Deleting a share group's state fails for one partition of a topic. The deletion must be retried
+// before the topic is initialized again. Otherwise that partition would resume from its old offset.
 func TestDeletionThatFailsInPartIsRepeated(t *testing.T) {
 	w := sharingWorld(2, "a")
 	w.shareLeave("a")

@@ -50,8 +50,8 @@ func TestOnlyTheHolderMayAcknowledge(t *testing.T) {
 	})
 }
 
-// TestAcknowledgementWaitsForItsOwnWrite checks that a write that began earlier confirms nothing,
-// and that all acknowledgements that arrive during a write share the next one.
+// Acknowledgements arrive while a write to the share coordinator is in progress. They must not be
+// answered when that write completes. They are all stored together by the next write.
 func TestAcknowledgementWaitsForItsOwnWrite(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		before := f.coordinator.countWrites()
@@ -75,8 +75,8 @@ func TestAcknowledgementWaitsForItsOwnWrite(t *testing.T) {
 	})
 }
 
-// TestAcknowledgementOutlastsAChangeOfCoordinators checks that the write is repeated until it
-// succeeds, and that the locks stay.
+// The share coordinator is unavailable for a while. The write of an acknowledgement is retried
+// until it succeeds, and the consumer keeps its locks on the other records.
 func TestAcknowledgementOutlastsAChangeOfCoordinators(t *testing.T) {
 	for _, err := range []*kerr.Error{
 		kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.UnknownTopicOrPartition,
@@ -100,8 +100,8 @@ func TestAcknowledgementOutlastsAChangeOfCoordinators(t *testing.T) {
 	}
 }
 
-// TestUnstoredAcknowledgementIsNotConfirmed checks that it is not confirmed, and that its records
-// are delivered again.
+// If the share coordinator refuses to store an acknowledgement, the consumer gets an error, and the
+// records are delivered again.
 func TestUnstoredAcknowledgementIsNotConfirmed(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.InvalidRequest, kerr.UnknownServerError} {
 		t.Run(err.Message, func(t *testing.T) {
@@ -116,8 +116,8 @@ func TestUnstoredAcknowledgementIsNotConfirmed(t *testing.T) {
 	}
 }
 
-// TestLateWriteIsFenced checks that a write has the epochs that its state was loaded with, so that
-// it cannot change a newer state.
+// A new leader or an offset reset overtakes a write to the share coordinator. The write carries the
+// epochs from when its state was loaded, so the coordinator rejects it.
 func TestLateWriteIsFenced(t *testing.T) {
 	for name, overtake := range map[string]func(*fakeCoordinator){
 		"by a new leader": func(c *fakeCoordinator) { c.do(sharestate.Read, t0, sharestate.State{LeaderEpoch: 1}) },
@@ -137,8 +137,8 @@ func TestLateWriteIsFenced(t *testing.T) {
 	}
 }
 
-// TestAcknowledgementTimesOut checks that the wait ends with its context, and that the write goes
-// on.
+// If the context expires while an acknowledgement is being stored, the consumer gets
+// REQUEST_TIMED_OUT. The write still completes.
 func TestAcknowledgementTimesOut(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		writes := f.coordinator.hold(sharestate.Write)
@@ -189,8 +189,8 @@ func TestRenewalExtendsTheLock(t *testing.T) {
 	})
 }
 
-// TestDeliveriesEndAtTheLimit checks that releases, expiries and deliveries of an earlier leader
-// all count, and that the limit ends the deliveries.
+// A record's delivery count grows after a release and after a lock expiry, and survives a leader
+// change. Once the count reaches the delivery limit, the record is not delivered again.
 func TestDeliveriesEndAtTheLimit(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.MaxDeliveries = 3 })

@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// withQueue runs a test in which the consumer holds 0-3, and the queue has a leader. It gets the
-// log of the broker.
+// withQueue runs a test with a dead-letter topic that is led by the given broker. The consumer has
+// acquired offsets 0 to 3. The test also receives the broker's log output.
 func withQueue(t *testing.T, leader int32, test func(f *fixture, a *consumer, logged *kit.Buffer)) {
 	withBroker(t, func(f *fixture) {
 		logged := new(kit.Buffer)
@@ -38,7 +38,8 @@ func withQueue(t *testing.T, leader int32, test func(f *fixture, a *consumer, lo
 	})
 }
 
-// answerLetters makes the other broker answer each batch of letters with an error, or with nil.
+// answerLetters fakes the broker that leads the dead-letter topic. The given function returns that
+// broker's error for each produced batch, or nil for success.
 func (f *fixture) answerLetters(answer func(record.Batch) *kerr.Error) {
 	f.send = func(req kmsg.Request) (kmsg.Response, error) {
 		produce, ok := req.(*kmsg.ProduceRequest)
@@ -61,7 +62,7 @@ func (f *fixture) deleteQueue() {
 	f.publish(&metadata.RemoveTopicRecord{TopicID: topicID(queueTopic)})
 }
 
-// acknowledgeEach gives each record from offset 0 on its own type.
+// acknowledgeEach acknowledges the record at offset i with types[i].
 func (c *consumer) acknowledgeEach(types ...int8) {
 	c.f.t.Helper()
 	receipt := c.Acknowledge(t0, []flight.Ack{{First: 0, Last: int64(len(types) - 1), Types: types}})
@@ -77,8 +78,8 @@ func (f *fixture) wantLogged(logged *kit.Buffer, parts ...string) {
 	}
 }
 
-// TestImpossibleLettersAreGivenUp checks that no lasting refusal stops the partition, and that the
-// log has the offsets and the reason.
+// A dead-letter record cannot be written, for a permanent reason. The share partition must move on
+// without it, and the broker must log the offsets and the reason.
 func TestImpossibleLettersAreGivenUp(t *testing.T) {
 	cases := map[string]func(f *fixture){
 		"create the topic dlq.g":     (*fixture).deleteQueue,
@@ -111,8 +112,9 @@ func TestImpossibleLettersAreGivenUp(t *testing.T) {
 	}
 }
 
-// TestLettersWaitForAnACL checks that an operator has time to add an ACL, and has it again if the
-// ACL is lost later.
+// Writes to the dead-letter topic fail with TOPIC_AUTHORIZATION_FAILED. The broker keeps retrying
+// for a while, so that an operator can add the ACL. If the ACL is removed again later, the grace
+// period starts afresh.
 func TestLettersWaitForAnACL(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
 		var refusal atomic.Pointer[kerr.Error]
@@ -132,8 +134,9 @@ func TestLettersWaitForAnACL(t *testing.T) {
 	})
 }
 
-// TestPartitionWaitsOnceForAnACL checks that the wait has an end, and that later letters do not
-// stop the partition again.
+// If an ACL for the dead-letter topic is missing, the broker retries for a limited time, and then
+// skips the dead-letter records. Later ones are skipped at once, so they do not block the partition
+// again.
 func TestPartitionWaitsOnceForAnACL(t *testing.T) {
 	for reason, deny := range map[string]func(f *fixture){
 		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
@@ -159,8 +162,8 @@ func TestPartitionWaitsOnceForAnACL(t *testing.T) {
 	}
 }
 
-// TestLettersWaitForAnOutage checks that no record is given up while the queue is down, and that an
-// operator can end the wait.
+// While the dead-letter topic is unavailable, the broker keeps retrying and drops no record. An
+// operator can end the retries, for example by deleting that topic.
 func TestLettersWaitForAnOutage(t *testing.T) {
 	ends := map[*kerr.Error]func(f *fixture){
 		kerr.NotEnoughReplicas:     (*fixture).deleteQueue,
@@ -182,8 +185,8 @@ func TestLettersWaitForAnOutage(t *testing.T) {
 	}
 }
 
-// TestCompactionCannotRemoveLetters checks that a letter without a key gets one of its own in a
-// compacted topic, and is no tombstone.
+// If the dead-letter topic is compacted, a dead-letter record without a key gets a unique key. Its
+// value is not null, so that it is not a tombstone.
 func TestCompactionCannotRemoveLetters(t *testing.T) {
 	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.configureTopic(queueTopic, "cleanup.policy", "compact")
@@ -201,8 +204,9 @@ func TestCompactionCannotRemoveLetters(t *testing.T) {
 	})
 }
 
-// TestLettersShrinkUntilTheyFit checks that a leader which takes less than max.message.bytes gets
-// smaller batches, and letters without their copy.
+// The dead-letter topic rejects batches that are below max.message.bytes, because its segments are
+// tiny. The broker must retry with smaller batches. If a single record is still too large, it is
+// written without the original key and value.
 func TestLettersShrinkUntilTheyFit(t *testing.T) {
 	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.configureTopic(queueTopic, "internal.segment.bytes", "600")
@@ -225,8 +229,8 @@ func TestLettersShrinkUntilTheyFit(t *testing.T) {
 	})
 }
 
-// TestLettersFitARequest checks that a batch stays below what another broker reads from a
-// connection.
+// The dead-letter topic is led by another broker. Each batch that is sent there must stay within
+// that broker's maximum request size.
 func TestLettersFitARequest(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.set(func(s *Settings) { s.DeadLetterMaxBytes = 400 })
@@ -241,8 +245,8 @@ func TestLettersFitARequest(t *testing.T) {
 	})
 }
 
-// TestLetterIsNotTooOld checks that a topic which takes no timestamp from the past gets a letter
-// that takes time to arrive.
+// The dead-letter topic has message.timestamp.before.max.ms=0, and requests to it take 20 ms. The
+// dead-letter records must still be written, although the topic rejects past timestamps.
 func TestLetterIsNotTooOld(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
 		f.configureTopic(queueTopic, "message.timestamp.before.max.ms", "0")
@@ -260,8 +264,9 @@ func TestLetterIsNotTooOld(t *testing.T) {
 	})
 }
 
-// TestOnlyOffsetsThatHadARecordGetALetter checks which offsets get a letter if the log has no
-// record at them.
+// A range of offsets goes to the dead-letter topic, but the log has no record at some of them, for
+// example after compaction. Such an offset gets an empty dead-letter record only if a consumer
+// rejected it. A transaction marker never gets one.
 func TestOnlyOffsetsThatHadARecordGetALetter(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.useQueue()
@@ -295,8 +300,8 @@ func (f *fixture) appendValues(codec record.Codec, values ...string) {
 	f.must(err)
 }
 
-// withLargeBatch runs a test in which the consumer holds a compressed batch. It counts the letters
-// that the queue takes.
+// withLargeBatch runs a test in which the consumer has acquired one large compressed batch. The
+// test also receives a counter of the records written to the dead-letter topic.
 func withLargeBatch(t *testing.T, records int, test func(f *fixture, a *consumer, letters *atomic.Int64)) {
 	withBroker(t, func(f *fixture) {
 		f.useQueue()
@@ -323,8 +328,8 @@ func withLargeBatch(t *testing.T, records int, test func(f *fixture, a *consumer
 	})
 }
 
-// TestLargeBatchIsReadOnceForAllItsLetters checks that the batch is read once for all ranges in it,
-// and that their letters share batches.
+// A consumer rejects every second record of a large batch. The broker must read the batch from disk
+// only once, and must write the dead-letter records in batches, not one by one.
 func TestLargeBatchIsReadOnceForAllItsLetters(t *testing.T) {
 	records := kit.Size(8000, 100_000)
 	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {
@@ -333,7 +338,7 @@ func TestLargeBatchIsReadOnceForAllItsLetters(t *testing.T) {
 			types[i] = []int8{flight.Reject, flight.Accept}[i%2]
 		}
 		a.acknowledgeEach(types...)
-		time.Sleep(100 * time.Millisecond) // for 100 batches of letters
+		time.Sleep(100 * time.Millisecond) // enough to write 100 dead-letter batches
 		wantEqual(f, "the letters", letters.Load(), int64(records/2))
 		f.wantStored(fmt.Sprint("start ", records))
 		if reads := f.diskReads.Load(); reads > 10 {

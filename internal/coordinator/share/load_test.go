@@ -63,8 +63,8 @@ func TestNewPartitionStartsAtAutoOffsetReset(t *testing.T) {
 	}
 }
 
-// TestStartIsStoredBeforeAnyDelivery checks that no record is delivered from a start that the next
-// leader would not know.
+// A new share partition must persist its start offset before it delivers any record. Otherwise the
+// next leader could start at a different offset.
 func TestStartIsStoredBeforeAnyDelivery(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.Earliest = false })
@@ -82,8 +82,9 @@ func TestStartIsStoredBeforeAnyDelivery(t *testing.T) {
 	})
 }
 
-// TestNewLeaderDoesNotGuessTheLatestOffset checks that nothing is stored while the high watermark
-// may be too low, and that the consumer gets an error after which it retries.
+// A share group starts at the latest offset, but a new leader's high watermark may still be too
+// low. Until it is reliable, the leader must not store a start offset, and must return a retriable
+// error to the consumer.
 func TestNewLeaderDoesNotGuessTheLatestOffset(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.Earliest = false })
@@ -100,8 +101,8 @@ func TestNewLeaderDoesNotGuessTheLatestOffset(t *testing.T) {
 	})
 }
 
-// TestRefusedLoadIsReportedAndRetried checks the consumer's error for each refusal of the
-// coordinator, and that the next fetch tries again.
+// The share coordinator returns an error while a share partition is being loaded. The consumer must
+// get the corresponding error, and its next fetch must retry the load.
 func TestRefusedLoadIsReportedAndRetried(t *testing.T) {
 	for refusal, want := range map[*kerr.Error]error{
 		kerr.InvalidRequest:             kerr.UnknownTopicOrPartition,
@@ -123,8 +124,8 @@ func TestRefusedLoadIsReportedAndRetried(t *testing.T) {
 	}
 }
 
-// TestNewSessionSeesAReset checks that a partition in memory does not serve a new session from the
-// state before a reset of the offsets.
+// A share group's offsets are reset while the leader still has the old state in memory. A new share
+// session must be served from the state after the reset.
 func TestNewSessionSeesAReset(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 4)
@@ -136,7 +137,7 @@ func TestNewSessionSeesAReset(t *testing.T) {
 		b := f.join("b")
 		b.wantFetch("1-3#1")
 
-		// A reset to the same start forgets the delivery counts.
+		// Even a reset to the current start offset clears the delivery counts.
 		b.Close()
 		f.wantStored("start 1, 1-3#1 available")
 		f.coordinator.initialize(t0, 1)
@@ -155,8 +156,8 @@ func TestNewSessionSeesADeletion(t *testing.T) {
 	})
 }
 
-// TestResetBeyondTheEndWaitsForTheLog checks that a group waits without an error until the log
-// reaches its start.
+// A share group's start offset is reset to beyond the log end. Its fetches return no records and no
+// error until the log reaches that offset.
 func TestResetBeyondTheEndWaitsForTheLog(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.initialize(t0, 3)

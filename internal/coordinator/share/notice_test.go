@@ -21,8 +21,8 @@ func (c *fakeCoordinator) createAgain(stateEpoch int32, startOffset int64) {
 	c.do(sharestate.Initialize, t0, sharestate.State{StateEpoch: stateEpoch, StartOffset: startOffset})
 }
 
-// replacements are the ways in which the state of withOldState is replaced, and what the new state
-// delivers.
+// replacements lists ways to replace the state of a share partition in the coordinator. Each case
+// gives the expected stored state, and the expected result of the next fetch.
 var replacements = map[string]struct {
 	replace       func(*fakeCoordinator)
 	stored, fetch string
@@ -46,8 +46,8 @@ func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
 	})
 }
 
-// TestSessionThatStaysGetsTheNewState checks that the first fetch after a notice has nothing of the
-// old state.
+// A share session stays open while the share state is replaced. Once the leader has been notified,
+// the session's next fetch must be served from the new state.
 func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	for from, tell := range map[string]func(*fixture){
 		"this broker": func(f *fixture) { f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0}) },
@@ -71,8 +71,8 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	}
 }
 
-// TestNoticeDuringAFetchHidesTheOldState checks that a partition which a fetch has already found
-// ready delivers nothing of the old state.
+// A fetch has already found that a partition has records to deliver, when the leader is notified of
+// an offset reset. The fetch must not deliver records based on the old state.
 func TestNoticeDuringAFetchHidesTheOldState(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
 		a.Update([]ident.TopicIDPartition{t1}, nil)
@@ -92,8 +92,8 @@ func TestNoticeDuringAFetchHidesTheOldState(t *testing.T) {
 	})
 }
 
-// TestOldStateIsNotStoredWithoutANotice checks that a late acknowledgement is neither confirmed nor
-// stored.
+// The share state is replaced in the coordinator, and the leader is not notified. An
+// acknowledgement that is based on the old state must fail, and must not be stored.
 func TestOldStateIsNotStoredWithoutANotice(t *testing.T) {
 	for name, c := range replacements {
 		t.Run(name, func(t *testing.T) {
@@ -107,8 +107,9 @@ func TestOldStateIsNotStoredWithoutANotice(t *testing.T) {
 	}
 }
 
-// TestWaitingFetchFindsAResetWithoutANotice checks that a partition which stores nothing compares
-// its state once in idleTime.
+// A leader misses the notification of an offset reset, and has no write that the coordinator could
+// reject. It must still detect the reset, because it compares its state with the coordinator's once
+// per idleTime.
 func TestWaitingFetchFindsAResetWithoutANotice(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 3, nil)
@@ -127,7 +128,8 @@ func TestWaitingFetchFindsAResetWithoutANotice(t *testing.T) {
 	})
 }
 
-// TestNoticeOfADeletionFailsAWaitingFetch checks that a waiting fetch gets an error.
+// The state of a share partition is deleted while a fetch waits for records. When the leader is
+// notified, the fetch must fail with UNKNOWN_TOPIC_OR_PARTITION.
 func TestNoticeOfADeletionFailsAWaitingFetch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		poll := start(f, func() []Fetched { return a.fetch(time.Hour) })
@@ -138,7 +140,8 @@ func TestNoticeOfADeletionFailsAWaitingFetch(t *testing.T) {
 	})
 }
 
-// TestLateNoticeKeepsTheLocks checks that a notice alone drops nothing.
+// A leader is notified that its share state has changed, but the stored state is still the same.
+// The consumers must keep their record locks.
 func TestLateNoticeKeepsTheLocks(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
 		f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0})
@@ -147,8 +150,8 @@ func TestLateNoticeKeepsTheLocks(t *testing.T) {
 	})
 }
 
-// TestResetAtTheLocalCoordinatorNeedsNoNotice checks that a leader which is also the share
-// coordinator needs no notice.
+// If a partition's leader is also its share coordinator, it must see an offset reset without being
+// notified by another broker.
 func TestResetAtTheLocalCoordinatorNeedsNoNotice(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinateHere()
@@ -162,8 +165,9 @@ func TestResetAtTheLocalCoordinatorNeedsNoNotice(t *testing.T) {
 	})
 }
 
-// TestNoticesGoToTheLeaders checks that another broker gets one request for its partitions, and is
-// not awaited for long.
+// When share state is reset or deleted, the leaders of the partitions are notified. Another broker
+// gets a single request for all partitions that it leads. If it does not respond, the caller waits
+// only for noticeTimeout.
 func TestNoticesGoToTheLeaders(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.createTopic("u", elsewhere, here, elsewhere)

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// loggedMachine is a coordinator of one share partition that keeps its records, and checks their
-// size.
+// loggedMachine runs the share coordinator's state machine for one share partition. It keeps the
+// records that the machine writes, and checks their size.
 type loggedMachine struct {
 	t        *testing.T
 	key      Key
@@ -80,9 +80,11 @@ func alternating(n int) (batches []Batch) {
 	return batches
 }
 
-// TestStateOfAnySizeIsStored checks that no record exceeds max.message.bytes, that a failure during
-// the pruning loses nothing, and that the records after the pruning have the form of a snapshot
-// with updates.
+// A share partition's state is too large for one record. Before the log is pruned, the whole state
+// is written again. The test checks that:
+//   - No record exceeds max.message.bytes.
+//   - A crash in the middle of that rewrite loses nothing.
+//   - The rewritten state is one ShareSnapshot, followed by updates.
 func TestStateOfAnySizeIsStored(t *testing.T) {
 	for maxBytes, n := range map[int]int{420: 30, 1000: 300, 1 << 20: 60_000} {
 		l := newLoggedMachine(t, maxBytes)
@@ -111,8 +113,9 @@ func TestStateOfAnySizeIsStored(t *testing.T) {
 	}
 }
 
-// TestSplitSnapshotCompletesAnEarlierUpdate checks a log that the pruning has cut just before a
-// write. The write alone looks like a state of epoch 0, which the snapshot after it must complete.
+// The share state log has been pruned, so that it begins with an update, followed by a snapshot
+// that is split over several records. On its own, the update looks like a state of epoch 0. Loading
+// must add the batches of the snapshot to that state.
 func TestSplitSnapshotCompletesAnEarlierUpdate(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.load(nil)
@@ -127,8 +130,9 @@ func TestSplitSnapshotCompletesAnEarlierUpdate(t *testing.T) {
 	l.wantBatches("after the pruning", batches)
 }
 
-// TestTooSmallALimitFailsOnlyTheRequest checks that only the request fails: a record that the log
-// refuses would stop the whole coordinator.
+// If max.message.bytes is too small for any share state record, the request fails with
+// MESSAGE_TOO_LARGE. The record must not reach the log, because a failed append would stop the
+// whole coordinator.
 func TestTooSmallALimitFailsOnlyTheRequest(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.want(nil, Read, State{})
@@ -139,8 +143,8 @@ func TestTooSmallALimitFailsOnlyTheRequest(t *testing.T) {
 	l.wantBatches("after the refusals", nil)
 }
 
-// TestWriteNeedsARead checks that only a leader which has read the state may change it, also after
-// a pruning and a failover.
+// A partition leader may write the share state only after it has read that state. This must also
+// hold after the coordinator's log was pruned, and after a coordinator failover.
 func TestWriteNeedsARead(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	write := State{StateEpoch: 1, StartOffset: 5}
@@ -161,8 +165,8 @@ func TestWriteNeedsARead(t *testing.T) {
 	}
 }
 
-// TestAnswerOutlivesAWrite checks that a write does not change the batches of an answer that is
-// still on its way.
+// A write must not modify the batches that an earlier read returned, because the response to that
+// read may not have been sent yet.
 func TestAnswerOutlivesAWrite(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.want(nil, Read, State{})

@@ -8,8 +8,12 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Each story begins with a transaction that has written to t. Without a recovery or an unclean
-// election, the doubt comes from the trash.
+// A partition leader has an open transaction whose marker may be missing from its log, and asks the
+// coordinator for the outcome.
+//
+// Each case starts with a transaction that has written to topic "t", and then runs the listed
+// steps. By default the leader asks because the topic was deleted and restored from the trash. The
+// steps "recover" and "unclean" change the reason to a recovery or an unclean election.
 func TestRulingsFollowTheHistoryOfTheProducer(t *testing.T) {
 	for _, c := range []struct {
 		version int16
@@ -128,7 +132,8 @@ func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
 	}
 }
 
-// play returns the doubt about the first transaction of a story.
+// play runs the space-separated steps of a test case against the coordinator. It returns the
+// question that a partition leader would ask about the outcome of the first transaction.
 func (w endingWorld) play(version int16, story string) Doubt {
 	p := w.answered[w.init("a")].(initReply).producer
 	present := Stint{Topic: 1, Since: 3}
@@ -145,7 +150,7 @@ func (w endingWorld) play(version int16, story string) Doubt {
 				commit: step == "commit", version: version, newID: 500})].(endReply).producer
 		case "done":
 			w.submit(&markersWritten{markers: w.m.txns["a"].sent})
-		case "reported": // done, with the position of the marker
+		case "reported": // like "done", but with the log position of the marker
 			w.submit(&markersWritten{w.m.txns["a"].sent, []Position{end}})
 			end.Offset++
 		case "downgrade":
@@ -169,11 +174,11 @@ func (w endingWorld) play(version int16, story string) Doubt {
 		case "recreate":
 			present = Stint{Topic: 2}
 			end = Position{Topic: 2}
-		case "write": // the doubt is about these records
+		case "write": // produces records, and makes the leader ask about their transaction
 			d.First, d.Producer = end, p
 			end.Offset++
 			w.submit(&addPartitions{id: "a", producer: p, partitions: []ident.TopicPartition{d.Partition}, verifyOnly: true})
-		case "strip": // an older release has written the record
+		case "strip": // drop the last record's headers, as if an older release had written it
 			w.log[len(w.log)-1].Headers = nil
 		case "exhaust":
 			p.Epoch = math.MaxInt16 - 1

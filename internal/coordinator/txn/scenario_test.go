@@ -20,7 +20,8 @@ import (
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{world: newWorld()}
-		// In a file state_X the steps are independent: each starts with the same state.
+		// In files named state_*, the steps are independent: each starts from the same initial
+		// state.
 		each := strings.HasPrefix(filepath.Base(path), "state_")
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			a := args{t, d}
@@ -141,7 +142,9 @@ func (s *scenario) run(a args) string {
 		w.ask(func(newID int64) Event {
 			return &endTxn{id: id, producer: p, commit: a.d.Cmd == "commit", version: version, newID: newID}
 		})
-	case "written": // the markers that were sent for id, or equal ones
+	// Report that the markers sent for id were written. With "others", report a different Markers
+	// value for the same id.
+	case "written":
 		m := &Markers{TransactionalID: id}
 		if i := slices.IndexFunc(w.sent, func(m *Markers) bool { return m.TransactionalID == id }); i >= 0 && !a.has("others") {
 			m = w.sent[i]
@@ -180,8 +183,8 @@ func (s *scenario) run(a args) string {
 	return w.take() + s.state(id)
 }
 
-// given creates an initial state: transactional id a with producer 101, in a transaction with t-0
-// if one has started.
+// given brings the transactional id "a", with producer id 101, into the named state. If that state
+// involves a transaction, the transaction includes partition t-0.
 func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 	w := s.world
 	end := func(commit bool) {
@@ -224,7 +227,8 @@ func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 	}
 }
 
-// state returns the last line of a step.
+// state returns a one-line summary of a transactional id. It is printed after each step of a
+// scenario.
 func (s *scenario) state(id string) string {
 	t := s.world.m.txns[id]
 	if t == nil {

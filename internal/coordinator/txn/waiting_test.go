@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// endingWorld has the transactional id "a", whose transaction is committed but lacks its markers.
+// endingWorld is a coordinator in which the transactional id "a" is in PrepareCommit: the markers
+// are not written yet.
 type endingWorld struct {
 	*world
 	end *endTxn        // the request that ended the transaction

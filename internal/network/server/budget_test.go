@@ -39,7 +39,7 @@ func TestRequestsThatHoldMemoryGoFirst(t *testing.T) {
 	start("large", ctx, 50, false)
 	start("small", background, 5, false) // would fit, but others are first in the queue
 	start("first that holds some", background, 60, true)
-	next("first that holds some") // exceeds the limit
+	next("first that holds some") // granted although it exceeds the memory limit
 	start("second that holds some", background, 60, true)
 	cancel()
 	next("large gave up")
@@ -51,7 +51,8 @@ func TestRequestsThatHoldMemoryGoFirst(t *testing.T) {
 	b.release(105)
 	next("small")
 	start("larger than all", background, 500, false)
-	b.release(5) // no request holds memory, so the one that never fits is granted
+	// Once all memory is free, even a request larger than the whole budget is granted.
+	b.release(5)
 	next("larger than all")
 	b.release(500)
 	if b.used != 0 {

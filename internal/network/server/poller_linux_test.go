@@ -24,7 +24,8 @@ func (ts *testServer) awaitSuspended(readers int) {
 	})
 }
 
-// Idle connections have no goroutines. They are served again, and end when either side closes them.
+// The server keeps no goroutine for an idle connection. It must still serve the next request on
+// such a connection, and must clean up when either side closes it.
 func TestIdleConnectionsHaveNoGoroutines(t *testing.T) {
 	const count = 4 * maxIdleWorkers
 	ts := start(t, nil)
@@ -49,7 +50,8 @@ func TestIdleConnectionsHaveNoGoroutines(t *testing.T) {
 	clients[count-1].Ended()
 }
 
-// A busy connection gives up its goroutine after a pause, but not in the middle of a request.
+// When a busy connection becomes idle, the server releases its goroutine, unless a request has been
+// partly received.
 func TestBusyConnectionIsSuspendedAfterAPause(t *testing.T) {
 	t.Parallel()
 	ts := start(t, nil)
@@ -99,10 +101,11 @@ func listenTLS(t *testing.T) net.Listener {
 	return tls.NewListener(l, secure)
 }
 
-// A reader is not suspended while TLS holds whole requests, and half a record survives a
-// suspension.
+// The server suspends an idle connection by releasing its goroutine. It must not do so while the
+// TLS layer has complete requests buffered. A partly received TLS record must survive a suspension.
 func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
-	const requests, requestBytes = 20, 1 << 10 // the reader's buffer ends between two of them
+	// With this size, the server's read buffer ends exactly between two requests.
+	const requests, requestBytes = 20, 1 << 10
 	l := listenTLS(t)
 	ts := start(t, nil)
 	go func() { _ = ts.Serve("SSL", l) }()
@@ -123,8 +126,8 @@ func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
 	kit.Until(t, "the last request is served", func() bool { return ts.produced.Load() == requests })
 }
 
-// revocableListener hands the test the function that a revocation calls. The real check runs only
-// every ten seconds.
+// revocableListener gives the test the callback that runs when a connection's certificate is
+// revoked. So the test need not wait for the real revocation check, which runs every ten seconds.
 type revocableListener struct {
 	net.Listener
 	onRevoked chan func()
@@ -145,8 +148,8 @@ type revocableConn struct {
 
 func (c revocableConn) OnRevoked(closeConn func()) { c.onRevoked <- closeConn }
 
-// A revocation ends a suspended connection, and leaves neither its descriptor in the poller nor its
-// place in the limits.
+// The certificate of an idle connection, which has no goroutine, is revoked. The server must close
+// the connection, remove it from the poller, and stop counting it against the connection limits.
 func TestRevocationEndsASuspendedConnection(t *testing.T) {
 	l := revocableListener{listenTLS(t), make(chan func(), 1)}
 	ts := start(t, nil)

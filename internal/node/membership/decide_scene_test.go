@@ -21,8 +21,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The scenes of decide_test.go are made of these parts. This node is number 1 of cluster "ours",
-// with the directories /a and /b. Controller N listens at cN:9093.
+// This file has the building blocks for the test cases in decide_test.go. The node under test has
+// id 1, the cluster id "ours", and the log directories /a and /b. Controller N listens at cN:9093.
 
 // The properties of this node.
 const (
@@ -49,7 +49,7 @@ var (
 	errDisk     = &fs.PathError{Op: "open", Path: "meta.properties", Err: errors.New("input/output error")}
 )
 
-// change makes the facts of a scene.
+// change is one setup step of a test case. It modifies the Facts that the node sees at startup.
 type change func(*Facts)
 
 func scene(t *testing.T, properties string, changes []change) Facts {
@@ -79,7 +79,7 @@ func emptyDirectory(v *config.Values, path string) Directory {
 	return Directory{Path: filepath.ToSlash(path), ForLogs: slices.Contains(v.LogDirs(), path), ForMetadata: isMetadataDir}
 }
 
-// in changes one directory.
+// in returns a setup step that edits the log directory with the given path.
 func in(path string, edit func(*Directory)) change {
 	return func(f *Facts) { edit(f.Disks.first(func(d *Directory) bool { return d.Path == path })) }
 }
@@ -94,8 +94,8 @@ func formatted(f *Facts) {
 	}
 }
 
-// ranWith gives the node the directories of a clean stop in a static quorum: the metadata log in
-// /a, and topic orders in both.
+// ranWith sets up the log directories as if the node had run in a static quorum with these voters
+// and had stopped cleanly. The metadata log is in /a. The topic "orders" is in /a and /b.
 func ranWith(voters ...int32) change {
 	return func(f *Facts) {
 		formatted(f)
@@ -120,7 +120,7 @@ func ranWith(voters ...int32) change {
 	}
 }
 
-// logNames makes the quorum dynamic.
+// logNames stores the given voters in the metadata log, which makes the quorum dynamic (KIP-853).
 func logNames(voters ...int32) change {
 	return in("/a", func(d *Directory) {
 		for _, id := range voters {
@@ -156,13 +156,16 @@ func inBoth(edit func(*Directory)) change { return all(in("/a", edit), in("/b", 
 var (
 	withoutNodeState = inBoth(func(d *Directory) { d.State = nil })
 	withoutMeta      = inBoth(func(d *Directory) { d.Meta = nil })
-	// killed is a last run that ended with kill -9.
+	// killed makes both log directories look as if the node had been stopped with kill -9.
 	killed = inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch, d.State.Stopped = false, -1, false })
 )
 
-// answers says what controller id answers: "" if it is new, "ours" if it knows that cluster,
-// "ours+log" if it also has a log, and "ours+past" if it has partitions but no log. voters is its
-// controller.quorum.voters.
+// answers sets what the controller with the given id reports about itself. The voters argument is
+// its controller.quorum.voters. The text argument is one of:
+//   - "": it is a new node.
+//   - "ours": it belongs to the cluster with the id "ours".
+//   - "ours+log": it also has a metadata log.
+//   - "ours+past": it has partitions of that cluster, but no metadata log.
 func answers(id int32, text string, voters ...int32) change {
 	cluster, has, _ := strings.Cut(text, "+")
 	return answersAs(id, peer.Identity{
@@ -193,12 +196,13 @@ func calledBy(c Caller) change { return func(f *Facts) { f.Callers = append(f.Ca
 
 func zooKeeperHas(c zk.Cluster) change { return func(f *Facts) { f.ZooKeeper = &c } }
 
-// cluster is metadata with this broker and topic orders, which has a partition in each of its
-// directories.
+// cluster describes a metadata image that contains this broker and the topic "orders". The topic
+// has one partition in each of the broker's log directories.
 type cluster struct {
-	offset         int64
-	registration   KnownRegistration // zero: none
-	byOtherProgram bool              // Apache Kafka or an older version has registered
+	offset       int64
+	registration KnownRegistration // zero: none
+	// byOtherProgram means that Apache Kafka or an older gregor wrote the broker's registration.
+	byOtherProgram bool
 	host           string
 	nextProducerID int64
 	replicas       []int32 // nil: there is no topic
@@ -239,12 +243,14 @@ func clusterWith(edits []func(*cluster)) cluster {
 	return c
 }
 
-// current gives the node the metadata of its last run, after some edits.
+// current makes the node a member of the cluster "ours". The cluster's metadata is the same as in
+// the node's last run, except for the given edits.
 func current(edits ...func(*cluster)) change {
 	return func(f *Facts) { f.Joined, f.HadLeader, f.Metadata = "ours", true, clusterWith(edits).image() }
 }
 
-// copied gives a broker on ZooKeeper a copy of the metadata of its last run, after some edits.
+// copied gives a broker in ZooKeeper mode a local copy of the cluster's metadata. The copy is the
+// metadata of the broker's last run, with the given edits applied.
 func copied(edits ...func(*cluster)) change {
 	return func(f *Facts) { f.MetadataCopy = clusterWith(edits).image() }
 }
@@ -256,7 +262,8 @@ func elsewhere(c *cluster)  { c.host = "other" }
 
 func newCluster(c *cluster) { *c = cluster{offset: 5} }
 
-// ranByOther is a later run of Apache Kafka or of an older version.
+// ranByOther changes the metadata as if this broker had since been run with Apache Kafka or with an
+// older gregor.
 func ranByOther(c *cluster) {
 	ranAgain(c)
 	c.byOtherProgram = true

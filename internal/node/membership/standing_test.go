@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// standingScene is broker 1, which leads a partition alone, with its controller and with broker 2,
-// which takes it for fenced.
+// standingScene is a fixture for broker 1, which leads a partition on its own. It fakes the
+// controller, and a broker 2 whose metadata shows broker 1 as fenced.
 type standingScene struct {
 	*Registration
 	stalled     atomic.Pointer[Stall]

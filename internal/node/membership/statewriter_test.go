@@ -24,8 +24,8 @@ func surveyOf(t *testing.T, disk vfs.FS) Disks {
 	return SurveyDisks(disk, values(t, map[string]string{"log.dirs": "/a"}))
 }
 
-// startStateWriter returns the state writer of a broker that has opened /a. Each has the same
-// process id, as in a container.
+// startStateWriter returns the writer of gregor-node.json for a broker that has opened the log
+// directory /a. Every call uses the same process id, like a broker that restarts in a container.
 func startStateWriter(t *testing.T, disk vfs.FS) *stateWriter {
 	t.Helper()
 	m := &Member{
@@ -42,7 +42,8 @@ func startStateWriter(t *testing.T, disk vfs.FS) *stateWriter {
 	return k
 }
 
-// killedBroker returns the disk of a broker that was killed in lastRun.
+// killedBroker returns the disk of a broker that registered with the controller and was then
+// killed.
 func killedBroker(t *testing.T) *vfstest.Mem {
 	t.Helper()
 	disk := vfstest.NewMem(time.Now)
@@ -77,8 +78,9 @@ func TestRegistrationOnAFullDiskMakesNoOlderCopy(t *testing.T) {
 	}
 }
 
-// A slow controller may commit a registration after the broker has been restarted, and has stored
-// its next incarnation.
+// A slow controller commits a registration after the broker has already restarted with a new
+// incarnation id. The broker must still recognize that registration as its own. Otherwise it would
+// conclude that its log directory was restored from an older backup.
 func TestLateRegistrationMakesNoOlderCopy(t *testing.T) {
 	disk := killedBroker(t)
 	for _, incarnation := range []ID{{95}, {96}, {97}} {

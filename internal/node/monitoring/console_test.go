@@ -13,7 +13,8 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// newListener returns a Listener of a broker with these settings, whose other listeners are open.
+// newListener opens the Kafka listeners of a broker with the given properties, and returns its
+// monitoring Listener.
 func newListener(t *testing.T, props map[string]string) *Listener {
 	t.Helper()
 	v, _, err := config.ParseBroker(props)

@@ -20,7 +20,8 @@ func writeFile(t *testing.T, text string) string {
 	return filepath.ToSlash(file)
 }
 
-// moved returns broker 1 with some lines of properties, and its properties as the only voter.
+// moved converts the properties of ZooKeeper broker 1 for a KRaft quorum in which it is the only
+// voter. The lines are the original properties. It returns the node and the converted properties.
 func moved(t *testing.T, lines ...string) (*node, map[string]string) {
 	t.Helper()
 	n, err := readNode(writeFile(t, "zookeeper.connect=localhost\r\n"+strings.Join(lines, "\r\n")), Options{})

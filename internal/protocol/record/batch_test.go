@@ -11,7 +11,8 @@ import (
 
 var codecs = []Codec{None, Gzip, Snappy, LZ4, Zstd}
 
-// collect copies the records, whose bytes live only one step.
+// collect returns deep copies of the records, because their bytes are valid only until the next
+// iteration.
 func collect(t testing.TB, seq func(func(Record, error) bool)) []Record {
 	t.Helper()
 	var out []Record

@@ -26,14 +26,14 @@ func message(magic int8, offset int64, attributes byte, timestamp int64, key, va
 	return sealed(m)
 }
 
-// sealed puts length and checksum right.
+// sealed fills in the length and the CRC of a message.
 func sealed(m Message) Message {
 	binary.BigEndian.PutUint32(m[lengthAt:], uint32(len(m)-LogOverhead))
 	binary.BigEndian.PutUint32(m[messageCRCAt:], m.ComputeCRC())
 	return m
 }
 
-// wrapper compresses messages into one.
+// wrapper returns a legacy wrapper message, whose value is the compressed inner messages.
 func wrapper(t *testing.T, magic int8, offset int64, attributes byte, timestamp int64, c Codec, inner ...Message) Message {
 	t.Helper()
 	payload, err := compress(nil, c, 0, bytes.Join(asBytes(inner), nil))
@@ -62,7 +62,8 @@ func TestMessageOffsetsAndTimestamps(t *testing.T) {
 			t.Errorf("%s: the broker stamped 99, not %d", r.Key, r.Timestamp)
 		}
 	}
-	// What a compacted log holds: only some of the offsets, relative to the first that was written.
+	// Compaction leaves gaps in a wrapper message. The inner offsets stay relative to the wrapper's
+	// original first message.
 	c := message(1, 4, 0, 30, []byte("c"), nil)
 	if got := collect(t, records(wrapper(t, 1, 104, 0, 30, LZ4, b, c))); got[0].Offset != 101 || got[1].Offset != 104 {
 		t.Errorf("offsets %d, %d", got[0].Offset, got[1].Offset)
@@ -94,7 +95,7 @@ func readSet(set []byte) (all []Record, err error) {
 	return all, nil
 }
 
-// records is Messages without the messages.
+// records iterates over m.Messages, and yields only the Record of each.
 func records(m Message) func(func(Record, error) bool) {
 	return func(yield func(Record, error) bool) {
 		for o, err := range m.Messages() {
@@ -139,7 +140,7 @@ func TestInvalidMessageSetsAreRefused(t *testing.T) {
 	}
 }
 
-// A wrapper that opens to more than the limit is refused.
+// A compressed legacy message is refused if it decompresses to more than the size limit.
 func TestAnOversizedMessageSetIsRefused(t *testing.T) {
 	skipUnderRace(t)
 	payload, err := compress(nil, Gzip, 0, make([]byte, maxMessageSetBytes+1))

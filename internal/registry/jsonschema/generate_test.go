@@ -234,7 +234,8 @@ func (g generator) value(typeName string, depth int) any {
 	return g.document(object{"type": typeName}, depth)
 }
 
-// document takes hints from a schema, so it often fits.
+// document generates a random JSON value. It loosely follows the schema in hints, so that the value
+// is often valid under that schema.
 func (g generator) document(hints any, depth int) any {
 	s, _ := hints.(object)
 	if values, ok := s["enum"].([]any); ok && g.IntN(4) > 0 {

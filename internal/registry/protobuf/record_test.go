@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Two records in a row are one record, so this also tests merging: of messages, of maps and of
-// oneofs.
+// Protobuf decodes two concatenated messages as one merged message. The test concatenates two, so
+// it also covers the merging of nested messages, maps and oneofs.
 func TestRandomRecordsMeanWhatTheyMeanToTheLibrary(t *testing.T) {
 	p, d := mustParse(t, allKinds), firstMessage(t, allKinds)
 	rapid.Check(t, func(t *rapid.T) {
@@ -129,7 +129,9 @@ func TestIndexesChooseTheMessage(t *testing.T) {
 			check(t, err)
 			wantEqual(t, "the indexes of "+name, fmt.Sprint(indexes), want)
 		}
-		for _, indexes := range [][]int{{1, 0}, {1, 1}} { // without and with the entry of the map
+		// B.C is nested message 0 or 1 of B, depending on whether the map's implicit entry type is
+		// counted. Both indexes must work.
+		for _, indexes := range [][]int{{1, 0}, {1, 1}} {
 			json, err := p.Decode(nil, indexes)
 			check(t, err)
 			wantEqual(t, fmt.Sprint(indexes), string(json), `{"c":false}`)

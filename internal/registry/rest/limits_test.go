@@ -79,7 +79,8 @@ func TestChainsAndCyclesOfReferencesEnd(t *testing.T) {
 		POST /subjects/c/versions {"schema":"[\"F0\"]"`+referringTo("s100")+`} -> 422 {"error_code":42209}`)
 }
 
-// crowded has n versions in the subject "long", and id 1 in n more subjects.
+// crowded returns a store in which the subject "long" has n versions. Another n subjects each use
+// the schema with id 1.
 func crowded(t testing.TB, n int) *registrytest.Store {
 	var records []subjects.Record
 	for i := 1; i <= n; i++ {

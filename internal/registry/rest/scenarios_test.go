@@ -39,8 +39,8 @@ func send(api http.Handler, method, path, body string) *httptest.ResponseRecorde
 	return w
 }
 
-// foreign returns the record of a version as Karapace spells it. more has further fields of the
-// value.
+// foreign returns the _schemas record of a schema version, formatted as Karapace writes it. The
+// last argument holds extra JSON fields for the record's value.
 func foreign(subject string, version, id int, text, more string) subjects.Record {
 	return subjects.Record{
 		Key:   fmt.Appendf(nil, `{"subject": %q, "version": %d, "magic": 1, "keytype": "SCHEMA"}`, subject, version),

@@ -117,7 +117,9 @@ func TestSlowDecisionGivesUpItsTurn(t *testing.T) {
 		calls := 0
 		state, err := b.Write(b.limited(), func(s *subjects.State) (subjects.Decision, error) {
 			calls++
-			if calls <= 2 { // the second call has the turn, and lasts until another write has passed it
+			// Let another write overtake each of the first two attempts. During the second attempt,
+			// other writes should wait for this one, but they must not wait forever.
+			if calls <= 2 {
 				b.mustRegister(fmt.Sprint("other", calls), calls+1)
 			}
 			return subjects.Decision{Records: []subjects.Record{schemaRecord("slow", s.Counts().Versions+1)}}, nil

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A flush that has fallen far behind the rolls does not sync one file after the other, because a
-// stop waits for that flush.
+// If many rolled segments are waiting to be flushed, they are synced concurrently. Syncing them one
+// by one would delay a shutdown, which waits for the flush.
 func TestBacklogOfSegmentsIsSyncedTogether(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const segments, syncTime = 500, 10 * time.Millisecond

@@ -13,8 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Retention is slow to rename a segment that was never synced. Whenever the flush returns, its
-// records survive a power failure.
+// Retention is deleting a segment that was never synced, and the rename of its file blocks. A flush
+// runs meanwhile. Once the flush has returned, the flushed records must survive a power failure.
 func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)

@@ -19,12 +19,13 @@ func TestLocalRetentionDeletesOnlyWhatIsCopied(t *testing.T) {
 	n.retain()
 	n.wantStarts(0, 0)
 
-	n.l.SetCopied(6, 1)  // another lineage
-	n.l.SetCopied(12, 5) // not committed here
+	n.l.SetCopied(6, 1)  // the leader epoch does not match the local log
+	n.l.SetCopied(12, 5) // this replica does not know these records to be committed
 	n.retain()
 	n.wantStarts(0, 0)
 
-	n.l.SetCopied(5, 2) // the leader's segments end elsewhere
+	// Offset 5 is inside a local segment, because the leader's segments have different boundaries.
+	n.l.SetCopied(5, 2)
 	n.retain()
 	n.wantStarts(0, 4)
 	n.wantEpochs(filledEpochs)
@@ -83,7 +84,8 @@ func TestWithoutCopyingTheTotalRetentionGoesFromTheStartOfTheLog(t *testing.T) {
 
 	n.clock.Ms += cfg.RetentionMs + 9
 	n.retain()
-	n.wantStarts(0, 4) // the remote records may be younger
+	// Nothing is deleted, because the preceding records in the remote store may not have expired.
+	n.wantStarts(0, 4)
 
 	_, err := n.l.DeleteRecordsBefore(4)
 	n.must(err)
@@ -98,7 +100,7 @@ func TestCopiedIsForgottenWhenTieringIsSwitchedOffAndOn(t *testing.T) {
 	n := newTieredNode(t).fill()
 	n.l.SetCopied(8, 3)
 	n.l.SetConfig(tieredConfig(switchedOff))
-	n.l.SetCopied(8, 3) // a task that has not heard of it
+	n.l.SetCopied(8, 3) // a late report from an upload task that missed the config change
 	n.l.SetConfig(tieredConfig())
 	n.retain()
 	n.wantStarts(0, 0)
@@ -128,7 +130,9 @@ func TestLocalRetentionFreesAFullDisk(t *testing.T) {
 	n.wantEpochs(filledEpochs)
 }
 
-// Only the snapshot at the local start knows of a transaction that began in the remote part.
+// An aborted transaction begins in records that are now only in the remote store. Only the producer
+// snapshot at the local log start records its first offset. The log must still report that offset
+// after the producer snapshots are lost.
 func TestAbortOfRemoteRecordsOutlastsLostSnapshots(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	n.stop()
@@ -158,7 +162,8 @@ func TestLostTransactionIndexIsRebuiltWithoutSnapshots(t *testing.T) {
 	}
 }
 
-// A change of the broker's log.cleanup.policy gives a topic both, although its own settings cannot.
+// A topic config cannot combine compaction with tiered storage, but a change of the broker's
+// log.cleanup.policy can. Such a log must not be compacted, and must report a health problem.
 func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	_, err := n.l.AppendMarker(log.Marker{ProducerID: 7}, 5)
@@ -173,8 +178,9 @@ func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 	}
 }
 
-// Local retention syncs files between its decision and the deletion, and holds no lock that keeps
-// the settings.
+// Local retention chooses the segments to delete, syncs some files, and then deletes the segments.
+// During the sync, the retention config or the range of uploaded offsets can change. Retention must
+// notice such a change, and keep the segments.
 func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
 	for name, change := range map[string]func(*log.Log){
 		"of the settings": func(l *log.Log) {
@@ -239,7 +245,7 @@ func TestIdleSegmentIsRolledByTheClockAlsoAfterARestart(t *testing.T) {
 		restart bool
 	}{{0, false}, {-3_000_000, false}, {3_000_000, false}, {0, true}, {3_000_000, true}} {
 		n := newTieredNode(t)
-		n.clock.Ms += 5000 // the time of an empty segment does not count
+		n.clock.Ms += 5000 // time before the first append does not count toward the segment's age
 		_, err := n.l.AppendLeader(logtest.BatchAt(n.clock.Ms+c.aheadMs, "only"), 0, log.Client)
 		n.must(err)
 		if c.restart {

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// The positions of the latest batches are known from their appends.
+// A segment remembers the file positions of its most recently appended batches. So a read near the
+// log end locates its batches without reading any file.
 func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 	f := newFixture(t)
 	fault := f.faulty()
@@ -28,15 +29,16 @@ func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 	for _, c := range []struct {
 		offset, limit int64
 		maxBytes      int
-		batches       int // of two digits
+		batches       int // the expected number of batches, all of the same size
 		looks         bool
 	}{
-		{n - 1, n, 1 << 20, 1, false},                                // a consumer that keeps up
-		{n - recentBatches, n, 1 << 20, recentBatches, false},        // one that does not quite
-		{n - 10, n - 4, 1 << 20, 6, false},                           // up to a high watermark below the end
-		{n - 10, n, 3*size + 1, 3, false},                            // the room is used up
-		{n - 10, n, 1, 1, false},                                     // the first batch in any case
-		{n - recentBatches - 1, n, 1 << 20, recentBatches + 1, true}, // too old
+		{n - 1, n, 1 << 20, 1, false},                         // a consumer that keeps up
+		{n - recentBatches, n, 1 << 20, recentBatches, false}, // a consumer that lags slightly
+		{n - 10, n - 4, 1 << 20, 6, false},                    // up to a high watermark below the end
+		{n - 10, n, 3*size + 1, 3, false},                     // only three batches fit into maxBytes
+		{n - 10, n, 1, 1, false},                              // the first batch is returned even if it exceeds maxBytes
+		// The position of the first batch is no longer cached, so the file must be read.
+		{n - recentBatches - 1, n, 1 << 20, recentBatches + 1, true},
 		{20, n, 1 << 20, n - 20, true},
 	} {
 		reads = 0
@@ -52,7 +54,7 @@ func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 		}
 		s.Close()
 	}
-	// What was cut off is not there any more, and what is written in its place is.
+	// After a truncation, reads must not see the removed batches, and must see newly appended ones.
 	if err := l.TruncateTo(n - 5); err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +65,7 @@ func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 	}
 	f.append(l, logtest.Batch("another"))
 	f.expect(l, n-6, fmt.Sprintf("%d:%d", n-6, n-6), fmt.Sprintf("%d:another", n-5))
-	// A segment that is rolled is looked for as every other.
+	// After a roll, a read must still find the last batch of the previous segment.
 	if err := l.Roll(); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// sizes are of a segment's file, and of what is written in it.
+// sizes returns the size of a segment file with its zero padding, and the size of the log's
+// batches.
 func sizes(t *testing.T, f *fixture, base int64, l *Log) (file, written int64) {
 	t.Helper()
 	info, err := f.fs.Stat(logfile.SegmentPath(f.opts.Dir, base, logfile.LogSuffix))
@@ -24,8 +25,8 @@ func sizes(t *testing.T, f *fixture, base int64, l *Log) (file, written int64) {
 	return info.Size(), l.Size()
 }
 
-// Small appends that are flushed are written over zeros: one write of the file's size serves many
-// of them.
+// With flush.messages=1, the segment file is extended with zeros in advance, and small appends
+// overwrite them. So most fsyncs do not have to persist a new file size.
 func TestFlushedAppendsOverwriteZeros(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.FlushMessages = 1
@@ -69,7 +70,8 @@ func TestUnflushedAppendsWriteNoZeros(t *testing.T) {
 	}
 }
 
-// After a crash, recovery removes the zeros without a warning.
+// A segment file is padded with zeros after its last batch. After a crash, recovery truncates the
+// padding without logging a warning.
 func TestRecoveryRemovesZerosSilently(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
@@ -95,8 +97,9 @@ func TestRecoveryRemovesZerosSilently(t *testing.T) {
 	}
 }
 
-// Zeros that a recovery cut off, and that a power failure brings back when the segment was just
-// rolled, are not taken for damage of what was flushed.
+// Recovery truncates the zero padding at the end of a segment. The power fails right after the
+// segment is rolled, which undoes the truncation. The next recovery must not mistake the zeros for
+// corruption of flushed data.
 func TestZerosThatReappearAreNotDamage(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
@@ -132,7 +135,8 @@ func TestZerosThatReappearAreNotDamage(t *testing.T) {
 	after.expect(after.open(), 0, "0:a")
 }
 
-// A disk that has room for the records and not for zeros takes the records.
+// The disk has room for the records, but not for the zero padding that normally follows them. The
+// appends must still succeed.
 func TestAppendSucceedsWithoutRoomForZeros(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)

@@ -191,7 +191,8 @@ func TestOnlyOldUploadsOfThePrefixAreRemovedFromADirectory(t *testing.T) {
 	}
 }
 
-// hangingFS is a network file system whose server is away until back is closed.
+// hangingFS imitates a network file system whose server is unreachable. Calls block until the back
+// channel is closed.
 type hangingFS struct {
 	vfs.FS
 	back chan struct{}

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// transactionWorld has an open transaction of producer 1 in t.
+// transactionWorld returns a cluster in which producer 1 has an open transaction on topic "t".
 func transactionWorld(t *testing.T) *world {
 	w := worldWithDirs(t, 1)
 	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
@@ -18,7 +18,8 @@ func transactionWorld(t *testing.T) *world {
 	return w
 }
 
-// recoveredWorld has had that transaction since before a recovery.
+// recoveredWorld returns a cluster in which producer 1 has an open transaction on topic "t". The
+// cluster's metadata was recovered after that transaction began.
 func recoveredWorld(t *testing.T) *world {
 	w := transactionWorld(t)
 	r := w.truth.Partition("t", 0).Record(id("t"), 0)
@@ -33,7 +34,7 @@ func (w *world) doubts(topic string) map[int64]*Doubt {
 
 func TestNothingJoinsATransactionThatIsInDoubt(t *testing.T) {
 	w := recoveredWorld(t)
-	w.electFirst() // each leader has the doubt
+	w.electFirst() // the transaction's outcome is still unknown in a new leader epoch
 	p := w.partition(1, "t")
 	wantRefused := func(producerID int64, want bool) {
 		t.Helper()
@@ -112,7 +113,9 @@ func TestADoubtOutlastsTheTrash(t *testing.T) {
 func wantDoubtAfterTrash(t *testing.T, w *world) {
 	for range 2 {
 		w.deleteIntoTrash()
-		w.storeEnd(metadata.TxnEnd{ProducerID: 1, Commit: true}) // it may be that of a later transaction
+		// This commit does not resolve the open transaction, because it may belong to a later
+		// transaction of the same producer.
+		w.storeEnd(metadata.TxnEnd{ProducerID: 1, Commit: true})
 		w.restoreAs("t")
 		w.electFirst()
 		if w.doubts("t")[1] == nil {

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// With flush.messages=1 nobody is answered before the disk has the records: neither acks=1 nor, on
-// the only replica, acks=all. A change of the leader waits until what was written is the log's end.
+// With flush.messages=1, a produce request is answered only after the fsync. That holds for acks=1,
+// and for acks=all with a single replica. A leader change waits until all records that were already
+// written are synced and included in the log end offset.
 func TestAcksWaitForTheDisk(t *testing.T) {
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
 	f := openFixtureOn(t, &vfs.Fault{FS: vfs.OS{}, Hook: func(op vfs.Op, name string) error {
@@ -45,17 +46,20 @@ func TestAcksWaitForTheDisk(t *testing.T) {
 	put(AcksAll)
 	put(AcksLeader)
 	gate <- struct{}{}
-	<-entered // the second fsync begins when the first one's appends are answered
+	// Wait for the second fsync. By then, the appends covered by the first fsync have been
+	// answered.
+	<-entered
 	if len(answers) != 1 || <-answers != "one" || p.Log().EndOffset() != 1 {
 		t.Fatalf("after the first fsync %d more are answered, and the end is %d", len(answers), p.Log().EndOffset())
 	}
-	close(gate) // and no fsync waits any more
+	close(gate) // unblock all further fsyncs
 	f.publish(&metadata.PartitionChangeRecord{
 		TopicID: id("t"), Leader: 2, LeaderRecoveryState: -1, Replicas: []int32{node, 2}, ISR: []int32{2},
 	})
 	if end := p.Log().EndOffset(); end != 3 {
 		t.Fatalf("the leader resigned with its log's end at %d, and 3 records written", end)
 	}
-	<-answers // or told that this broker leads no more
+	// The two remaining appends must be answered, with success or with a not-leader error.
+	<-answers
 	<-answers
 }

@@ -34,8 +34,9 @@ func (d *manyDirs) wantMoved(p *Partition) {
 	}
 }
 
-// A follower may truncate its log and fetch other records after the mover has compared the two
-// logs, and before it reads.
+// A replica is being moved to another log directory. The source log is truncated and gets different
+// records, just after it was compared with the future log. The future log must not keep the
+// truncated records.
 func TestCopyDoesNotContinueTruncatedRecords(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -54,8 +55,9 @@ func TestCopyDoesNotContinueTruncatedRecords(t *testing.T) {
 	})
 }
 
-// While the disk of a copy was away, compaction may have removed records that the copy has, and the
-// tombstones that delete them.
+// An interrupted move of a compacted log to another directory must start from scratch. While the
+// target disk was offline, compaction may have removed both a record and its tombstone from the
+// source. The future log would then keep the deleted record forever.
 func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -72,8 +74,9 @@ func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
 	})
 }
 
-// The metadata keeps the old directory of a lost replica until a leader has answered: see
-// report_filling.go.
+// A replica has lost its log, and its empty replacement is moved to another log directory. The
+// broker must not report the new directory before a leader has answered a fetch. Until then, the
+// old directory in the metadata is how a restarted broker knows of the loss.
 func TestMoveOfAnUnansweredRefillIsNotReported(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

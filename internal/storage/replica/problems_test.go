@@ -128,7 +128,8 @@ func TestRejectedDirectoriesAreAProblem(t *testing.T) {
 	})
 }
 
-// runFor lets time pass for all brokers, and for the age of problems.
+// runFor advances two clocks, one second at a time: the brokers' fake clock, and time.Now, which
+// determines how long a health problem has lasted.
 func (w *world) runFor(seconds int, eachSecond func()) {
 	for range seconds {
 		time.Sleep(time.Second)

@@ -42,8 +42,9 @@ func TestRecordsAreReplicated(t *testing.T) {
 	w.isr("t", 1, 2, 3)
 }
 
-// A coordinator whose epoch is over does not take the commit of what another leader wrote for its
-// own.
+// A coordinator appends a record and then loses the leadership. The new leader commits different
+// records at the same offsets. The old coordinator must not conclude that its own record was
+// committed.
 func TestCommittedIsBoundToTheEpoch(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -66,8 +67,8 @@ func TestCommittedIsBoundToTheEpoch(t *testing.T) {
 	}
 }
 
-// After a failover the new leader knows the producers of what it fetched: a batch sent again is
-// answered with the offset it got the first time.
+// A follower builds producer state from the batches that it replicates. After it becomes leader, it
+// recognizes a retried batch as a duplicate, and returns the original offset.
 func TestIdempotentProducerSurvivesFailover(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -97,8 +98,8 @@ func TestIdempotentProducerSurvivesFailover(t *testing.T) {
 	}
 }
 
-// A follower that lags leaves the ISR, what waits for it is acknowledged, and it comes back when it
-// has caught up.
+// A lagging follower is removed from the ISR, which completes the acks=all requests that were
+// waiting for it. The follower rejoins the ISR once it has caught up.
 func TestISRShrinksAndGrows(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)
@@ -128,19 +129,22 @@ func TestISRShrinksAndGrows(t *testing.T) {
 	w.brokers[1].manager.Tick()
 	w.clock = w.clock.Add(20 * time.Second)
 	w.brokers[1].manager.Tick()
-	w.isr("t", 1, 2, 3) // they have the time of a lag to fetch it
+	w.isr("t", 1, 2, 3) // the followers get replica.lag.time.max.ms to fetch the new record
 }
 
-// While a change of the ISR is under way, or its answer is lost, those of both ISRs count: the
-// controller may make any of them the next leader.
+// The leader has proposed a new ISR, and the controller's response is pending or lost. The high
+// watermark must wait for the members of both the old and the proposed ISR, because the controller
+// may elect any of them as the next leader.
 func TestHighWatermarkWaitsForTheProposedISRToo(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
-	w.publish(elect("t", 1, 1)) // 2 is outside
+	w.publish(elect("t", 1, 1)) // broker 2 is not in the ISR
 	w.produce(1, "t", AcksLeader, nil, "a")
 	w.alterLost = true
 	w.fetch(2, 1)
-	w.fetch(2, 1) // caught up: the ISR is to grow; the change is made, and the leader does not learn it
+	// Broker 2 has caught up, so the leader asks to add it to the ISR. The controller applies the
+	// change, but its response is lost.
+	w.fetch(2, 1)
 	w.isr("t", 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "b")
 	if hw := w.partition(1, "t").Log().HighWatermark(); hw != 1 {
@@ -154,7 +158,8 @@ func TestHighWatermarkWaitsForTheProposedISRToo(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// Whatever the controller answers, the leader finds its way to the ISR that is due.
+// An AlterPartition request fails in various ways. Once the cause is gone, the leader must still
+// arrive at the correct ISR.
 func TestISRConvergesAfterRefusedChanges(t *testing.T) {
 	for _, tc := range []struct {
 		what string
@@ -194,8 +199,8 @@ func TestISRConvergesAfterRefusedChanges(t *testing.T) {
 	}
 }
 
-// Ticks leave a leader alone while its missing follower is fenced, but it still notices what
-// changes in the metadata.
+// The periodic ISR check skips a partition whose only out-of-sync follower is fenced. The leader
+// must still react to metadata changes, such as a lower min.insync.replicas.
 func TestFencedFollowerIsNotWatched(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -251,7 +256,8 @@ func TestDeleteRecordsReachesFollowers(t *testing.T) {
 	}
 	w.same("t", []string{"c@0"}, 1, 2, 3)
 
-	// A follower that is down does not hold it up; it follows when it is back.
+	// DeleteRecords does not wait for a follower that is down. That follower advances its log start
+	// offset when it returns.
 	w.brokers[3].kill()
 	w.fence(3)
 	w.deliver(1, 2)
@@ -267,8 +273,8 @@ func TestDeleteRecordsReachesFollowers(t *testing.T) {
 	w.same("t", nil, 1, 2, 3)
 }
 
-// With flush.messages=1 a follower's position counts only what is on its disk: an acknowledged
-// record survives the power failure of all.
+// With flush.messages=1, a follower's fetch offset covers only records that it has synced to disk.
+// So an acknowledged record survives even if all replicas lose power.
 func TestFollowersFlushBeforeTheyCount(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	value := "1"

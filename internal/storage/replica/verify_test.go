@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// transactions appends for producers and answers for their coordinator when the test says so.
+// transactions is a fixture that appends transactional batches. It also fakes the transaction
+// coordinator, whose answers are held until the test releases them.
 type transactions struct {
 	*fixture
 	asked    []Verification
@@ -41,7 +42,7 @@ func txnBatch(producer int64, epoch int16, sequence int32) record.Batch {
 	return b.Build()
 }
 
-// produce sends a batch to each topic and notes what becomes of it.
+// produce sends a transactional batch to each topic, and records each result in x.appended.
 func (x *transactions) produce(epoch int16, sequence int32, topics ...string) {
 	var batches []Opening
 	for _, topic := range topics {
@@ -89,7 +90,7 @@ func TestAppendsWaitForTheCoordinatorInOrder(t *testing.T) {
 	}
 	x.answers[0](nil)
 	x.want("a 0: written", "a 1: written", "b 0: written")
-	x.produce(0, 2, "a") // open: nobody is asked
+	x.produce(0, 2, "a") // the transaction is open, so no verification is needed
 	x.want("a 2: written")
 	if len(x.asked) != 1 {
 		t.Fatalf("%+v", x.asked)
@@ -106,18 +107,19 @@ func TestCoordinatorRefusesOnePartition(t *testing.T) {
 	x.produce(0, 0, "a", "b")
 	x.answers[0]([]error{kerr.InvalidTxnState, nil})
 	x.want("a 0: "+ErrNotVerified.Error(), "b 0: written")
-	x.produce(0, 0, "a") // asks again
+	x.produce(0, 0, "a") // the retry asks the coordinator again
 	x.answers[1](nil)
 	x.want("a 0: written")
 }
 
-// TestLateProduceOpensNothing: the transaction is aborted between the coordinator's answer and the
-// append, or before the answer; the producer goes on in the same epoch.
+// A transaction is aborted while one of its batches waits for verification by the coordinator. That
+// batch must be rejected, so that it does not open a hanging transaction. The producer's next
+// transaction has the same epoch, but must be verified separately.
 func TestLateProduceOpensNothing(t *testing.T) {
 	x := newTransactions(t)
 	x.produce(0, 0, "a")
 	x.abort("a", 0)
-	x.produce(0, 0, "a") // of the next transaction
+	x.produce(0, 0, "a") // this batch belongs to the next transaction
 	if len(x.asked) != 2 {
 		t.Fatalf("the next transaction relies on the answer about the one before: %+v", x.asked)
 	}

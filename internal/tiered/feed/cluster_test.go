@@ -32,7 +32,9 @@ const testPartitions = 3
 
 var (
 	orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{7}}
-	home   = catalog.PartitionFor(orders, testPartitions) // the partition with the records of orders
+	// home is the partition of the remote log metadata topic that describes the segments of the
+	// topic "orders".
+	home = catalog.PartitionFor(orders, testPartitions)
 )
 
 func segment(i int, state tiered.State) tiered.Segment {
@@ -42,7 +44,7 @@ func segment(i int, state tiered.State) tiered.Segment {
 	return s
 }
 
-// cluster stands for the brokers that lead the topic, and for the controller.
+// cluster fakes the controller, and the brokers that lead the remote log metadata topic.
 type cluster struct {
 	t  testing.TB
 	fs vfs.FS
@@ -83,7 +85,8 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// broker is a feed with what it reports.
+// broker is one broker's Feed, together with the health problems, log output and change
+// notifications that the Feed produces.
 type broker struct {
 	*Feed
 	board   health.Board
@@ -121,7 +124,8 @@ func (c *cluster) start(id int32) *broker {
 	return b
 }
 
-// expect checks the segments of orders that a broker knows, by their numbers.
+// expect checks which remote segments of the topic "orders" the broker knows. Segment n starts at
+// offset 10*n.
 func (c *cluster) expect(b *broker, want ...int) {
 	c.t.Helper()
 	view, err := b.View(orders)
@@ -214,7 +218,7 @@ func (l *topicLog) appendValues(values ...[]byte) {
 	l.append(builder.Build())
 }
 
-// add appends what another broker has written to begin the copies of segments.
+// add appends a CopyStarted record for each segment, as if another broker had begun to upload it.
 func (l *topicLog) add(segments ...int) {
 	for _, i := range segments {
 		value, _ := catalog.EncodeAdd(segment(i, tiered.CopyStarted))

@@ -15,13 +15,13 @@ import (
 	"gregor/test/kit"
 )
 
-// site is a cluster, or a copy of it.
+// site is one of the clusters that share a bucket: the original, or a clone made from its disks.
 type site struct {
 	t          *testing.T
 	host       string
 	store      *storetest.Memory // this site's client of the shared bucket
 	tokens     ownertest.Tokens
-	registered sync.Map // the incarnations by broker
+	registered sync.Map // broker id to incarnation id
 }
 
 type broker struct {
@@ -30,7 +30,8 @@ type broker struct {
 	crash func()
 }
 
-// withOriginal runs a test with a cluster whose broker 1 has been the writer for a while.
+// withOriginal runs a test with a cluster that owns the bucket. Its broker 1 has been running for a
+// minute, and is allowed to write to the bucket.
 func withOriginal(t *testing.T, test func(t *testing.T, original *site, one broker)) {
 	kit.Bubble(t, func(t *testing.T) {
 		original := &site{t: t, host: "original", store: storetest.NewMemory()}
@@ -40,7 +41,8 @@ func withOriginal(t *testing.T, test func(t *testing.T, original *site, one brok
 	})
 }
 
-// copyTo copies all that is on the disks.
+// copyTo returns a clone of the cluster on another host, as if its disks had been copied. The clone
+// uses the same bucket.
 func (s *site) copyTo(host string) *site {
 	c := &site{t: s.t, host: host, store: s.store.Client()}
 	c.tokens.Set(s.tokens.All())
@@ -84,7 +86,7 @@ func (b broker) stop() {
 	b.Leave()
 }
 
-// writes reports whether a call of Allow would pass now without a request.
+// writes reports whether the broker has a cached, unexpired permission to write to the bucket.
 func (b broker) writes() bool {
 	last := b.last.Load()
 	return last.answers(first, time.Now()) && last.err == nil

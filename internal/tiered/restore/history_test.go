@@ -11,8 +11,11 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// historyFrom takes a word for each offset: key=value, only the key of a tombstone, "noop", or "-"
-// for a gap.
+// historyFrom builds a log from text that has one word per offset:
+//   - "key=value" is a record.
+//   - "key" is a tombstone.
+//   - "noop" is a no-op record.
+//   - "-" is an offset without a record.
 func historyFrom(text string) *history {
 	h := &history{}
 	for offset, word := range strings.Fields(strings.ReplaceAll(text, "noop", noopKey)) {

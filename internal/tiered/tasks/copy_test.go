@@ -149,7 +149,8 @@ func TestCopyWhoseLastRecordIsInDoubtIsNotDeleted(t *testing.T) {
 		pass(10 * time.Minute)
 		c.wantSegments("0-9 started")
 
-		// Its successor cannot copy, and the record may still arrive.
+		// The next leader cannot upload the segment itself. It must keep the unfinished upload,
+		// because the old leader's CopyFinished record may still arrive.
 		follower.b.failAt("before Add", errFailing)
 		leader.setRole(Role{Epoch: 2})
 		follower.lead(2)
@@ -172,7 +173,8 @@ func TestFormerLeaderThatStillUploadsLeavesNoObject(t *testing.T) {
 			release()
 			pass(soon)
 			if point == "before Add" && c.view(orders).Len() == 2 {
-				c.wantSegments("0-9", "0-9") // it has finished before the leader saw it
+				// The former leader finished its duplicate upload before the new leader noticed it.
+				c.wantSegments("0-9", "0-9")
 			} else {
 				c.wantSegments("0-9")
 			}

@@ -12,14 +12,15 @@ import (
 	"gregor/test/kit"
 )
 
-// withInterruptedDeletion returns a leader without local records, and a second copy of its first
-// segment whose deletion has begun.
+// withInterruptedDeletion returns a leader whose records are all in the remote store. It also
+// returns a duplicate upload of the first segment, which is in the state DeleteStarted.
 func withInterruptedDeletion(t *testing.T, before func(c *cluster, leader *testReplica)) (*cluster, *testReplica, tiered.Segment) {
 	c, leader, _ := newCopiedPair(t)
 	source, err := leader.log.OpenSegment(0)
 	leader.check(err)
 	spare := describeCopy(orders, source)
-	spare.ID[0] = 0 // so that it comes first in a deletion
+	// With a low id, this duplicate is deleted before the other upload of the same segment.
+	spare.ID[0] = 0
 	_, err = leader.b.bucket.Upload(t.Context(), spare, source)
 	leader.check(err)
 	source.Records.Close()
@@ -82,7 +83,9 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 	})
 }
 
-// The deletion of another broker may have come before the end of the upload.
+// A broker abandons the upload of a segment, and a probe of the store fails. Another broker then
+// records the segment as deleted. The first broker must still delete the objects, because its
+// upload may have finished after the other broker's deletion.
 func TestAbandonedCopyIsNotForgottenAfterAFailedProbe(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) {
@@ -98,8 +101,8 @@ func TestAbandonedCopyIsNotForgottenAfterAFailedProbe(t *testing.T) {
 	})
 }
 
-// withUnfinishedRenewal returns a leader that has lost the copy of its first segment, and waits to
-// commit the new one.
+// withUnfinishedRenewal returns a leader whose first segment has vanished from the remote store.
+// The leader has uploaded the segment again, and is blocked just before it records CopyFinished.
 func withUnfinishedRenewal(t *testing.T) (leader, follower *testReplica, putBack, finish func()) {
 	c, leader, follower := newCopiedPair(t)
 	key := leader.b.bucket.Keys(c.view(orders).At(0)).Log

@@ -49,7 +49,8 @@ func startServer(t *testing.T, dir string, port int) *zookeeper.Server {
 	return s
 }
 
-// A server that is restarted has the session, its ephemeral nodes, and the client's watches again.
+// After the server restarts, the client reconnects. Its session, its ephemeral znodes and its
+// watches must all still work.
 func TestClientReconnects(t *testing.T) {
 	dir := t.TempDir()
 	s := startServer(t, dir, 0)
@@ -107,7 +108,8 @@ func TestClientReconnects(t *testing.T) {
 	}
 }
 
-// A server that speaks something else, or nothing, is a lost connection, in bounded memory.
+// If the server sends garbage or nothing at all, the client reports a lost connection. A bogus
+// length prefix must not make it allocate unbounded memory.
 func TestBadServerCausesConnectionLoss(t *testing.T) {
 	for name, answer := range map[string][]byte{
 		"length": {0xff, 0xff, 0xff, 0xff, 1, 2, 3},

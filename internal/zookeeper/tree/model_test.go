@@ -9,8 +9,9 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// model is the tree told naively: a map of paths, copied whole before a multi and put back if it
-// fails. It knows no ACLs; those have scenarios.
+// model is a naive reference implementation of the znode tree: a map from path to znode. It copies
+// the whole map before a multi, and restores the copy if the multi fails. It has no ACLs, which the
+// scenario tests cover.
 type model struct {
 	nodes    map[string]modelNode
 	sessions map[int64]bool
@@ -55,7 +56,7 @@ func (m *model) stat(path string) proto.Stat {
 		Cversion: 2*n.created - kids, Aversion: n.aversion, EphemeralOwner: n.session, DataLength: int32(len(n.data)), NumChildren: kids}
 }
 
-// outcome is what a client is told, in words.
+// write applies a request to the model, and returns the client's response as text.
 func (m *model) write(req proto.Request, session, now int64) string {
 	m.zxid++
 	switch req := req.(type) {
@@ -215,7 +216,8 @@ func (m *model) dump() string {
 	return b.String()
 }
 
-// dumpLikeModel is the tree in the words of the model.
+// dumpLikeModel prints the real tree in the same format as the model, so that the two can be
+// compared.
 func dumpLikeModel(t *Tree) string {
 	var b strings.Builder
 	for s := t.Snapshot(); s.Next(7, func(img NodeImage) {

@@ -13,15 +13,16 @@ import (
 	"gregor/test/kit"
 )
 
-// A site adds one offset to all ports of the examples, because tools such as `gregor up` derive
-// their ports from each other. The results stay below the ports of test/kit, and below those that
-// the system gives to clients.
+// Each test installation adds the same offset to all ports in the manual's examples, because tools
+// such as `gregor up` derive one port from another. The resulting ports are below those of
+// test/kit, and below the system's ephemeral ports.
 const (
 	firstOffset = 220
 	lastOffset  = 880
 	portsInRow  = 20
-	claimPort   = 18000 // a site listens on this port plus its offset, so that no other site takes that offset
-	kitPorts    = 20000 // the ports of kit.FreePort and of mock servers begin here
+	// A test reserves its port offset by listening on claimPort plus that offset.
+	claimPort = 18000
+	kitPorts  = 20000 // the ports of kit.FreePort and of mock servers begin here
 )
 
 // examplePorts contains the first port of each range that examples may use.
@@ -31,7 +32,8 @@ func isExamplePort(port int) bool {
 	return slices.ContainsFunc(examplePorts, func(first int) bool { return first <= port && port < first+portsInRow })
 }
 
-// claimPorts returns an offset at which all ports are free.
+// claimPorts finds a number to add to the ports in the manual's examples, such that all resulting
+// ports are free. It reserves that number until the test ends.
 func claimPorts(t *testing.T) (offset int) {
 	t.Helper()
 	kit.Until(t, "ports for a page are free", func() bool {
@@ -72,8 +74,9 @@ func (s *Site) Addr(example int) string { return fmt.Sprint("localhost:", s.Port
 
 type replacement struct{ placeholder, value string }
 
-// Replace fills in a placeholder of the following commands, such as an id that the reader takes
-// from earlier output. The latest replacement is applied first.
+// Replace substitutes value for a placeholder in all later commands from the manual. An example is
+// an id that the reader would copy from earlier output. The most recent replacement is applied
+// first.
 func (s *Site) Replace(placeholder, value string) {
 	s.replacements = slices.Insert(s.replacements, 0, replacement{placeholder, value})
 }
@@ -85,7 +88,8 @@ var (
 		`(^|[\s='"@,:<>(]|file://)(/(?:tmp|etc|var|run|opt|srv|mnt|home|data|backup|disk\d*|usr/local)\b[\w./-]*)`)
 )
 
-// Localize replaces the ports, hosts and absolute paths of the examples with those of the site.
+// Localize replaces the ports, hosts and absolute paths in the manual's examples with those of this
+// test installation.
 func (s *Site) Localize(text string) string {
 	text = number.ReplaceAllStringFunc(text, func(digits string) string {
 		if port, _ := strconv.Atoi(digits); isExamplePort(port) {
@@ -104,8 +108,8 @@ func (s *Site) Localize(text string) string {
 	})
 }
 
-// defaultPorts lists the tools that use a default port, and the option that makes the port explicit
-// so that it can be localized.
+// defaultPorts lists the tools that use a default port, each with the option that states that port.
+// The test adds the option to the command, so that it can then replace the port with its own.
 var defaultPorts = []struct{ tool, unless, option string }{
 	{`gregor up\b`, `--port`, "--port 9092"},
 	{`gregor secure\b`, `--port|--add-client|--add-node|--renew`, "--port 9092"},
@@ -120,8 +124,9 @@ var (
 	address    = regexp.MustCompile(`(?:https?://(?:\S+@)?([\w.-]+)(?::(\d+))?)|(?:^|[\s=,@/'"])([a-z][\w.-]*|[\d.]{7,}):(\d{4,5})\b`)
 )
 
-// localCommand rewrites a command for this site. It returns an error if the command still refers to
-// something outside the site. This is not a sandbox: the contents of files are not checked.
+// localCommand rewrites a command from the manual to use the ports and directories of this test
+// installation. It returns an error if the command still refers to something outside the
+// installation. This is not a sandbox: the contents of files are not checked.
 func (s *Site) localCommand(text string) (string, error) {
 	for _, r := range s.replacements {
 		text = strings.ReplaceAll(text, r.placeholder, r.value)

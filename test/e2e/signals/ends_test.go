@@ -14,15 +14,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// endsWithin is how soon the soak wants a tool to end after Ctrl-C or its timeout.
+// endsWithin is the time within which a tool must exit after Ctrl-C or its timeout. Only soak runs
+// enforce it.
 const endsWithin = 5 * time.Second
 
 const saslSettings = `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=PLAIN
 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="u" password="p";`
 
-// faultsOf returns the ways in which the server of a row can fail. The late ones begin after some
-// answers.
+// faultsOf returns the server faults with which to test a command line. If late is true, it
+// includes faults that begin only after the server has answered some requests.
 func faultsOf(r row, late bool) map[string]fault {
 	faults := map[string]fault{"refuses": {refuses: true}, "is silent": {}}
 	if !strings.Contains(r.line, "$DIR/client") {
@@ -40,8 +41,8 @@ func faultsOf(r row, late bool) map[string]fault {
 	return faults
 }
 
-// forEachFault runs a test for each row with each of its faults. They mostly wait, so more run at
-// once than -parallel allows.
+// forEachFault runs a subtest for each command line in rows, with each fault that applies to it.
+// The subtests spend most of their time waiting, so up to 120 run at once, regardless of -parallel.
 func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*testing.T, row, *peer)) {
 	broker := startBroker(t)
 	slots := make(chan struct{}, 120)
@@ -62,8 +63,9 @@ func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*test
 func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 	t.Parallel()
 	forEachFault(t, rows, func(row) bool { return true }, func(t *testing.T, r row, p *peer) {
-		// A silent server must see the tool, which proves that the row is valid. The other faults
-		// may never be noticed or reached, and an interruption must work at any time.
+		// If the server accepts connections but never responds, wait until the tool connects. That
+		// proves that the command line is valid. The tool may never run into the other faults, so
+		// wait at most a second for them. An interrupt must work at any time anyway.
 		isSilent := !p.refuses && p.at == nil
 		latest := time.Second
 		if isSilent {
@@ -98,9 +100,10 @@ func TestEveryToolKeepsItsTimeout(t *testing.T) {
 	withTimeout := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.hasNoTimeout })
 	forEachFault(t, withTimeout, func(r row) bool { return !r.outlastsOutages }, func(t *testing.T, r row, p *peer) {
 		tool := start(t, p, shortTimeout, strings.NewReader("\"a\"\n"), r.line+" "+r.timeout)
-		tool.wait(t, 2*endsWithin) // some tools have the timeout for each of a few steps
+		tool.wait(t, 2*endsWithin) // some tools apply the timeout to each of several steps
 		failed := tool.code != 0 || r.failure != "" && strings.Contains(tool.out.String(), r.failure)
-		// As in Kafka, the timeout of a consumer is its normal end.
+		// A tool that never got a response must fail. Consumers with a timeout option are exempt:
+		// as in Kafka, they exit successfully when it expires.
 		if p.at == nil && r.timeout == "" && !failed {
 			t.Errorf("%s succeeds without any answer:\n%s", r.line, &tool.out)
 		}

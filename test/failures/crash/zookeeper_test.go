@@ -15,8 +15,8 @@ import (
 // inFlight is how many requests of a client wait for their answers.
 const inFlight = 20
 
-// zkWriter makes the nodes 0, 1, 2, ... below its own, and counts them in it, in one session for
-// ever.
+// zkWriter creates the znodes 0, 1, 2 and so on under its root znode, and keeps a counter in the
+// root. It uses the same session across all reconnects.
 type zkWriter struct {
 	root     string
 	session  int64
@@ -76,7 +76,7 @@ func TestKillZooKeeper(t *testing.T) {
 		*crashes, total(), (downtime / time.Duration(*crashes)).Round(time.Millisecond))
 }
 
-// connect takes up the session, or begins it.
+// connect resumes the writer's ZooKeeper session, or creates one on the first call.
 func (w *zkWriter) connect(t *testing.T, s *zookeeper.Server) {
 	t.Helper()
 	c, err := zookeeper.Dial(s.Addr, zookeeper.Hello{TimeoutMs: 3_600_000, Session: w.session, Password: w.password})
@@ -90,8 +90,8 @@ func (w *zkWriter) connect(t *testing.T, s *zookeeper.Server) {
 	t.Cleanup(func() { _ = c.Close() })
 }
 
-// write goes on until the connection ends. Each step is a multi: the node, and its number in the
-// parent.
+// write creates numbered znodes until the connection closes. Each request is a multi that creates
+// the next znode and stores its number in the parent.
 func (w *zkWriter) write(t *testing.T) {
 	waiting := make(chan int, inFlight)
 	var answers sync.WaitGroup
@@ -127,7 +127,8 @@ func (w *zkWriter) write(t *testing.T) {
 	answers.Wait()
 }
 
-// check compares what is there with what was acknowledged, and goes on behind it.
+// check verifies that all acknowledged znodes exist, without gaps. The writer then continues after
+// the last existing znode.
 func (w *zkWriter) check(t *testing.T) {
 	t.Helper()
 	m, err := w.conn.Do(zookeeper.Read(zookeeper.OpGetChildren, w.root, false))

@@ -21,9 +21,9 @@ import (
 // privateEnv is set in the process that runs in a network namespace of its own.
 const privateEnv = "GREGOR_FAULTS_PRIVATE"
 
-// enterNamespace runs this test binary again in a network namespace of its own, so that nothing the
-// tests send can leave it, and returns the exit code; ok is false if that is not allowed here, or
-// done already.
+// enterNamespace re-executes this test binary in a new network namespace, so that no test traffic
+// can reach the outside. It returns the exit code. It returns false if this machine does not allow
+// namespaces, or if the process is already the re-executed one.
 func enterNamespace() (code int, ok bool) {
 	if os.Getenv(privateEnv) != "" {
 		return 0, false
@@ -60,7 +60,7 @@ type network struct {
 // link is one direction between two hosts.
 type link struct{ from, to int }
 
-// condition is the state of a link; the zero value carries everything at once.
+// condition is the state of a network link. The zero value is a working link without delay.
 type condition struct {
 	cut   bool
 	delay time.Duration
@@ -113,7 +113,9 @@ func (w *network) newHost(i int) *host {
 	}
 	inside := []string{}
 	if i > 0 {
-		h.hold = exec.Command("unshare", "--net", "--", "cat") // it ends with its standard input, however the test ends
+		// The cat process keeps the namespace alive. It exits when its stdin closes, so it cannot
+		// outlive the test process.
+		h.hold = exec.Command("unshare", "--net", "--", "cat")
 		stdin, err := h.hold.StdinPipe()
 		if err == nil {
 			err = h.hold.Start()
@@ -148,7 +150,7 @@ func (w *network) awaitNamespace(pid int) {
 	})
 }
 
-// enter is the beginning of a command line that runs something on the host.
+// enter returns the prefix that makes a command run in the host's network namespace.
 func (h *host) enter() []string {
 	if h.hold == nil {
 		return nil
@@ -180,7 +182,7 @@ func openTUN(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// carry reads what a host sends and puts it on its links.
+// carry reads the packets that one host sends, and forwards each over the link to its destination.
 func (w *network) carry(from int) {
 	h := w.hosts[from]
 	buf := make([]byte, 1<<16)
@@ -266,7 +268,7 @@ func (w *network) set(c condition, links ...link) {
 	}
 }
 
-// heal makes every link whole.
+// heal removes all cuts and delays from the network links.
 func (w *network) heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -10,10 +10,10 @@ import (
 
 // plan says which faults a cluster goes through.
 type plan struct {
-	faults     []fault  // all that can happen to it
-	gate       []string // the names of those that the gate plays, in this order
-	soakRounds int      // how many the soak plays
-	rounds     int      // how many a flag asks for; negative if none does
+	faults     []fault  // all faults that can be injected into the cluster
+	gate       []string // the faults that a regular test run injects, by name and in order
+	soakRounds int      // the number of faults that a soak run injects
+	rounds     int      // the number of faults requested on the command line; negative if unset
 }
 
 // order returns the fault of each round. It skips the test if the flags leave none.
@@ -45,7 +45,7 @@ func (p plan) order(t *testing.T) (order []fault) {
 	return order[:p.rounds]
 }
 
-// named returns the faults with these names, and leaves out names that none has.
+// named returns the faults with the given names. It ignores unknown names.
 func named(all []fault, names ...string) (found []fault) {
 	for _, name := range names {
 		if i := slices.IndexFunc(all, func(f fault) bool { return f.name == name }); i >= 0 {

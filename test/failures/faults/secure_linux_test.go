@@ -11,7 +11,7 @@ import (
 	"gregor/test/kit"
 )
 
-// TestFaultsWhenSecured plays the faults on a cluster with everything switched on.
+// TestFaultsWhenSecured injects faults into a cluster that uses TLS, SASL, ACLs and quotas.
 func TestFaultsWhenSecured(t *testing.T) {
 	playRounds(t, plan{
 		faults: faults, rounds: *secureRounds, soakRounds: len(faults),
@@ -19,8 +19,9 @@ func TestFaultsWhenSecured(t *testing.T) {
 	}, startSecureCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }
 
-// startSecureCluster starts the cluster of gregor secure. Its nodes also log in at each other, and
-// their sessions expire within each round. The load is a user with ACLs and quotas.
+// startSecureCluster starts a cluster from the configuration that `gregor secure` generates. In
+// addition, the nodes authenticate to each other with SCRAM, and their SASL sessions expire every
+// two seconds. The workload runs as a user with ACLs and quotas.
 func startSecureCluster(t testing.TB) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, brokers)}

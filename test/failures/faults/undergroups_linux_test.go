@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// underGroups is what happens to consumer, share and streams groups. Their coordinators share one
-// partition, and so one broker.
+// underGroups lists the faults to inject while consumer, share and streams groups run. All these
+// groups use the same partition of __consumer_offsets, so one broker coordinates them all.
 var underGroups = []fault{
 	{"kill the group coordinator", func(s *scene) { s.killed(s.coordinator(0, shareGroup)) }},
 	{"pause the group coordinator", func(s *scene) { s.paused(s.coordinator(0, shareGroup)) }},
@@ -36,7 +36,8 @@ func (s *scene) shareCoordinator() int {
 	return s.coordinator(2, sharestate.Key{Group: shareGroup, TopicID: s.load.(*groups).topicID, Partition: s.partition()}.String())
 }
 
-// members puts one member of each group into a condition for longer than its session.
+// members kills, pauses or isolates one member of each group, for longer than its session timeout.
+// The fate argument selects the fault.
 func (s *scene) members(fate int32) {
 	host := &s.load.(*groups).fates[s.random.IntN(memberHosts)]
 	host.Store(fate)
@@ -72,17 +73,20 @@ const (
 	memberHosts = 3
 )
 
-// groups is the usual load, and a group of each kind that reads it.
+// groups is the standard workload, plus a consumer group, a share group and a streams group that
+// read its topic.
 type groups struct {
 	*load
 	topicID [16]byte
 	fates   [memberHosts]atomic.Int32
 
-	mu       sync.Mutex
-	owners   map[ownership]string
-	read     map[string]map[place]bool // by group
-	accepted map[place]int             // how often a broker has confirmed it; 0: the answer was lost
-	commits  map[string]int            // by group
+	mu     sync.Mutex
+	owners map[ownership]string
+	read   map[string]map[place]bool // by group
+	// accepted counts, per record, the Accept acknowledgements that a broker confirmed. An entry of
+	// 0 means that one was sent, but its response was lost.
+	accepted map[place]int
+	commits  map[string]int // by group
 }
 
 type place struct {
@@ -100,8 +104,10 @@ func startGroups(t testing.TB, c *cluster) workload {
 		load: startLoad(t, c), owners: map[ownership]string{}, accepted: map[place]int{}, commits: map[string]int{},
 		read: map[string]map[place]bool{consumerGroup: {}, streamsGroup: {}},
 	}
-	t.Cleanup(g.stop)                // if the start fails
-	for _, addr := range c.seeds() { // a broker has the settings when it answers
+	t.Cleanup(g.stop) // in case the rest of this function fails the test
+	// Send the config change to every broker. Each responds only after it has applied the change
+	// itself.
+	for _, addr := range c.seeds() {
 		kit.MustTool(t, "configs", "--bootstrap-server", addr, "--alter", "--group", shareGroup,
 			"--add-config", "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name="+deadLetters)
 	}
@@ -171,7 +177,8 @@ func (g *groups) finish() {
 	g.t.Logf("%d ownerships, %d records accepted, %d dead letters", len(g.owners), len(g.accepted), len(dead))
 }
 
-// areAt reports whether the stored offsets of all groups are these.
+// areAt reports whether the consumer, streams and share groups have all reached the given end
+// offsets.
 func (g *groups) areAt(ends map[int32]kadm.ListedOffset) bool {
 	n := 0
 	for _, name := range []string{consumerGroup, streamsGroup} {

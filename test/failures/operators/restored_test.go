@@ -9,9 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A broker does not serve under a controller that was restored from an old backup, which lacks a
-// topic and would hand out a producer id again. That holds also if its own copy of the metadata log
-// is deleted. With the right data back, all is there.
+// The controller is restored from an old backup, so it lacks a topic and would reuse a producer id.
+// The broker must refuse to serve, even if its own copy of the metadata log was deleted. Once the
+// controller gets its current data back, nothing may be missing.
 func TestControllerIsRestoredFromOldBackup(t *testing.T) {
 	t.Parallel()
 	for name, deleteCopy := range map[string]bool{"broker keeps its metadata log": false, "broker's metadata log is deleted": true} {
@@ -53,8 +53,8 @@ func TestControllerIsRestoredFromOldBackup(t *testing.T) {
 	}
 }
 
-// ZooKeeper is restored from a backup that lacks only changes of leaders and producer ids. The
-// brokers go on by themselves.
+// ZooKeeper is restored from an old backup. Only partition leaders and producer ids have changed
+// since that backup. The brokers recover without help from the operator.
 func TestZooKeeperIsRestoredFromOldBackup(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 3)

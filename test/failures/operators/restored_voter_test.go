@@ -6,8 +6,9 @@ import (
 	"gregor/test/kit"
 )
 
-// restoreBesideALaggingVoter leaves three stopped voters, of which only the first has what happens
-// in between. The second is restored from a backup, and the third has been down.
+// restoreBesideALaggingVoter calls the between function while two of three voters run, and then
+// stops them. Only the first voter keeps the changes that the function made. The second is restored
+// from an earlier backup, and the third was down all the time.
 func restoreBesideALaggingVoter(t *testing.T, voters []*node, between func()) {
 	t.Helper()
 	stop(voters...)
@@ -18,8 +19,9 @@ func restoreBesideALaggingVoter(t *testing.T, voters []*node, between func()) {
 	putInPlace(t, voters[1].dataDir(), backup)
 }
 
-// A broker has seen metadata that the restored and the lagging voter lack. They wait for the third
-// voter, and nothing is lost.
+// Of three voters, one was restored from a backup, one lags, and one is down. A broker has seen
+// metadata that the first two lack. So they must wait for the third voter instead of electing a
+// leader, and no metadata is lost.
 func TestRestoredVoterDoesNotElectALaggingOne(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 4)
@@ -44,8 +46,10 @@ func TestRestoredVoterDoesNotElectALaggingOne(t *testing.T) {
 	newer.expectWorking(b)
 }
 
-// No running node knows better, so the old history leads. It repeats no producer id, and a recovery
-// brings the topics of both back.
+// A voter that was restored from a backup forms a majority with a lagging voter. No running node
+// has seen the newer metadata, so the two elect a leader with the outdated log. That leader must
+// not reuse a producer id. A later recovery must bring back the topics from both versions of the
+// log.
 func TestRestoredVoterWithoutAWitness(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)

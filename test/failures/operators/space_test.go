@@ -43,7 +43,7 @@ func TestTopicIsDeletedWhileABrokerIsDown(t *testing.T) {
 			kit.MustTool(t, "topics", "--bootstrap-server", stays.addr, "--create", "--topic", "orders", "--replica-assignment", "1:2")
 			orders.records[0] = nil
 			orders.write(stays)
-			// So many records that a snapshot replaces those of the deletions.
+			// Write enough metadata that a snapshot replaces the records of the topic deletions.
 			kit.MustTool(t, "topics", "--bootstrap-server", stays.addr,
 				"--create", "--topic", "wide", "--partitions", "100", "--replication-factor", "1")
 			up(away)

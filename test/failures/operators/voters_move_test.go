@@ -56,8 +56,8 @@ func removeController(t *testing.T, via *node, id int, directoryID string) refer
 		"remove-controller", "-i", fmt.Sprint(id), "-d", directoryID)
 }
 
-// Voters that all come back on new addresses find each other, although no leader can store the
-// addresses before.
+// All voters restart at new addresses at once. The metadata log still has the old addresses, and
+// there is no leader to update them. The voters must find each other anyway.
 func TestAllVotersMove(t *testing.T) {
 	t.Parallel()
 	nodes := dynamicVoters(t)
@@ -93,7 +93,8 @@ func TestVotersGetEachOthersAddresses(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// The only voter stores its own new address, and a broker whose log has the old one finds it.
+// The only voter restarts at a new address, and must write that address to the metadata log. A
+// broker whose metadata log still has the old address must find the voter.
 func TestOnlyVoterMoves(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -114,8 +115,8 @@ func TestOnlyVoterMoves(t *testing.T) {
 	orders.expectWorking(other)
 }
 
-// A voter of a static quorum moves when all files get its new address, and the nodes restart one
-// after the other.
+// A voter of a static quorum can change its address. The operator updates controller.quorum.voters
+// on all nodes, and does a rolling restart.
 func TestStaticVoterMoves(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -209,8 +210,9 @@ func TestChangeThatWouldStopTheQuorumIsRefused(t *testing.T) {
 	createTopic(t, nodes[0], "orders", "1:2")
 }
 
-// A voter keeps an address at which it is reached if only listeners gives it another one, and adds
-// a new listener.
+// A voter's address in the metadata log differs from the one in its "listeners" setting, but still
+// reaches the voter. The voter must keep the stored address. It must also add the endpoint of a
+// newly configured listener.
 func TestVoterKeepsAnAddressThatWorks(t *testing.T) {
 	t.Parallel()
 	n := newNodes(t, 1)[0]

@@ -70,14 +70,14 @@ func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	return s
 }
 
-// awaitWhole waits until so many brokers are up, and all replicas are in sync.
+// awaitWhole waits until the given number of brokers are up, and all replicas are in sync.
 func (c *cluster) awaitWhole(t *testing.T, brokers int) {
 	t.Helper()
 	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), c.admin, brokers) })
 }
 
-// createTopic creates a topic, and writes about so many bytes to each partition. They cannot be
-// compressed.
+// createTopic creates a topic, and writes about the given number of random, incompressible bytes to
+// each partition.
 func (c *cluster) createTopic(t *testing.T, topic string, partitions, factor, bytes int) {
 	t.Helper()
 	_, err := c.admin.CreateTopic(kit.Context(t), int32(partitions), int16(factor), nil, topic)
@@ -113,7 +113,7 @@ func (c *cluster) mustTool(t *testing.T, name string, args ...string) string {
 	return r.Stdout
 }
 
-// startTool starts a command of gregor against the cluster, beside the test.
+// startTool starts a gregor command against the cluster, in the background.
 func (c *cluster) startTool(t *testing.T, name string, args ...string) *kit.Process {
 	t.Helper()
 	return kit.StartProcess(t, exec.Command(kit.Binary(t), append([]string{name, "--bootstrap-server", c.bootstrap()}, args...)...))
@@ -122,8 +122,8 @@ func (c *cluster) startTool(t *testing.T, name string, args ...string) *kit.Proc
 // layout has all partitions by their names, such as "orders-0".
 type layout map[string]kadm.PartitionDetail
 
-// layout returns the partitions as one of the brokers knows them. It may be behind, so check the
-// result in kit.Eventually.
+// layout fetches the metadata of all partitions from any one broker. That broker's metadata may be
+// stale, so check the result in kit.Eventually.
 func (c *cluster) layout(t *testing.T) layout {
 	t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
@@ -169,8 +169,9 @@ func (c *cluster) reassignments(t *testing.T) int {
 	return count
 }
 
-// throttles returns the dynamic settings of topics and running brokers that are throttles or marks
-// of a run, as sorted lines such as "1 leader.replication.throttled.rate=1000".
+// throttles returns the dynamic configs that a balancing run sets on topics and live brokers: the
+// throttles, and the gregor.balance.* keys. The result is sorted lines such as "1
+// leader.replication.throttled.rate=1000".
 func (c *cluster) throttles(t *testing.T) []string {
 	t.Helper()
 	ctx := kit.Context(t)

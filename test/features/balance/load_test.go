@@ -92,8 +92,8 @@ func (c *cluster) startLoad(t *testing.T, topic string, partitions int) (stop fu
 	}
 }
 
-// watchInSync looks at all partitions until stop is called. None may have fewer in-sync replicas
-// than least.
+// watchInSync polls the metadata until stop is called. It fails the test if the ISR of any
+// partition is smaller than the given minimum.
 func (c *cluster) watchInSync(t *testing.T, least int) (stop func()) {
 	return repeat(t, 20*time.Millisecond, func(ctx context.Context) error {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.kafka)

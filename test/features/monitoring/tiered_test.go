@@ -26,7 +26,8 @@ func withTiering(t *testing.T) kit.Options {
 	}}
 }
 
-// fillSegments writes a segment for each record, to a tiered topic with these keys and values.
+// fillSegments creates a tiered topic, and produces records so large that each gets its own
+// segment. The settings are alternating topic config names and values.
 func fillSegments(t *testing.T, n node, topic string, records int, settings ...string) {
 	kit.CreateTopic(t, n.Addr, topic, 1, append(settings, "remote.storage.enable", "true", "internal.segment.bytes", "1500")...)
 	client := kit.Client(t, n.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))

@@ -26,7 +26,7 @@ import (
 type unequalBrokers struct {
 	t               *testing.T
 	first, second   *gregor.Broker
-	controller, web string // addresses of the first
+	controller, web string // addresses of the first broker
 	secondDir       string
 }
 
@@ -79,7 +79,8 @@ func (c *unequalBrokers) createOn(b *gregor.Broker, topic, key, value string) {
 	}
 }
 
-// register returns a value with the id of a schema of topic orders.
+// register registers a schema under the subject "orders-value". It returns a record value that
+// carries the schema's id.
 func (c *unequalBrokers) register(version int) []byte {
 	body := fmt.Sprintf(`{"schema":%q}`, fmt.Sprintf(`{"type":"record","name":"Order","doc":"%d","fields":[]}`, version))
 	text := c.read(http.Post(c.second.RegistryURL()+"/subjects/orders-value/versions", "application/json", strings.NewReader(body)))
@@ -127,7 +128,8 @@ func (c *unequalBrokers) expect(got, want error, text string) {
 	}
 }
 
-// settings returns what broker 1 shows of a topic's settings with a prefix.
+// settings sends DescribeConfigs for a topic to broker 1, and returns the configs whose names start
+// with prefix.
 func (c *unequalBrokers) settings(topic, prefix string) string {
 	req := &kmsg.DescribeConfigsRequest{
 		Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}},

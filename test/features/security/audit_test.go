@@ -36,7 +36,8 @@ func withAuditFile(t *testing.T, s setup) (setup, auditLog) {
 	}
 }
 
-// events returns the lines that have all the parts. In a part ' stands for ".
+// events returns the lines that contain all the given substrings. A single quote in a substring
+// matches a double quote.
 func (l auditLog) events(parts ...string) (found []string) {
 	for line := range strings.Lines(l()) {
 		if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, strings.ReplaceAll(part, "'", `"`)) }) {
@@ -89,8 +90,8 @@ func madeUpNames(n int) (names []string) {
 	return names
 }
 
-// Neither the node's log nor the audit log lets a flood hide other denials or failed logins, and
-// both count what they leave out.
+// One client causes a flood of denied requests. Other denials and failed logins must still appear
+// in the server log and in the audit log. Both logs must report how many entries they suppressed.
 func TestFloodHidesNoDenial(t *testing.T) {
 	t.Parallel()
 	s, audit := withAuditFile(t, withUsers("ann", "nobody"))
@@ -272,7 +273,8 @@ func TestAuditWhileAControllerWaitsForItsQuorum(t *testing.T) {
 	auditLog(b.log).await(t, "login failed", "user=ann")
 }
 
-// The tokens and tickets of Active Directory have many kilobytes.
+// A controller that is still waiting for its quorum must accept and audit a login with a 20 kB
+// token. Active Directory issues tokens and tickets of many kilobytes.
 func TestTokensWhileAControllerWaitsForItsQuorum(t *testing.T) {
 	t.Parallel()
 	controller := freeAddr(t)
@@ -293,8 +295,8 @@ func TestTokensWhileAControllerWaitsForItsQuorum(t *testing.T) {
 	}
 	audit.await(t, "'result':'success','principal':'User:ann'", "OAUTHBEARER")
 
-	// This client gives up when it is told that its token is invalid, and does not wait for the
-	// refusal.
+	// This client aborts the SASL exchange when it receives the OAUTHBEARER error challenge, before
+	// the server's final error. The failed login must still be audited.
 	expired := token(time.Unix(1000, 0))
 	staysOut(t, "an expired token", logIn(b.connect("CONTROLLER", nil), oauth.Auth{Token: expired}.AsMechanism()))
 	audit.await(t, "'result':'failed'", "OAUTHBEARER", "expired")

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// auditTopic returns the committed values of the partitions of the topic audit that some brokers
-// lead.
+// auditTopic returns a function that reads the topic "audit" as text, one record per line. It reads
+// only the partitions that the given brokers lead.
 func auditTopic(brokers ...*kit.Conn) auditLog {
 	return func() string {
 		var text strings.Builder
@@ -75,7 +75,8 @@ func TestAuditTopicCannotBeForged(t *testing.T) {
 	auditTopic(b.admin()).await(t, "'type':'stop'")
 }
 
-// Who may configure topics must not be able to stop the events, or the next start of the brokers.
+// A user with permission to alter topic configs makes the audit topic compacted. That must neither
+// stop the audit events nor prevent the broker from restarting.
 func TestCompactedAuditTopic(t *testing.T) {
 	t.Parallel()
 	b := setup{}.with("audit.log.topic=audit").start(t)
@@ -89,8 +90,8 @@ func TestCompactedAuditTopic(t *testing.T) {
 	auditTopic(b.admin()).await(t, "CreateTopics", "orders")
 }
 
-// placeAuditTopic gives each partition of the topic audit one replica, and waits until they have
-// moved.
+// placeAuditTopic reassigns partition i of the topic "audit" to brokers[i] alone, and waits until
+// the reassignments are complete.
 func placeAuditTopic(t *testing.T, c *kit.Conn, brokers ...int32) {
 	t.Helper()
 	topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: "audit"}
@@ -109,8 +110,9 @@ func placeAuditTopic(t *testing.T, c *kit.Conn, brokers ...int32) {
 	})
 }
 
-// The first broker starts before the topic can be made, and the others go on when the only replica
-// of a partition is gone.
+// Audit events must reach the audit topic in two difficult situations:
+//   - The first broker starts before the topic can be created.
+//   - A broker that has the only replica of some of the topic's partitions stops.
 func TestAuditTopicInACluster(t *testing.T) {
 	t.Parallel()
 	t.Run("KRaft", func(t *testing.T) {
@@ -123,8 +125,9 @@ func TestAuditTopicInACluster(t *testing.T) {
 		for node := 1; node <= 3; node++ {
 			auditTopic(conns...).await(t, fmt.Sprintf("'node':%d,'sequence':1,'type':'start'", node))
 		}
-		// Which partition a broker uses depends on the errors that it has had, so at first all are
-		// at another broker.
+		// The test cannot predict which audit partition broker 1 writes to, because that depends on
+		// earlier errors. Move all partitions to broker 3, so that broker 1 must write to another
+		// broker.
 		placeAuditTopic(t, conns[0], 3, 3, 3)
 		kit.Do[kmsg.Response](conns[0], newTopic("early"))
 		auditTopic(conns[2]).await(t, "'node':1", "early")
@@ -154,7 +157,8 @@ func TestAuditTopicInACluster(t *testing.T) {
 	})
 }
 
-// A crash right after a confirmed change leaves its event, even if the audit log cannot be written.
+// The broker is killed right after it has answered an admin request, and the audit topic cannot be
+// written. The audit event must then be in the server log.
 func TestCrashLosesNoConfirmedChange(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{"audit.log.topic=audit", "offsets.topic.replication.factor=3"}})

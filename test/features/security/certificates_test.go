@@ -61,13 +61,13 @@ func (i *identity) certPEM() string {
 func (i *identity) keyPEM() string {
 	raw, err := x509.MarshalPKCS8PrivateKey(i.key)
 	if err != nil {
-		panic(err) // issue has made the key
+		panic(err) // cannot happen for a key that the test generated
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw}))
 }
 
-// client is the TLS of a client that shows this certificate, or none if i is nil. It accepts every
-// server.
+// client returns a TLS client config that presents this certificate, or none if i is nil. It does
+// not verify the server.
 func (i *identity) client() *tls.Config {
 	config := &tls.Config{InsecureSkipVerify: true}
 	if i != nil {
@@ -78,8 +78,8 @@ func (i *identity) client() *tls.Config {
 	return config
 }
 
-// mutualTLS is the settings of a listener that shows own, and requires a certificate of the
-// authority.
+// mutualTLS returns the settings of a listener that presents the first certificate, and requires a
+// client certificate signed by the given authority.
 func mutualTLS(t *testing.T, own, authority *identity) []string {
 	t.Helper()
 	return []string{

@@ -66,7 +66,7 @@ func password(user, password string) sasl.Mechanism {
 	return plain.Auth{User: user, Pass: password}.AsMechanism()
 }
 
-// as returns a connection of a user of withUsers.
+// as connects to a listener, and logs in as the given user with SASL/PLAIN and the password "p".
 func (b *broker) as(listener, user string) *kit.Conn {
 	b.t.Helper()
 	c := b.connect(listener, nil)

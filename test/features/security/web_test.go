@@ -31,8 +31,9 @@ func TestHealthChecksGetThroughBesideOtherClients(t *testing.T) {
 	t.Parallel()
 	web := freeAddr(t)
 	setup{settings: []string{"web.listener=http://" + web}}.start(t)
-	// If new connections had to wait, these would hold up the check for 90 seconds: 100 at a time,
-	// each for 10 seconds.
+	// Open 900 idle connections. The listener serves 100 at a time, and each takes 10 seconds to
+	// time out. If new connections had to queue behind them, the health check would wait for 90
+	// seconds.
 	for _, sent := range []string{"", "GET /health HTTP/1.1\r\nHost: localhost\r\n", "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"} {
 		for range 300 {
 			c, err := net.DialTimeout("tcp", web, kit.Patience)
@@ -76,7 +77,8 @@ func TestConsoleWithoutMetrics(t *testing.T) {
 	}
 }
 
-// The doctor asks under the advertised name.
+// The web listener accepts the broker's advertised host name in the Host header, because `gregor
+// doctor` connects with that name.
 func TestAdvertisedHostIsAllowed(t *testing.T) {
 	t.Parallel()
 	web, other := freeAddr(t), listener{name: "OTHER", protocol: "PLAINTEXT"}

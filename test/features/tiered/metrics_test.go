@@ -26,8 +26,8 @@ func (p *topic) awaitMetrics(broker int32, values map[string]string) {
 	}
 }
 
-// metrics: a copy, a read, the start of a follower and a deletion are counted on the broker that
-// does them.
+// metrics checks that uploads, remote reads, the rebuilding of a new follower's state, and remote
+// deletions are each counted on the broker that performs them.
 func metrics(t *testing.T, c *cluster) {
 	const positive = `[1-9]\d*`
 	p := c.newTopic(t, "counted", onlyFirst)

@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onCluster are the permissions that are tried for a request about the cluster.
+// onCluster returns two ACLs on the Cluster resource to try with a request. The first allows an
+// unrelated operation, and the second allows the given one.
 func onCluster(right string) []string {
 	wrong := "DESCRIBE"
 	if right == wrong {
@@ -32,8 +33,8 @@ func always(req kmsg.Request) func(int16) kmsg.Request {
 	return func(int16) kmsg.Request { return req }
 }
 
-// questions has each API that a broker serves. Where a request would change something, it is wrong
-// in a way that is found after the permissions.
+// questions returns a test request for every API that a broker serves. Requests that would change
+// something are deliberately invalid. The broker detects that only after the permission check.
 func questions(s *script) []question {
 	t, id := []string{"pm-t", "pm-u", "pm-none"}, s.idOf("pm-t")
 	unknownID := [16]byte{1, 2, 3}
@@ -200,7 +201,7 @@ func questions(s *script) []question {
 	initID := kmsg.NewPtrInitProducerIDRequest()
 	initID.ProducerID, initID.ProducerEpoch, initID.TransactionalID, initID.TransactionTimeoutMillis = -1, -1, p("pm-x"), -1
 	noID := kmsg.NewPtrInitProducerIDRequest()
-	noID.ProducerID, noID.ProducerEpoch = -1, 5 // which do not fit
+	noID.ProducerID, noID.ProducerEpoch = -1, 5 // invalid: an epoch without a producer id
 	addOffsets := kmsg.NewPtrAddOffsetsToTxnRequest()
 	addOffsets.TransactionalID, addOffsets.Group, addOffsets.ProducerID = "pm-x", "pm-g", 1<<40
 	endTxn := kmsg.NewPtrEndTxnRequest()
@@ -298,7 +299,8 @@ func questions(s *script) []question {
 	quotas := kmsg.NewPtrDescribeClientQuotasRequest()
 	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	scram.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
-	users := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest() // Kafka does not answer one without names if it is denied
+	// The request must name a user. Otherwise Kafka sends no response when it denies the request.
+	users := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
 	users.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "nobody"}}
 	feature := kmsg.NewPtrUpdateFeaturesRequest()
 	feature.TimeoutMillis = 10_000

@@ -13,9 +13,9 @@ import (
 	"gregor/test/kit"
 )
 
-// joinWithoutSync makes the only member of a classic group, and returns its heartbeat. The new
-// generation is not in the log before SyncGroup, so a coordinator that loads again does not know
-// the member.
+// joinWithoutSync joins a classic group as its only member, and returns a Heartbeat request for
+// that member. It sends no SyncGroup, so the new generation is not written to the log. The
+// heartbeat therefore fails if the coordinator reloads its state.
 func joinWithoutSync(t *testing.T, c *kit.Conn, session time.Duration) *kmsg.HeartbeatRequest {
 	t.Helper()
 	var joined *kmsg.JoinGroupResponse
@@ -54,7 +54,8 @@ func TestRebalanceOutlastsAReassignmentOfTheOffsetsTopic(t *testing.T) {
 	if _, err := kadm.NewClient(kit.Client(t, addr)).AlterPartitionAssignments(kit.Context(t), move); err != nil {
 		t.Fatal(err)
 	}
-	kit.Eventually(t, func() error { // the replica itself must have the new epoch
+	// Wait until the replica on the broker has applied the new leader epoch.
+	kit.Eventually(t, func() error {
 		r := c.Ask(3, &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
 			{Topic: offsets, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: 1}}},
 		}}).(*kmsg.OffsetForLeaderEpochResponse)
@@ -68,7 +69,9 @@ func TestRebalanceOutlastsAReassignmentOfTheOffsetsTopic(t *testing.T) {
 	}
 }
 
-// It takes real time, so the gate has only the scenario "stalls" of the coordinator.
+// A group member must survive a pause of the broker process that exceeds its session timeout. This
+// test waits in real time, so it runs only in soak runs. Regular runs cover the same behavior with
+// the coordinator's scenario file "stalls".
 func TestMemberOutlastsAPausedBroker(t *testing.T) {
 	kit.SoakOnly(t)
 	const session = 6 * time.Second

@@ -42,7 +42,8 @@ func (c *sharer) request(maxRecords int32, list ...ack) *kmsg.ShareFetchRequest 
 	}
 }
 
-// send writes down a response without its records. It checks that they contain the acquired ranges.
+// send sends a ShareFetch, and checks that the returned batches cover the acquired offset ranges.
+// It adds the response, without the batches, to the test's transcript.
 func (c *sharer) send(what string, req *kmsg.ShareFetchRequest) (acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) {
 	r := c.s.as(c.id).send(c.version, req).reply().(*kmsg.ShareFetchResponse)
 	for _, t := range r.Topics {
@@ -65,7 +66,7 @@ func contains(batches []byte, offset int64) bool {
 	return err == nil && (b.BaseOffset() <= offset && offset <= b.LastOffset() || contains(rest, offset))
 }
 
-// briefly is for a fetch that should get nothing.
+// briefly shortens the maximum wait of a fetch that is expected to return no records.
 func briefly(r *kmsg.ShareFetchRequest) *kmsg.ShareFetchRequest { r.MaxWaitMillis = 100; return r }
 
 func exactly(r *kmsg.ShareFetchRequest) *kmsg.ShareFetchRequest { r.ShareAcquireMode = 1; return r }
@@ -93,7 +94,8 @@ func (s *script) shareBeat(member string, epoch int32, topics ...string) *kmsg.S
 	return &kmsg.ShareGroupHeartbeatRequest{GroupID: s.group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}
 }
 
-// joinShare returns the epoch in which a member has got partitions.
+// joinShare sends share group heartbeats until the member is assigned partitions, and returns its
+// member epoch.
 func (s *script) joinShare(member string) (epoch int32) {
 	s.until("an assignment", func() bool {
 		r := quietly[*kmsg.ShareGroupHeartbeatResponse](s, 1, s.shareBeat(member, epoch, s.topic))
@@ -103,8 +105,8 @@ func (s *script) joinShare(member string) (epoch int32) {
 	return epoch
 }
 
-// queue makes a topic with batches of these sizes, and a share group with member a that starts at
-// its beginning.
+// queue creates a topic with batches of the given sizes, and a share group that reads it from the
+// earliest offset. It returns two consumers, of which only "a" has joined the group.
 func (s *script) queue(settings []string, batches ...int) (a, b *sharer) {
 	s.configure(append(settings, "share.auto.offset.reset=earliest")...)
 	s.ownTopic(1)

@@ -16,7 +16,8 @@ func membersScene(s *script) {
 	joined := kmsg.StringPtr("joined")
 	for _, state := range []string{"none", "committed", "left", "stable", "static", "completing", "preparing"} {
 		made := 0
-		// group brings about a group in the state, and gives its member.
+		// group creates a new group in the state under test, and returns its name and its member's
+		// id.
 		group := func() (name, member string) {
 			made++
 			name = fmt.Sprintf("%s-%s-%d", s.name, state, made)
@@ -47,7 +48,8 @@ func membersScene(s *script) {
 			for _, generation := range []int32{-1, 1, 7} {
 				for _, instance := range []*string{nil, joined, kmsg.StringPtr("other")} {
 					name, inTxn, id := shared, shared, member
-					if state == "none" { // a commit makes the group
+					// An offset commit creates the group, so each attempt needs a fresh group name.
+					if state == "none" {
 						name, _ = group()
 						inTxn, _ = group()
 					}
@@ -97,7 +99,7 @@ func (s *script) invite(group string) {
 	s.t.Helper()
 	other := kit.Dial(s.t, s.Net.RemoteAddr().String())
 	req := kmsg.NewPtrJoinGroupRequest()
-	req.SetVersion(3) // which need not come back with an id
+	req.SetVersion(3) // version 3 has no MEMBER_ID_REQUIRED round trip
 	req.Group, req.ProtocolType = group, "consumer"
 	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 60_000, 60_000
 	protocol := kmsg.NewJoinGroupRequestProtocol()

@@ -16,7 +16,8 @@ func TestDeb(t *testing.T) {
 	m.sh("dpkg --purge gregor; test ! -e /etc/gregor; test -d /var/lib/gregor/data/t-0")
 }
 
-// The database of rpm does not know Debian's useradd.
+// TestRPM passes --nodeps because it runs on Debian. There useradd is installed, but is not listed
+// in the rpm database.
 func TestRPM(t *testing.T) {
 	lifeOfPackage(t, ".rpm", "rpm --nodeps -U", "rpm -e gregor", "/etc/gregor/server.properties.rpmsave")
 }
@@ -75,7 +76,7 @@ func TestArchive(t *testing.T) {
 	user.consume(local, "old")
 	broker.stop(0)
 
-	// Only the binary stays. What it says to type must work.
+	// Remove everything but the binary. The example commands that it prints must still work.
 	m.sh("mv /opt/gregor/bin/gregor /usr/bin; rm -r /opt/gregor")
 	user.tutorial()
 	broker = user.start("gregor", "up", "--data", "/tmp/up").await("Ctrl-C")
@@ -91,8 +92,8 @@ func (m *machine) receive(dir, format string) string {
 	return "/tmp/package" + format
 }
 
-// service is a process that was started as its unit says. The test is at systemd's end of the
-// socket.
+// service is a process that was started according to its systemd unit file. The test plays the role
+// of systemd, and receives the sd_notify messages on the socket.
 type service struct {
 	*process
 	socket net.PacketConn
@@ -115,7 +116,8 @@ func (m *machine) startUnit(name string) *service {
 	return s
 }
 
-// expect waits for a message. Only a status may come before it.
+// expect waits for an sd_notify message that matches the pattern. Only STATUS= messages may precede
+// it.
 func (s *service) expect(pattern string) *service {
 	s.t.Helper()
 	check(s.t, s.socket.SetDeadline(time.Now().Add(patience)))

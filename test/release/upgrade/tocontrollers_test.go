@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestFromZooKeeperToControllers: all that a release has stored on ZooKeeper moves to controllers
-// and back. In between, that release does not start on ZooKeeper.
+// An earlier release stores a cluster's metadata in ZooKeeper. All of it must survive a migration
+// to KRaft controllers and back. While the metadata is on the controllers, the earlier release must
+// refuse to start against ZooKeeper.
 func TestFromZooKeeperToControllers(t *testing.T) { fromReleases(t, toControllers) }
 
 func toControllers(t *testing.T, old release) {

@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// operations are a class of calls to a disk. Each class includes those before it.
+// operations selects the file system calls that a disk fault affects. Each value includes the calls
+// of the lower values.
 type operations int
 
 const (
-	syncs    operations = iota // the page cache answers all other calls
-	changes                    // as on a frozen file system
+	syncs    operations = iota // only fsyncs; the page cache serves all other calls
+	changes                    // all calls that modify the disk, as on a frozen file system
 	allCalls                   // as on a network disk whose server is gone
 )
 
@@ -93,7 +94,8 @@ func (w *world) impairDisk(p place, f *diskFault) (heal func()) {
 		w.logf("%v works again", p)
 		p.machine.diskFault.Store(nil)
 		close(f.ended)
-		w.interrupt(p.machine) // its replicas on that disk may be behind
+		// Count the node as just interrupted, because its replicas on that disk may still lag.
+		w.interrupt(p.machine)
 	}
 }
 

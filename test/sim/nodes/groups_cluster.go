@@ -11,12 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// disturbances records when leaders may have changed, because the checks tolerate only anomalies
-// that a leader change explains. The subject of a disturbance is a broker's address or a topic's
-// name. A disturbance begins before the operator's step, and ends when the cluster has settled.
+// disturbances records the periods in which partition leaders may have changed, per broker address
+// and per topic name. The checks tolerate an anomaly only if a leader change can explain it.
+//
+// A period begins just before the simulated operator acts, and ends when the cluster is stable
+// again.
 type disturbances struct {
-	mu      sync.Mutex
-	endedAt map[string]time.Time // by subject; zero while the disturbance lasts
+	mu sync.Mutex
+	// endedAt is keyed by broker address or topic name. The time is zero while the disturbance
+	// lasts.
+	endedAt map[string]time.Time
 }
 
 func (d *disturbances) begin(subjects ...string) {
@@ -40,7 +44,8 @@ func (d *disturbances) endAll() {
 	}
 }
 
-// since reports whether any of the subjects was disturbed between then and now.
+// since reports whether any of the given brokers or topics was affected by a fault or an operator's
+// change at or after the given time.
 func (d *disturbances) since(then time.Time, subjects ...string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -164,13 +169,15 @@ func (w *groupWorld) moveBetweenDirectories() {
 	}
 }
 
-// impair ends a server, cuts it off or stalls it, until the cluster is to settle. One server at a
-// time is impaired.
+// impair stops a server, cuts it off from the others, or stalls its connections. The fault lasts
+// until repair or settle is called. At most one server is impaired at a time.
 func (w *groupWorld) impair(m *machine) {
 	if w.impaired != nil {
 		w.settle()
 	}
-	w.disturbances.begin(w.moving...) // another leader may take over, and be removed by the reassignment
+	// Topics that are being reassigned may change their leader twice: another replica takes over,
+	// and then the reassignment removes that replica.
+	w.disturbances.begin(w.moving...)
 	w.disturbances.begin(m.brokerAddress())
 	if slices.Contains(w.metadataServers(), m) {
 		w.disturbAllBrokers()
@@ -205,9 +212,9 @@ func (w *groupWorld) disturbAllBrokers() {
 	}
 }
 
-// beforeSilence prepares the checks for a server that stops responding while its connections stay
-// open. On ZooKeeper that server may be the controller, which the other brokers then wait for. Such
-// a broker may lose its session even after the controller is back.
+// beforeSilence relaxes the checks before a server stops responding without closing its
+// connections. In ZooKeeper mode, any broker may be the controller, so all other brokers may get
+// stuck waiting for it. Their sessions can then expire, even after the controller is back.
 func (w *groupWorld) beforeSilence() {
 	w.calmAt = time.Now().Add(silenceLimit + sessionTimeout)
 	if w.onZooKeeper() {
@@ -215,7 +222,8 @@ func (w *groupWorld) beforeSilence() {
 	}
 }
 
-// repair undoes impair, and does not wait for the cluster to recover.
+// repair brings back the server that was stopped, cut off or stalled on purpose. It does not wait
+// for the cluster to recover.
 func (w *groupWorld) repair() {
 	m := w.impaired
 	if m == nil {
@@ -229,8 +237,8 @@ func (w *groupWorld) repair() {
 	w.admin.avoided = ""
 }
 
-// insist calls try until it succeeds. If that takes long, it may need the impaired server, which is
-// then repaired.
+// insist calls try until it succeeds. One server may have been stopped, cut off or stalled on
+// purpose. If try keeps failing, it may need that server, so insist brings the server back.
 func (w *groupWorld) insist(complaint string, try func() error) {
 	if w.impaired != nil && w.within(2*memberSession, try) == nil {
 		return

@@ -17,11 +17,12 @@ type deliveries struct {
 	partitions map[task]*sharedPartition
 }
 
-// sharedPartition is a partition of a share group since its last reset or deletion.
+// sharedPartition tracks the deliveries from one partition to a share group, since the group's
+// offsets were last reset or deleted.
 type sharedPartition struct {
 	start int64 // the first offset that the group must get
-	// isPinned is set if start is known. Otherwise, for a group that starts at the latest offset,
-	// start is the lowest offset delivered.
+	// isPinned means that the start field is known exactly. If it is not, and the group starts at
+	// the latest offset, the field holds the lowest offset delivered so far.
 	isPinned bool
 	resetAt  time.Time
 	records  map[int64]*sharedRecord
@@ -42,7 +43,7 @@ type delivery struct {
 	partition task
 	offset    int64
 	requested time.Time // when the fetch was sent, which is before the lock began
-	due       time.Time // when the member has done its work
+	due       time.Time // when the member finishes processing and may acknowledge
 	verdict   int8
 
 	// deliveries.mu guards the following fields.
@@ -55,15 +56,16 @@ type delivery struct {
 // milliseconds.
 func (d *delivery) isLocked() bool { return time.Since(d.requested) < recordLock-time.Millisecond }
 
-// isUndisturbed reports whether the broker has been the leader of the partition all the time since
-// then.
+// isUndisturbed reports whether the broker that delivered the record is sure to have led the
+// partition without interruption since the given time.
 func (d *delivery) isUndisturbed(since time.Time) bool {
 	w := d.member.world
 	t, exists := w.topics.withID(d.partition.topicID)
 	return exists && !w.disturbances.since(since, d.broker, t.name)
 }
 
-// keepsLock reports whether only the member itself can have ended the lock.
+// keepsLock reports whether the member must still hold the record's lock, unless it gave the lock
+// up itself. That is so if the lock has not timed out and the leader has not changed.
 func (d *delivery) keepsLock() bool { return d.isLocked() && d.isUndisturbed(d.requested) }
 
 func (d *delivery) isSameRecord(other *delivery) bool {
@@ -82,7 +84,8 @@ func (all *deliveries) partition(p task) *sharedPartition {
 	return all.partitions[p]
 }
 
-// add notes a delivery, and checks that the record was free.
+// add records a delivery. It checks that the record was neither locked by a consumer nor already
+// accepted or rejected.
 func (all *deliveries) add(d *delivery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -118,8 +121,8 @@ func (all *deliveries) drop(records []*delivery) {
 	}
 }
 
-// acknowledging is called before acknowledgements are sent. They may take effect whatever the
-// answer is.
+// acknowledging updates the tracked records before their acknowledgements are sent. It does not
+// wait for the response, because even an acknowledgement that returns an error may take effect.
 func (all *deliveries) acknowledging(records []*delivery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -133,9 +136,10 @@ func (all *deliveries) acknowledging(records []*delivery) {
 	}
 }
 
-// acknowledged checks the response to the acknowledgements of one partition. They must succeed if
-// the member holds at least one of the records, and all other records are finished (accepted or
-// rejected by any member). Otherwise they must fail.
+// acknowledged checks the broker's response to a share consumer's acknowledgements for one
+// partition. They must succeed if, and only if, both conditions hold:
+//   - The consumer holds the lock on at least one of the records.
+//   - Each of the other records was already accepted or rejected, by any consumer.
 func (all *deliveries) acknowledged(records []*delivery, err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -161,22 +165,25 @@ func (all *deliveries) acknowledged(records []*delivery, err error) {
 	}
 }
 
-// checkConfirmed checks a successful acknowledgement. open contains the acknowledged records that
-// were not already known to be finished.
+// checkConfirmed checks that a successful acknowledgement does not imply that two consumers held
+// the same record. The open argument lists the acknowledged records, except those already known to
+// be accepted or rejected.
 func checkConfirmed(first *delivery, open []*delivery) {
 	m := first.member
 	if len(open) == 0 {
 		m.world.violate("two holders: %v is told that it has acknowledged %v, but all its records were finished", m, first)
 	}
 	for _, d := range open {
-		if d.verdict == releaseRecord { // another member may have got it since
+		// Another member may legitimately have acquired a released record by now.
+		if d.verdict == releaseRecord {
 			continue
 		}
 		r := d.shared.records[d.offset]
 		if other := r.latest; other.member != m && !other.dropped && other.keepsLock() {
 			m.world.violate("two holders: %v is told that it has finished %v while %v has its lock", m, d, other.member)
 		}
-		// Among several records, the answer does not say which ones the member still held.
+		// If the request covered several records, the response does not say which of them the
+		// member still had locked.
 		if len(open) > 1 {
 			continue
 		}
@@ -197,7 +204,8 @@ func (all *deliveries) forget(partitions []task) {
 	}
 }
 
-// reset is like forget, but also sets the offset at which the partition must start.
+// reset records that the share group's start offset for a partition was reset to the given offset.
+// It discards all deliveries that were tracked for that partition.
 func (all *deliveries) reset(partition task, offset int64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -208,8 +216,8 @@ func (all *deliveries) reset(partition task, offset int64) {
 	p.resetAt = time.Now()
 }
 
-// topicGrows notes that a group which already reads a topic must get all records of the new
-// partitions, also if it starts late.
+// topicGrows records that partitions were added to a topic. If the share group already consumes the
+// topic, it must receive every record of the new partitions, even if it starts to fetch them late.
 func (all *deliveries) topicGrows(before, added []task) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -235,8 +243,8 @@ func (all *deliveries) checkFinished(g *group, partition task, offset int64) err
 	return nil
 }
 
-// checkDeliveries waits until the share groups have finished all records that are acknowledged by
-// now, and have stored that.
+// checkDeliveries waits until each share group has accepted or rejected all records up to the
+// current end offsets, and until that progress is persisted.
 func (w *groupWorld) checkDeliveries() {
 	w.settle()
 	w.logf("check the deliveries")
@@ -246,8 +254,8 @@ func (w *groupWorld) checkDeliveries() {
 			continue
 		}
 		for _, partition := range w.subscribedTasks(g.members...) {
-			// Each record has its own time limit, because members need long for all of a topic
-			// after a reset.
+			// Apply the timeout to each record separately. After an offset reset, the consumers
+			// need a long time to read the whole topic again.
 			for offset := range ends[partition] {
 				w.await("a record is skipped", func() error { return g.deliveries.checkFinished(g, partition, offset) })
 			}

@@ -2,7 +2,8 @@ package nodes
 
 import "gregor/test/source/mutants"
 
-// groupMutation is a fault of groups, and the check that must find it.
+// groupMutation is a deliberate bug in the code for groups, and the failure messages with which the
+// simulation must detect it.
 type groupMutation struct {
 	name     string
 	findings []string // the failure has one of these texts

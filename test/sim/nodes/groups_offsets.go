@@ -47,7 +47,8 @@ func (o *committedOffsets) add(c *offsetChange, names ...partitionName) {
 	}
 }
 
-// change notes the request that send makes, and its outcome.
+// change calls send, which commits or deletes the offsets of the given partitions. It records the
+// attempt and its outcome.
 func (o *committedOffsets) change(offset int64, names []partitionName, send func() error) error {
 	c := &offsetChange{offset: offset, began: time.Now()}
 	o.add(c, names...)
@@ -78,9 +79,11 @@ func possiblePartitions(topics ...string) (names []partitionName) {
 	return names
 }
 
-// check returns an error unless an OffsetFetch sent at the given time may return offset. The offset
-// must come from a change that was not refused and not superseded. A change is superseded if
-// another change began after it ended, and was confirmed before the fetch.
+// check verifies an offset that an OffsetFetch returned. The request was sent at the given time.
+//
+// The offset must come from a commit or deletion that was neither refused nor overwritten. It
+// counts as overwritten if another commit or deletion started after it had finished, and succeeded
+// before the OffsetFetch was sent.
 func (o *committedOffsets) check(name partitionName, offset int64, sent time.Time) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -14,7 +14,8 @@ const (
 	usualRetention = "604800000"
 )
 
-// meetProtection sends the requests that would remove records of the protected topic.
+// meetProtection sends requests that would remove records from the topic with deletion.protection.
+// It checks that they are refused or do no harm.
 func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 	t := w.protected
 	lowerDefault := alterRequest(metadata.BrokerConfig, "", map[string]string{"log.retention.ms": "9000"})
@@ -41,8 +42,9 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 	w.expectRefusal("DeleteRecords", func() error { return w.deleteRecords(partitionName{t.name, 0}, latestOffset) })
 }
 
-// limitPinnedRetention does what the plan of a recovery says. It reports whether the topic has a
-// retention of its own, so that no default concerns it.
+// limitPinnedRetention reports whether the deletion-protected topic has its own retention.ms, so
+// that the broker default does not apply to it. A recovery may have set the value to -1. In that
+// case the function restores the usual retention, as the recovery plan advises.
 func (w *lastCopyWorld) limitPinnedRetention() bool {
 	const key = "retention.ms"
 	pin := ""
@@ -62,8 +64,9 @@ func (w *lastCopyWorld) limitPinnedRetention() bool {
 	return pin != ""
 }
 
-// lowerDefaultBesidePin sets a short default retention for a while. The change is accepted, and the
-// protected topic must keep its records.
+// lowerDefaultBesidePin sets a short cluster-wide log.retention.ms for a while. The
+// deletion-protected topic has its own retention.ms, so the change must be accepted, and the topic
+// must keep its records.
 func (w *lastCopyWorld) lowerDefaultBesidePin() {
 	heirs := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return t == w.protected || t.settings["retention.ms"] != "" })
 	for _, t := range heirs {
@@ -74,7 +77,9 @@ func (w *lastCopyWorld) lowerDefaultBesidePin() {
 	w.takeCensus()
 	w.changeEverywhere(metadata.BrokerConfig, "", "log.retention.ms", "")
 	if slices.ContainsFunc(w.differing, func(m *machine) bool { return m.settings["log.retention.ms"] != usualRetention }) {
-		return // a move may have counted on the settings of the topics, so their removal would ask for that broker's short retention
+		// Keep the topics' retention.ms. One broker has a shorter default retention, and replicas
+		// may have moved to it meanwhile. Without the topic config, their records would expire.
+		return
 	}
 	for _, t := range heirs {
 		w.changeEverywhere(metadata.TopicConfig, t.name, "retention.ms", "")
@@ -92,7 +97,8 @@ func (w *lastCopyWorld) expectRefusal(what string, send func() error) {
 	})
 }
 
-// deleteRecordsOnPurpose deletes the beginning of a partition, and must lose nothing more.
+// deleteRecordsOnPurpose sends DeleteRecords with a random offset for one partition. The records
+// from that offset on must survive.
 func (w *lastCopyWorld) deleteRecordsOnPurpose(func()) {
 	name, release := w.pickPartition()
 	defer release()
@@ -100,8 +106,9 @@ func (w *lastCopyWorld) deleteRecordsOnPurpose(func()) {
 	w.await("the cluster deletes no records", func() error { return unless(w.confirmDeletion(name, offset), kerr.OffsetOutOfRange) })
 }
 
-// confirmDeletion gives up the records before an offset, and tries once to delete them. It lifts
-// the protection for that.
+// confirmDeletion sends one DeleteRecords request for the records before offset, and tells the data
+// loss checks that these records may disappear. If the topic has deletion.protection, it is
+// switched off for the request.
 func (w *lastCopyWorld) confirmDeletion(name partitionName, offset int64) error {
 	w.takeCensus()
 	if name.topic == w.protected.name {

@@ -55,8 +55,9 @@ var operatorMistakes = []mistake{
 	{"automatic-balancing", always, automaticBalancing},
 }
 
-// movingMistakes names the scenarios that move replicas while servers fail and operators interfere
-// with each other. The resulting cluster matches no layout, so no other mistake can follow them.
+// movingMistakes names the scenarios that reassign replicas while servers fail and operators
+// interfere with each other. No other scenario can run after one of these, because the cluster no
+// longer has one of the predefined sets of nodes.
 var movingMistakes = []string{"balance", "decommission", "replication-factor", "decommission-log-dir", "automatic-balancing"}
 
 // harmlessMistakes names the mistakes that remove no file from a broker.
@@ -99,8 +100,8 @@ func isAllowed(allowed []string, name string) bool {
 	return len(allowed) == 0 || slices.Contains(allowed, name)
 }
 
-// chooseFirstMistake draws a mistake, and then builds a cluster in which it can be made. So each
-// mistake is equally frequent.
+// chooseFirstMistake picks a random operator mistake, and then builds a cluster in which that
+// mistake is possible. Choosing in this order makes all mistakes equally likely.
 func (w *world) chooseFirstMistake() mistake {
 	allowedLayouts := slices.DeleteFunc(slices.Clone(layouts), func(l layout) bool { return !isAllowed(w.options.Layouts, l.name) })
 	for _, m := range shuffled(w, w.allowedMistakes()) {
@@ -123,8 +124,7 @@ func hasThreeVoters(w *world) bool       { return len(w.controllers()) == 3 }
 func hasStaticQuorum(w *world) bool      { return hasControllers(w) && !w.dynamic }
 func hasThreeStaticVoters(w *world) bool { return hasThreeVoters(w) && !w.dynamic }
 
-// hasSeparateMetadataServers reports whether the controllers are no brokers, or the metadata is in
-// ZooKeeper.
+// hasSeparateMetadataServers reports whether the cluster uses dedicated controllers or ZooKeeper.
 func hasSeparateMetadataServers(w *world) bool {
 	return !slices.ContainsFunc(w.metadataServers(), (*machine).isBroker)
 }

@@ -35,9 +35,9 @@ func (w *tierWorld) storeIsDown() {
 	case 1:
 		w.failStore("says that the credentials have expired",
 			everyRequest(storetest.Fault{Err: fmt.Errorf("%w: ExpiredToken", objstore.ErrRefused)}))
-		w.blame(w.brokers()...) // such a start is refused
+		w.blame(w.brokers()...) // a broker may refuse to start with rejected credentials
 	default:
-		// A real store ends a request that makes no progress.
+		// Each request fails after 30 s, because a real store also times out a stalled request.
 		w.failStore("hangs", everyRequest(storetest.Fault{Delay: 30 * time.Second, Err: storetest.ErrDown}))
 	}
 	for range 3 {
@@ -69,8 +69,9 @@ func (w *tierWorld) storeIsDownForAnHour() {
 	}
 }
 
-// storeHasFaults lets some requests go wrong. A restart empties a cache, and a lost replica must
-// begin from the store.
+// storeHasFaults makes some requests to the remote store fail or slow down. Then it forces the
+// brokers to read from the store: it either restarts them, which empties their caches, or erases a
+// replica.
 func (w *tierWorld) storeHasFaults() {
 	kinds := []struct {
 		how    string
@@ -94,9 +95,9 @@ func (w *tierWorld) storeHasFaults() {
 	w.live(6 * time.Second)
 }
 
-// dieInCopy ends a leader just before or just after it uploads one of the objects of a segment.
-// Before the first upload, the catalog already records that the copy has started. After the last
-// upload, the record that the copy has finished is in flight.
+// dieInCopy makes a leader fail just before or just after it uploads one of a segment's objects to
+// the remote store. This covers both ends of the upload. Before the first object, the CopyStarted
+// record is already written. After the last object, the CopyFinished record is being sent.
 func (w *tierWorld) dieInCopy() {
 	for range 2 {
 		kind := pick(w.world, []objects.Kind{objects.LogObject, objects.IndexesObject, objects.ManifestObject, objects.ManifestObject})
@@ -104,8 +105,8 @@ func (w *tierWorld) dieInCopy() {
 	}
 }
 
-// dieInDeletion ends the broker that deletes segments below the log start, or those of a deleted
-// topic.
+// dieInDeletion makes a broker fail while it deletes segments from the remote store. The segments
+// are either below the log start offset or belong to a deleted topic.
 func (w *tierWorld) dieInDeletion() {
 	kind := pick(w.world, []objects.Kind{objects.ManifestObject, objects.LogObject})
 	if w.oneIn(2) {
@@ -115,9 +116,10 @@ func (w *tierWorld) dieInDeletion() {
 	t := pick(w.world, w.ledger.allTopics())
 	w.dieAt(storetest.OpDelete, kind, func() {
 		w.deleteTieredTopic(t)
-		// The request in the trap may belong to an earlier deletion. A broker waits up to 2 s for a
-		// slow store before it records that the topic is deleted. If no broker outlives that, the
-		// objects stay, as the manual says.
+		// Give a lone broker time to record the topic's deletion before it is killed. It may first
+		// wait up to 2 s for the remote store, where the test may be blocking a request of an
+		// earlier deletion. If no broker records the deletion, the objects remain, which is a
+		// documented limit.
 		if len(w.brokers()) == 1 {
 			w.pause(3 * time.Second)
 		}
@@ -125,7 +127,8 @@ func (w *tierWorld) dieInDeletion() {
 	w.createTieredTopic(w.newTieredTopic())
 }
 
-// dieAt provokes a request to the store, and ends or isolates its broker there.
+// dieAt calls provoke, and waits until a broker sends the given kind of request to the remote
+// store. At that moment it kills the broker, cuts its power, or isolates it from the others.
 func (w *tierWorld) dieAt(op storetest.Op, kind objects.Kind, provoke func()) {
 	t := &trap{op: op, kind: kind, hold: make(chan struct{}), caught: make(chan *process, 1)}
 	after := w.oneIn(2)
@@ -150,7 +153,9 @@ func (w *tierWorld) dieAt(op storetest.Op, kind objects.Kind, provoke func()) {
 	}
 	switch {
 	case way == 0 && len(w.brokers()) > 1:
-		w.cutOff([]*machine{m}) // it still reaches the store, and goes on when another broker leads
+		// The isolated broker can still reach the remote store. It continues its work there after
+		// another broker has become leader.
+		w.cutOff([]*machine{m})
 	case way == 1:
 		w.cutPower(m)
 	default:
@@ -166,8 +171,8 @@ func (w *tierWorld) dieAt(op storetest.Op, kind objects.Kind, provoke func()) {
 	w.awaitService()
 }
 
-// losePower cuts the power of one machine or all, at a random moment of copying and local
-// retention.
+// losePower cuts the power of one broker or of all machines. It picks a random moment while
+// segments are being uploaded and their local files deleted.
 func (w *tierWorld) losePower() {
 	w.fill()
 	w.pause(w.upTo(pick(w.world, []time.Duration{30 * time.Millisecond, 3 * time.Second})))
@@ -178,8 +183,8 @@ func (w *tierWorld) losePower() {
 	w.keepCopied(w.ledger.partitions(), func() { w.cutPower(machines...) })
 }
 
-// loseReplica gives a broker an empty disk, or removes the directory of one partition. The new log
-// must start after the remote records.
+// loseReplica erases a broker's disks, or the directory of one partition. The rebuilt replica must
+// start its local log after the records that are in the remote store.
 func (w *tierWorld) loseReplica() {
 	name := pick(w.world, w.ledger.partitions())
 	m := w.broker(pick(w.world, w.currentView().partitions[name].Replicas))
@@ -240,7 +245,8 @@ func (w *tierWorld) moveReplica() {
 	})
 }
 
-// switchOffAndOn deletes the remote part of a topic, and then lets it grow again.
+// switchOffAndOn disables tiered storage for a topic, waits until its remote segments are deleted,
+// and enables tiered storage again.
 func (w *tierWorld) switchOffAndOn() {
 	t := pick(w.world, w.ledger.allTopics())
 	for i := range t.replicas {
@@ -262,7 +268,7 @@ func (w *tierWorld) switchOffAndOn() {
 	}
 }
 
-// deleteSomeRecords raises the start of a partition to any of its offsets.
+// deleteSomeRecords sends DeleteRecords for a random partition and a random offset.
 func (w *tierWorld) deleteSomeRecords() {
 	name := pick(w.world, w.ledger.partitions())
 	offset := int64(w.random.Float64() * float64(w.awaitOffset(name, latestOffset)+1))
@@ -286,8 +292,8 @@ func (w *tierWorld) deleteRecords(name partitionName, offset int64) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// forgetStore starts a broker without the settings of the store. Its log start offsets must not
-// advance to its first local segments.
+// forgetStore restarts a broker without the URL of the remote store. The broker must not advance
+// its log start offsets to its first local segments, as if the remote records were gone.
 func (w *tierWorld) forgetStore() {
 	m := pick(w.world, w.brokers())
 	w.stop(m)
@@ -305,8 +311,8 @@ func (w *tierWorld) forgetStore() {
 func (w *tierWorld) nameWrongBucket() {
 	m := pick(w.world, w.brokers())
 	w.stop(m)
-	// If the only broker of a cluster without remote segments gets another bucket, the cluster has
-	// moved there. That is allowed.
+	// A different bucket is not an error if the cluster has only one broker and no remote segments.
+	// The cluster then simply uses the new bucket.
 	hasCopies := func(name partitionName) bool { return len(w.remoteSegments(name)) > 0 }
 	isMove := len(w.brokers()) == 1 && !slices.ContainsFunc(w.ledger.partitions(), hasCopies)
 	w.logf("%v gets another bucket", m)
@@ -327,7 +333,8 @@ func (w *tierWorld) nameWrongBucket() {
 	w.forgive()
 }
 
-// moveSegmentsBack empties the other bucket, and puts its segments into the right one.
+// moveSegmentsBack moves the segments that were uploaded to the wrong bucket into the correct
+// bucket. It deletes everything else in the wrong bucket.
 func (w *tierWorld) moveSegmentsBack() {
 	b := w.bucket
 	for _, key := range b.other.Keys("") {
@@ -344,7 +351,9 @@ func (w *tierWorld) removeSmallFiles() {
 	machines := pick(w.world, [][]*machine{w.brokers(), {pick(w.world, w.brokers())}})
 	suffix := pick(w.world, []string{"offset-checkpoint", "leader-epoch-checkpoint", "index", ".snapshot"})
 	if suffix == ".snapshot" {
-		clear(w.repeaters) // as in Apache Kafka, a log then learns its producers from its local records only
+		// Stop expecting retried batches to be deduplicated. Without snapshots, a log rebuilds its
+		// producer state from local records only, as in Apache Kafka.
+		clear(w.repeaters)
 	}
 	w.stop(machines...)
 	for _, m := range machines {

@@ -18,18 +18,23 @@ import (
 // patience is how long the operator waits for anything that must happen.
 const patience = time.Minute
 
-// Options narrow down what a seed decides.
+// Options select the kind of simulation, and restrict its random choices.
 type Options struct {
-	Groups   bool       // the world has groups and their members, and the operator makes no mistakes
-	Tiered   bool       // the world has tiered storage; its troubles take the place of the mistakes
-	LastCopy bool       // all that can remove a record happens at once; its stories take the place of the mistakes
+	// Groups simulates groups and their members, instead of operator mistakes.
+	Groups bool
+	// Tiered enables tiered storage, and replaces the operator mistakes with faults that concern
+	// it.
+	Tiered bool
+	// LastCopy replaces the operator mistakes with overlapping scenarios that can each remove
+	// records, such as topic deletions, reassignments and lost disks.
+	LastCopy bool
 	Mistakes []string   // the names of the mistakes to choose from; empty: all
 	Layouts  []string   // the names of the layouts to choose from; empty: all
 	Trace    io.Writer  // gets the history while it happens; may be nil
 	LogLevel slog.Level // the log level of the nodes
 }
 
-// Result is the outcome of a world.
+// Result is the outcome of one run of the simulation.
 type Result struct {
 	Err      error // the first check that failed
 	Layout   string
@@ -38,8 +43,8 @@ type Result struct {
 	History  fmt.Stringer
 }
 
-// world is a cluster with its clients and its operator. The operator is the goroutine that calls
-// Run.
+// world is one run of the simulation: a cluster, its clients, and a simulated human operator. The
+// operator's steps run on the goroutine that calls Run.
 type world struct {
 	options Options
 	random  *rand.Rand // the operator's choices
@@ -58,8 +63,10 @@ type world struct {
 	topicCount int
 	probeCount int
 
-	application      *application // nil: the world has no transactions
-	waitsForFailover bool         // see perhapsCheckAvailability
+	application *application // nil: the world has no transactions
+	// waitsForFailover makes each fault last until the partitions have failed over and accept
+	// writes again.
+	waitsForFailover bool
 
 	bucket   *bucket  // nil without tiered storage
 	overlaps overlaps // nil if faults and operator steps do not overlap
@@ -74,12 +81,15 @@ type world struct {
 	setFailed  context.CancelCauseFunc
 }
 
-// overlaps is implemented by worlds in which faults persist while the operator does other things.
+// overlaps is implemented by simulations in which injected faults stay active while the simulated
+// operator performs other steps.
 type overlaps interface {
-	// removeObstacle is called when the operator has waited for obstaclePatience. It returns false
-	// if nothing is left to wait for.
+	// removeObstacle is called when the simulated operator has waited too long for the cluster. It
+	// ends one injected fault or takes one recovery step. It returns false if further waiting is
+	// pointless.
 	removeObstacle(cause error) bool
-	// judgeLoss replaces world.destroy in such a world.
+	// judgeLoss runs a step that may destroy data, such as wiping a disk. If the step destroys the
+	// last copy of a record, later checks tolerate the loss of that record.
 	judgeLoss(step func())
 	// noteRename is called by a process that has renamed a file or a directory.
 	noteRename(by *process, newName string)
@@ -92,7 +102,8 @@ type aborted struct{}
 
 func recoverAbort() {
 	if reason := recover(); reason != nil && reason != (aborted{}) {
-		panic(fmt.Sprintf("%v\n%s", reason, debug.Stack())) // keep the stack of a story's coroutine
+		// Include the stack in the message. It would be lost if the panic happened in a coroutine.
+		panic(fmt.Sprintf("%v\n%s", reason, debug.Stack()))
 	}
 }
 
@@ -124,7 +135,7 @@ func Run(seed uint64, o Options) Result {
 	return result
 }
 
-// play takes the operator's steps, up to the first check that fails.
+// play runs the kind of simulation that the options select, until it ends or a check fails.
 func (w *world) play(seed uint64, result *Result) {
 	defer recoverAbort()
 	switch {
@@ -170,7 +181,8 @@ func (w *world) playMistakes(seed uint64, result *Result) {
 	if w.oneIn(3) {
 		w.removeSetAside()
 	}
-	if w.oneIn(4) { // nothing that the mistakes have left may trouble a later start
+	// Restart everything, to check that no leftovers of the operator's mistakes prevent a start.
+	if w.oneIn(4) {
 		w.halt(w.machines...)
 		w.startInAnyOrder()
 		w.awaitService()
@@ -205,8 +217,8 @@ func (w *world) close() {
 	}
 	w.clientPort.close(false)
 	w.goroutines.Wait()
-	// ZooKeeper's client library ends its goroutines only after a pause, and the clock of a bubble
-	// stops with its test.
+	// The goroutines of the ZooKeeper client library sleep before they exit. Wait for them here,
+	// because the synctest clock stops when the test returns.
 	time.Sleep(5 * time.Second)
 }
 
@@ -220,7 +232,8 @@ func (w *world) violate(format string, args ...any) {
 	}
 }
 
-// fail is like violate, but does not return. Only the operator's goroutine may call it.
+// fail records a failed check, and aborts the simulation with a panic. Only the goroutine of the
+// simulated operator may call it.
 func (w *world) fail(format string, args ...any) {
 	w.violate(format, args...)
 	panic(aborted{})
@@ -295,7 +308,7 @@ func (w *world) metadataServers() []*machine {
 	return w.machinesThat(func(m *machine) bool { return m.isZooKeeper || m.isController() })
 }
 
-// isOnlyVoter reports whether no other machine decides about the metadata.
+// isOnlyVoter reports whether m is the only controller of the cluster.
 func (w *world) isOnlyVoter(m *machine) bool { return m.isController() && len(w.controllers()) == 1 }
 
 func without(list []*machine, left ...*machine) []*machine {

@@ -1,12 +1,17 @@
-// Package mutants checks the tests: it puts a known mistake into the program, and a test must
-// notice it. The mistakes are in this package's tests, and those for the simulations in test/sim
-// and test/sim/nodes. The sources stay as they are, because the go command gets the changed files
-// as an overlay. A build takes much longer than a test, so one build has all mistakes, and an
-// environment variable switches one of them on.
+// Package mutants implements mutation testing: it puts a known bug into the program, and checks
+// that a test fails. Most of the bugs are defined in this package's tests. Those that the
+// simulations must find are defined in test/sim and test/sim/nodes.
 //
-//	go test ./test/source/mutants                                   # each mutation still fits the source, and its test exists
-//	go test ./test/source/mutants -run TestMutants -mutants         # play all of them
-//	go test ./test/source/mutants -run TestMutants/NAME -mutants -v # play one, and show how its test fails
+// The source tree is not modified, because the go command gets the changed files as an overlay. A
+// build takes much longer than a test, so one build contains all bugs, and an environment variable
+// enables one of them.
+//
+//	# Check that each mutant still matches the source, and that its test exists.
+//	go test ./test/source/mutants
+//	# Run all mutants.
+//	go test ./test/source/mutants -run TestMutants -mutants
+//	# Run one mutant, and show how its test fails.
+//	go test ./test/source/mutants -run TestMutants/NAME -mutants -v
 package mutants
 
 import (
@@ -17,8 +22,8 @@ import (
 	"strings"
 )
 
-// Mutant is one mistake. It has several changes if the program has several guards against the
-// fault.
+// Mutant is one deliberate bug. If several checks in the program protect against that bug, the
+// mutant has a source change for each of them.
 type Mutant struct {
 	Name    string
 	Changes []Change

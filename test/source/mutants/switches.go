@@ -29,15 +29,15 @@ func (s source) offset(p token.Pos) int { return int(p - s.file.FileStart) }
 
 func (s source) of(n ast.Node) string { return s.text[s.offset(n.Pos()):s.offset(n.End())] }
 
-// switchedFile is a file of the program, and the switches that go into it.
+// switchedFile is a source file, together with the code to insert for its mutants.
 type switchedFile struct {
 	source
 	switches map[int]string // the code to insert, by byte offset
 }
 
-// WithSwitches returns the sources, by their paths, of one program that has all mutants, each
-// behind a switch. It returns an error if a change does not fit. root is the directory of the
-// module.
+// WithSwitches returns source files, keyed by path, that contain all the mutants at once. An
+// environment variable enables one of them at run time. The root argument is the module's
+// directory. It returns an error if a mutant no longer matches the source.
 func WithSwitches(root string, all []Mutant) (map[string]string, error) {
 	files := map[string]*switchedFile{}
 	names := map[string]bool{}
@@ -83,7 +83,8 @@ func (m Mutant) addTo(files map[string]*switchedFile, root string) error {
 	return nil
 }
 
-// add makes a switch for each declaration that differs in the changed file.
+// add inserts one mutant into the file. For each declaration that the mutant changes, it adds code
+// that uses the changed version when the mutant is enabled.
 func (f *switchedFile) add(name string, changed source) error {
 	if len(changed.file.Decls) != len(f.file.Decls) {
 		return fmt.Errorf("a mutant cannot add or remove a declaration")
@@ -107,9 +108,9 @@ func (f *switchedFile) add(name string, changed source) error {
 	return nil
 }
 
-// callInPlace returns statements that run the body of a function and return. The body becomes a
-// function literal with the same parameters and results, so that its labels, defers and short
-// declarations mean what they meant.
+// callInPlace returns Go source that runs the body of the given function and then returns. The body
+// is wrapped in a function literal with the same parameters and results. That preserves the meaning
+// of its labels, defers and short variable declarations.
 func (s source) callInPlace(function *ast.FuncDecl) string {
 	var parameters, arguments []string
 	for _, field := range function.Type.Params.List {
@@ -132,7 +133,8 @@ func (s source) callInPlace(function *ast.FuncDecl) string {
 	return "return " + call
 }
 
-// String returns the file with its switches.
+// String returns the source of the file, including the inserted code that enables a mutant at run
+// time.
 func (f *switchedFile) String() string {
 	text := f.text
 	for _, at := range slices.Backward(slices.Sorted(maps.Keys(f.switches))) {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// observedBroker is what a cluster with the controller 1 says of its broker 2.
+// observedBroker is a fake cluster that reports the state of broker 2. Node 1 is its controller.
 type observedBroker struct {
 	fencedAt  time.Time
 	stoppedAt time.Time
@@ -48,7 +48,7 @@ func (unreachable) Request(context.Context, kmsg.Request) (kmsg.Response, error)
 
 func TestRegistrationAloneDoesNotTellWhetherABrokerRuns(t *testing.T) {
 	for name, c := range map[string]struct {
-		fenced, stopped time.Duration // from now
+		fenced, stopped time.Duration // when the broker is fenced and when it exits, relative to now
 		runs            bool
 	}{
 		"it is fenced, because it starts":            {-time.Hour, time.Hour, true},

@@ -11,12 +11,13 @@ import (
 	"gregor/test/kit"
 )
 
-// largeCase is a change in a large cluster with three replicas of each partition.
+// largeCase is a benchmark scenario: a large cluster with replication factor 3, and a change to
+// that cluster for which moves must be planned.
 type largeCase struct {
 	name            string
 	racks           int
-	topicPartitions int     // for each 1,000 brokers
-	smallest        float64 // the largest partitions have 1 GiB
+	topicPartitions int     // partitions per topic with 1,000 brokers; scaled for other sizes
+	smallest        float64 // size of the smallest partitions; the largest have 1 GiB
 	change          func(c *Cluster) Goal
 }
 
@@ -129,7 +130,8 @@ func TestALargeClusterGetsEvenWithinItsMemory(t *testing.T) {
 	}
 }
 
-// inARing returns a cluster in which each partition is on three neighbours among the first brokers.
+// inARing returns a cluster in which each partition has its replicas on three brokers with
+// consecutive ids, wrapping around. The used argument is the number of brokers that get replicas.
 func inARing(brokers, used, partitions int) *Cluster {
 	c := withoutRacks(brokers)
 	for i := range partitions {
@@ -138,8 +140,8 @@ func inARing(brokers, used, partitions int) *Cluster {
 	return c
 }
 
-// The work of a search is limited, so one that looks at each broker for each copy leaves most of a
-// large cluster as it is.
+// The planner has a limited budget of search steps. If it examined every broker for each replica
+// move, it would run out long before a large cluster is balanced.
 func TestTheWorkForACopyDoesNotGrowWithTheBrokers(t *testing.T) {
 	newRacks := inARing(600, 600, 600)
 	for i := range newRacks.Brokers {

@@ -10,12 +10,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// oracle tries every placement of a small cluster. It shares no code with the planner, and takes
-// its rules from the package's comment. The brokers have one directory each, and their racks, if
-// any, are equally large, so that all shares are equal.
+// oracle finds the best replica placement for a small cluster by brute force. It implements the
+// rules in the package documentation, and shares no code with the planner.
+//
+// It assumes one log directory per broker, and racks of equal size if there are racks. So every
+// broker should get the same share of the load.
 type oracle struct {
 	cluster *Cluster
-	brokers int // those that remain; they come first
+	brokers int // the number of brokers that stay in the cluster; they have the lowest indexes
 	sizes   []int64
 	topics  []int
 	start   []uint // for each partition, a bit for each broker that has it
@@ -24,11 +26,15 @@ type oracle struct {
 	topicBands [][2]int
 }
 
-// verdict is how a placement does by the rules.
+// verdict rates a replica placement against the balancer's rules.
 type verdict struct {
 	keepsRacksAndCounts bool
-	bytes               float64 // the sum of the squares of the distances from the bands
-	topics              int     // the same sum for the topics
+	// bytes is the sum, over all brokers, of the squared number of bytes by which a broker is above
+	// or below its target range.
+	bytes float64
+	// topics is the sum, over all brokers and topics, of the squared number of replicas by which a
+	// broker is above or below its target range for the topic.
+	topics int
 }
 
 func (v verdict) isNoWorseThan(other verdict) bool {
@@ -81,7 +87,8 @@ func newOracle(c *Cluster, brokers int) *oracle {
 	return o
 }
 
-// hasEqualShares is false if a partition is larger than a share: its brokers then get larger ones.
+// hasEqualShares reports whether all brokers can have the same target size. They cannot if a single
+// partition is larger than the average number of bytes per broker.
 func (o *oracle) hasEqualShares() bool {
 	total := int64(0)
 	for p, size := range o.sizes {
@@ -117,7 +124,8 @@ func (o *oracle) isSpread(set uint) bool {
 	return set < 1<<o.brokers && spread(counts) <= 1
 }
 
-// judge judges a placement whose partitions are all spread over the racks.
+// judge rates a replica placement. The placement must already spread the replicas of each partition
+// across the racks.
 func (o *oracle) judge(sets []uint) verdict {
 	var v verdict
 	fewest := math.MaxInt
@@ -145,8 +153,8 @@ func (o *oracle) judge(sets []uint) verdict {
 	return v
 }
 
-// cheapest returns the fewest bytes that must be copied for a placement that is no worse than a
-// verdict, or false if there is none.
+// cheapest considers all placements that are rated at least as well as the wanted argument. It
+// returns the fewest bytes that must be copied to reach one of them, or false if there is none.
 func (o *oracle) cheapest(wanted verdict) (int64, bool) {
 	var spreadSets []uint
 	for set := range uint(1) << o.brokers {
@@ -229,9 +237,10 @@ func drawSmallCluster(t *rapid.T) (*Cluster, Goal) {
 	return c, goal
 }
 
-// If any placement keeps all rules, the plan must reach one, and is compared with the cheapest of
-// them. If the sizes allow none, it is compared with the cheapest placement that is at least as
-// even as its own.
+// The test compares the bytes that a plan copies with the optimum from an exhaustive search.
+//   - If some placement satisfies all balancing rules, the plan must satisfy them too. The optimum
+//     is the cheapest such placement.
+//   - Otherwise, the optimum is the cheapest placement that is at least as balanced as the plan's.
 func TestCopiesAtMostATenthMoreThanAnExhaustiveSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, goal := drawSmallCluster(t)

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// registration is that of a broker with the listener A, whose file has settings such as "a=1 b=2".
+// registration returns the RegisterBrokerRecord of a broker with one listener, "A". The file
+// argument holds the settings of its properties file, such as "a=1 b=2".
 func registration(id int32, file string) *metadata.RegisterBrokerRecord {
 	settings := map[string]string{}
 	for setting := range strings.FieldsSeq(file) {

@@ -70,8 +70,8 @@ func byNumber(a, b string) int {
 	return 1
 }
 
-// live opens the log and writes to it until the disk fails; it returns everything that was handed
-// over, or nil if the disk failed before the log could be replayed.
+// live opens the log and appends to it until the disk fails. It returns all values that the log
+// delivered as committed, or nil if the disk failed before the replay was complete.
 func live(t *testing.T, rnd *rand.Rand, disk vfs.FS, sent *int) []string {
 	e, err := Open(Options{Dir: "/data", NodeID: 1, FS: disk, SegmentBytes: 700, RetentionBytes: 2000})
 	if err != nil {
@@ -89,7 +89,7 @@ func live(t *testing.T, rnd *rand.Rand, disk vfs.FS, sent *int) []string {
 	case next = <-f.lead:
 	case err := <-f.failed:
 		mustBeFault(t, err)
-		return nil // committed batches may have been handed over, but not all
+		return nil // the replay of the committed batches is incomplete
 	}
 	for {
 		values := make([][]byte, 1+rnd.IntN(3))
@@ -118,7 +118,8 @@ func mustBeFault(t *testing.T, err error) {
 	}
 }
 
-// await waits until a batch was handed over; false when the journal failed first.
+// await waits until the batch with the given last offset is delivered as committed. It returns
+// false if the journal fails first.
 func (f *follower) await(last int64) bool {
 	for {
 		select {

@@ -176,11 +176,12 @@ func TestDamageErrorAdvisesFetchingFromOtherVoters(t *testing.T) {
 	}
 }
 
-// Power fails after the leader's snapshot was renamed, but before the replaced log was deleted.
+// A follower installs the leader's snapshot, and loses power before it has deleted its old log. At
+// the next start, it must discard that log if the log conflicts with the snapshot.
 func TestOpenDiscardsALogThatConflictsWithItsSnapshot(t *testing.T) {
 	for _, c := range []metalog.Checkpoint{
-		{End: 6, Epoch: 5, Index: 6}, // a batch ends there, of epoch 1
-		{End: 8, Epoch: 1, Index: 8}, // it is the same one
+		{End: 6, Epoch: 5, Index: 6}, // conflict: the log's batch that ends there has epoch 1
+		{End: 8, Epoch: 1, Index: 8}, // no conflict: the log has the same epoch there
 	} {
 		disk := vfstest.NewMem(nil)
 		o := Options{Dir: "/data", NodeID: 1, FS: disk, SegmentBytes: 200}

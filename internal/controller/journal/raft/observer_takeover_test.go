@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// soleVoter starts a quorum of one and writes values. Its directory begins as a copy of another
-// one, unless that is empty.
+// soleVoter starts a single-voter quorum, and appends the values. If copyOf is not "", the voter
+// starts from a copy of the metadata log in that directory.
 func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
 	t.Helper()
 	nodes := cluster(t, 1)
@@ -34,14 +34,14 @@ func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
 	return p
 }
 
-// stoppedLog ends a voter, and returns the directory of its log.
+// stoppedLog kills a voter, and returns the directory of its metadata log.
 func stoppedLog(p *voterProcess) string {
 	p.kill()
 	return filepath.Join(p.o.Dir, metalog.TopicDir)
 }
 
-// uncommittedEnd returns the log of a leader whose last value no other voter has got, and the log
-// of such another voter.
+// uncommittedEnd returns the directories of two metadata logs. Both contain the committed values.
+// The first is a leader's log, and also contains one more value that no other voter has received.
 func uncommittedEnd(t *testing.T, committed []string, last string) (log, common string) {
 	t.Helper()
 	p := soleVoter(t, "", committed...)
@@ -63,7 +63,8 @@ func observeFrom(t *testing.T, log string, leader *voterProcess) *watcher {
 	return w
 }
 
-// durableFiles returns the content of the files of a log that cannot be rebuilt.
+// durableFiles returns the contents of a metadata log's segments, snapshots and quorum state, by
+// file name. It skips files that can be rebuilt, such as indexes.
 func durableFiles(t *testing.T, log string) map[string]string {
 	t.Helper()
 	entries, err := os.ReadDir(log)
@@ -100,8 +101,9 @@ func copiesOf(t *testing.T, log string, want int) []string {
 	return found
 }
 
-// A former voter changes nothing, hands over nothing and names no leader while no leader can
-// confirm its log.
+// A former voter restarts as an observer, but the leader that it reaches cannot confirm that its
+// log is valid. The observer must leave its files unchanged, deliver no records, and report no
+// leader.
 func TestFormerVoterWaitsForConfirmation(t *testing.T) {
 	for name, prepare := range map[string]func(t *testing.T) (log string, leader *voterProcess){
 		"a leader of another cluster": func(t *testing.T) (string, *voterProcess) {
@@ -141,8 +143,8 @@ func TestFormerVoterWaitsForConfirmation(t *testing.T) {
 	}
 }
 
-// A former voter waits, with its log unchanged, if a leader with its cluster id has another
-// history. That holds even if all offsets and epochs are the same.
+// A former voter finds a leader that has the same cluster id, but an unrelated metadata log. It
+// must wait and leave its own log unchanged, even if the offsets and epochs of both logs match.
 func TestFormerVoterRefusesOtherHistory(t *testing.T) {
 	for name, leader := range map[string]func(t *testing.T) *voterProcess{
 		"shorter":              func(t *testing.T) *voterProcess { return soleVoter(t, "", "x") },
@@ -162,8 +164,9 @@ func TestFormerVoterRefusesOtherHistory(t *testing.T) {
 	}
 }
 
-// A former voter whose records the leader has follows it without a copy, and starts without a
-// leader afterwards.
+// A former voter restarts as an observer, and the leader has all of its records. The observer keeps
+// using its log, and does not move it to a "-stray" directory. Later it can start from that log
+// while the leader is down.
 func TestFormerVoterFollowsTheSameHistory(t *testing.T) {
 	log := stoppedLog(soleVoter(t, "", "a", "b"))
 	leader := soleVoter(t, log, "c")
@@ -179,8 +182,9 @@ func TestFormerVoterFollowsTheSameHistory(t *testing.T) {
 	w.until(t, []string{"a", "b", "c"})
 }
 
-// A former voter whose last records a later leader has replaced follows that leader. It sets its
-// log aside first, and a voter can start from that copy.
+// A former voter restarts as an observer. A later leader has replaced its last, uncommitted
+// records. The observer saves a copy of its log in a "-stray" directory, and then follows the
+// leader. A voter must be able to start from the saved copy.
 func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 	for name, snapshot := range map[string]bool{"by records": false, "by a snapshot": true} {
 		t.Run(name, func(t *testing.T) {
@@ -201,8 +205,8 @@ func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 	}
 }
 
-// A former voter follows a true leader although they have no record in common: its first records
-// were never committed.
+// None of a former voter's records were ever committed, so its log has nothing in common with the
+// leader's. It must still follow that leader.
 func TestFormerVoterWithoutCommittedRecordsFollowsTheLeader(t *testing.T) {
 	log, common := uncommittedEnd(t, nil, "replaced")
 	w := observeFrom(t, log, soleVoter(t, common, "a"))

@@ -206,7 +206,7 @@ func TestObserverTakesSnapshots(t *testing.T) {
 	put(20)
 	nodes[0].save(t)
 	put(2)
-	// It knows a bootstrap address alone, and learns from there who leads.
+	// The observer knows only bootstrap addresses, and must discover the leader through them.
 	w := &watcher{
 		o: ObserverOptions{
 			Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c", RetentionBytes: 1}, Bootstrap: []string{"127.0.0.1:1", addr},
@@ -382,9 +382,9 @@ func TestObserverKeepsWhereControllersAre(t *testing.T) {
 	}
 }
 
-// A leader that stands still takes connections and answers nothing. The observer goes to the one
-// that the others elect, although they name the old one for a while, and does not wait for the old
-// one again and again.
+// A hung leader accepts connections but does not answer fetches. The observer must switch to the
+// newly elected leader. The other voters still point to the old leader for a while, but the
+// observer must not wait for it to time out repeatedly.
 func TestObserverLeavesAHungLeader(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)

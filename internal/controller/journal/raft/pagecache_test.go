@@ -4,9 +4,12 @@ import (
 	"testing"
 )
 
-// A follower ends between the write and the sync of a batch, or the sync fails. It comes back and
-// acknowledges the batch, which it finds in the page cache. The leader commits it and is gone; then
-// the follower's power fails. What it acknowledged must be on its disk.
+// A follower must not acknowledge a batch that is only in its page cache. The test runs this
+// sequence, after which the batch must be on the follower's disk:
+//  1. The follower writes the batch, and is killed before the sync, or the sync fails.
+//  2. It restarts, finds the batch in the page cache, and acknowledges it.
+//  3. The leader commits the batch and fails.
+//  4. The follower loses power.
 func TestAcknowledgesWhatIsOnDisk(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -21,7 +24,7 @@ func TestAcknowledgesWhatIsOnDisk(t *testing.T) {
 			}
 			leader := w.leader()
 			follower, away := w.node((leader.id+1)%3), w.node((leader.id+2)%3)
-			for _, n := range w.nodes { // it has everything so far
+			for _, n := range w.nodes { // wait until every node has the whole log
 				for n.end != w.highest {
 					w.unit()
 				}

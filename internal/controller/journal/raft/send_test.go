@@ -60,8 +60,9 @@ func (v *steppedVoters) deliver(from, to int32) {
 	})
 }
 
-// campaignUntil lets a candidate and one other voter talk until a message of a type waits for the
-// node to.
+// campaignUntil runs an election in which only the candidate and one other voter exchange messages.
+// It stops as soon as a message of the given kind is queued for the node given as the last
+// argument.
 func (v *steppedVoters) campaignUntil(candidate, other int32, kind pb.MessageType, to int32) {
 	v.t.Helper()
 	isWanted := func(r *MessageRequest) bool {
@@ -81,16 +82,16 @@ func (v *steppedVoters) campaignUntil(candidate, other int32, kind pb.MessageTyp
 	v.t.Fatalf("the campaign of node %d has caused no %v for node %d", candidate, kind, to)
 }
 
-// A voter that is elected by one message and deposed by the next, in the same turn, never has the
-// first entry of its epoch in its log. It must not send another entry in its place, and goes on as
-// a follower.
+// A voter wins an election with one message and is deposed by the next, before it has written
+// anything. So the first entry of its epoch never reaches its log. It must not send a different
+// entry in that entry's place, and must continue as a follower.
 func TestElectedAndDeposedInOneTurn(t *testing.T) {
 	v := newSteppedVoters(t)
 	v.campaignUntil(1, 2, pb.MsgVoteResp, 1)
 	v.campaignUntil(3, 2, pb.MsgApp, 1)
 
-	// A voter stores pending work before it handles a message with offsets, so this case needs a
-	// sender that omits offsets.
+	// Remove the log offsets from the messages. A message with offsets makes the receiver persist
+	// its pending state first, so it would not win and lose the leadership in a single step.
 	for _, r := range v.waiting {
 		r.Offsets = nil
 	}

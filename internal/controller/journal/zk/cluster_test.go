@@ -120,8 +120,8 @@ func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	owner := func() int64 { return w.stat(brokerPath(1)).EphemeralOwner }
 	first := owner()
 
-	// The same directory proves that the old process is dead, no matter what answers at its
-	// address.
+	// The new process has the same log directory as the old registration. That proves that the old
+	// process is dead, even if something answers at its address.
 	c := w.connect(1)
 	if err := c.client.Register(t.Context(), BrokerInfo{ID: 1, Endpoints: []metadata.Endpoint{elsewhere}, Directory: "dir-a"}); err != nil {
 		t.Fatal(err)
@@ -129,12 +129,13 @@ func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	if owner() == first {
 		t.Error("the old registration was not replaced")
 	}
-	// The same address proves it too, because this process listens there now.
+	// The new process listens on the address of the old registration. That also proves that the old
+	// process is dead.
 	d := w.connect(1)
 	if err := d.client.Register(t.Context(), BrokerInfo{ID: 1, Endpoints: []metadata.Endpoint{elsewhere}}); err != nil {
 		t.Fatal(err)
 	}
-	// So does an address where nothing answers.
+	// The old process also counts as dead if nothing answers at its registered address.
 	e := w.connect(2)
 	if err := e.client.Register(t.Context(), BrokerInfo{ID: 2, Endpoints: []metadata.Endpoint{there}}); err != nil {
 		t.Fatal(err)
@@ -157,7 +158,7 @@ func TestRegisterWaitsForAnUnknownSession(t *testing.T) {
 	w := newWorld(t)
 	w.session = 4 * time.Second
 	a := w.connect(1)
-	// An address that proves nothing.
+	// Register without an address, so that nobody can probe whether the process is alive.
 	if err := a.client.Register(t.Context(), BrokerInfo{ID: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +211,7 @@ func TestClusterResumesAfterALongOutage(t *testing.T) {
 	if !strings.Contains(a.value(last), "away") {
 		t.Errorf("the batch appended meanwhile is %q", a.value(last))
 	}
-	// Longer than the session timeout.
+	// Now the outage lasts so long that the ZooKeeper sessions expire.
 	for _, m := range []*member{a, b} {
 		m.link.set(true, false)
 		m.expire()

@@ -17,8 +17,9 @@ import (
 
 var deletionOf512 = &metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2}
 
-// newCopiedUser is like newChanges, but its controller keeps baselines. The user also has a
-// SCRAM-SHA-512 credential.
+// newCopiedUser returns a fixture whose user has a SCRAM-SHA-512 credential in addition to the
+// usual one. The controller has copied the credentials to the user's znode, and has recorded the
+// copied values under /gregor/baselines.
 func newCopiedUser(t *testing.T) changes {
 	t.Parallel()
 	c := newChanges(t)
@@ -41,8 +42,9 @@ func (c changes) copied() map[string]string {
 	return values
 }
 
-// awaitUser waits until the announcements are applied, and the metadata and the copy have the given
-// passwords. "" stands for none.
+// awaitUser waits until the controller has processed all config change notifications. Then it
+// checks that the user has the given SCRAM passwords, both in the metadata and in the znode. An
+// empty password means no credential.
 func (c changes) awaitUser(sha256, sha512 string) {
 	c.t.Helper()
 	want := map[string]string{sha256Name: credential(sha256), sha512Name: credential(sha512)}
@@ -54,8 +56,8 @@ func (c changes) awaitUser(sha256, sha512 string) {
 	kit.Until(c.t, "the copy is correct", func() bool { return maps.Equal(c.copied(), want) })
 }
 
-// TestOutdatedCopyUndoesNothing: the controller crashes between a change and its copy, and Apache
-// Kafka's tool builds on that copy.
+// The controller changes a credential in the metadata log, and crashes before it updates the user's
+// znode. Apache Kafka's tool then edits the stale znode. That must not undo the change.
 func TestOutdatedCopyUndoesNothing(t *testing.T) {
 	t.Parallel()
 	renewal, _ := zkdata.ParseScramCredential("ann", 2, credential("new"))
@@ -86,7 +88,8 @@ func TestOutdatedCopyUndoesNothing(t *testing.T) {
 	}
 }
 
-// reelect changes the head, and waits until the node leads again.
+// reelect edits the znode that holds the head of the metadata log, forces a new controller
+// election, and waits until this node has won it.
 func (c changes) reelect(change func(*head)) {
 	before := c.engine.leading()
 	n, err := before.s.get(c.t.Context(), headPath)
@@ -101,8 +104,9 @@ func (c changes) reelect(change func(*head)) {
 	})
 }
 
-// TestBaselinesAreRenewedAfterAnOlderRelease: its controller has copied a credential, which the
-// tool then deletes.
+// A controller of an older release copies a credential to a user's znode, without recording the
+// value under /gregor/baselines. The next controller must rebuild those records. Otherwise it would
+// not notice when Apache Kafka's tool deletes the credential from the znode.
 func TestBaselinesAreRenewedAfterAnOlderRelease(t *testing.T) {
 	c := newCopiedUser(t)
 	c.apply(deletionOf512)
@@ -117,7 +121,8 @@ func TestBaselinesAreRenewedAfterAnOlderRelease(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
-// rebuildLog replaces the log of a stopped cluster, and starts another node.
+// rebuildLog replaces the metadata log of a stopped cluster with a rebuilt one. Then it starts node
+// 2 and waits until that node leads.
 func (c changes) rebuildLog() {
 	r, err := OpenRebuilder(c.t.Context(), c.options(newLink()))
 	c.succeeds(err)
@@ -160,8 +165,9 @@ func TestEmptyCopyAfterARecoveryDeletesNothing(t *testing.T) {
 	c.awaitUser("second", "old")
 }
 
-// TestAnnouncedValuesAreNoLongerNew: the controller applies an announcement, and crashes before the
-// next copy.
+// A tool writes a credential to a user's znode. The controller applies it, and crashes before it
+// next copies its metadata to ZooKeeper. The credential must still count as already seen. So if it
+// is deleted later, a tool that writes back the stale znode does not restore it.
 func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{sha256Name: credential("first"), sha512Name: credential("deleted")}
@@ -184,8 +190,9 @@ func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	}
 }
 
-// TestDeletionFollowsAnUnfinishedChange: the metadata has a credential that the last complete
-// baseline lacks.
+// A SCRAM credential is in the metadata log, but the controller has not finished recording it under
+// /gregor/baselines, where it tracks the znode values that it knows. A later deletion of that
+// credential must still take effect.
 func TestDeletionFollowsAnUnfinishedChange(t *testing.T) {
 	t.Parallel()
 	added := map[string]string{sha256Name: credential("first"), sha512Name: credential("new")}
@@ -228,8 +235,9 @@ func TestOurToolHidesNoUnannouncedChange(t *testing.T) {
 	c.awaitUser("second", "")
 }
 
-// TestOurToolHidesNoWaitingChange: our tool comes after the controller has listed the
-// announcements.
+// Apache Kafka's tool deletes one of a user's credentials. The controller lists the change
+// notifications. Before it reads the user's znode, gregor's tool changes another credential there.
+// Both changes must take effect.
 func TestOurToolHidesNoWaitingChange(t *testing.T) {
 	c := newCopiedUser(t)
 	c.mirror.Close()
@@ -257,7 +265,9 @@ func TestOutdatedSettingIsNamed(t *testing.T) {
 	r.awaitLogged("settings=deleted")
 }
 
-// A credential is deleted and leaves the copy between the read and the write of a tool.
+// Apache Kafka's tool reads a user's znode, edits it, and writes it back. In between, a credential
+// is deleted from the metadata and from the znode. The tool's write must not restore that
+// credential, unless it is the only change in the write.
 func TestToolDoesNotRestoreADeletedCredential(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ sha256, want512 string }{
@@ -274,8 +284,9 @@ func TestToolDoesNotRestoreADeletedCredential(t *testing.T) {
 	}
 }
 
-// TestStreamOfAnnouncementsHoldsUpNoCopy: another announcement comes while the controller reads the
-// znode of a user.
+// The controller copies its metadata to ZooKeeper. While it reads a user's config znode, a tool
+// posts another config change notification. The controller must still finish copying, and must
+// apply the tool's change afterwards.
 func TestStreamOfAnnouncementsHoldsUpNoCopy(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.changes().inLog(2, "deleted")

@@ -66,7 +66,7 @@ func TestBusyLeaderStopsAppendingAtExpiry(t *testing.T) {
 	a := w.join(1)
 	w.leader(a)
 	epoch := a.engine.Status().Epoch
-	a.events.mu.Lock() // the engine waits for its handler
+	a.events.mu.Lock() // blocks the engine in its next call to the handler
 	if err := a.engine.Append(epoch, 0, 1, [][]byte{{1}}); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestPausedLeaderCannotWrite(t *testing.T) {
 						w.all(l.mustAppend(fmt.Sprint("of the new leader ", i)), others...)
 					}
 				}
-				// It still believes that it is the leader, and writes.
+				// The paused leader does not know that it was replaced, and tries to append.
 				if !a.leads() {
 					t.Fatal("the paused leader already knows that it was replaced, so this tests nothing")
 				}
@@ -169,8 +169,9 @@ func TestWriteSurvivesABrokenConnection(t *testing.T) {
 	}
 }
 
-// The session of the leader has not expired, but its process is known to be dead, or this is a new
-// process of the same node. So it is replaced at once.
+// A leader is replaced without waiting for its ZooKeeper session to expire in two cases:
+//   - Another node learns that the leader's process has died.
+//   - A new process starts with the leader's node id.
 func TestDeadLeaderIsReplacedAtOnce(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
@@ -194,8 +195,8 @@ func TestDeadLeaderIsReplacedAtOnce(t *testing.T) {
 	w.leader(b2)
 	w.all(b2.mustAppend("of the second again"), b2)
 
-	// A process with the same id and other directories proves nothing about the leader. Its
-	// registration does.
+	// A process with the leader's id but different log directories must not take over just by
+	// starting. The old leader counts as dead only once the new process has registered.
 	c := w.connect(2)
 	c.directory = "another"
 	c.open()
@@ -237,7 +238,8 @@ func TestOlderHeadStopsTheJournal(t *testing.T) {
 	}
 }
 
-// Which znodes people may delete or change, and which not.
+// Somebody deletes or overwrites /controller or /controller_epoch by hand. After each edit, the
+// metadata log must accept appends again.
 func TestLogSurvivesEditsOfTheControllerZnodes(t *testing.T) {
 	w := newWorld(t)
 	members := []*member{w.join(1), w.join(2), w.join(3)}
@@ -287,7 +289,7 @@ func TestLogSurvivesEditsOfTheControllerZnodes(t *testing.T) {
 	}
 }
 
-// Another node becomes leader and has everything that was appended.
+// When the leader resigns, another node takes over, and has every batch that was appended.
 func TestResignHandsOverAllAppends(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
@@ -308,7 +310,8 @@ func TestResignHandsOverAllAppends(t *testing.T) {
 		a.mustAppend(fmt.Sprint("value ", i))
 	}
 	last := make(chan int64, 1)
-	go func() { // until an append is refused, as a controller would
+	// Keep appending until an append is refused, as a controller would.
+	go func() {
 		for i := 0; ; i++ {
 			if _, err := a.append(fmt.Sprint("meanwhile ", i)); err != nil {
 				if !isNotLeader(err) {

@@ -12,9 +12,9 @@ import (
 	"gregor/test/kit"
 )
 
-// lagging is a server of an ensemble that has fallen behind. A new session there reads old data
-// until a sync request. It is a proxy for the world's server and for another one with an older copy
-// of its data.
+// lagging imitates a ZooKeeper server that has fallen behind its ensemble. A new session reads
+// stale data until it sends a sync request. It is implemented as a proxy in front of two servers:
+// one with the current data, and one with an older copy.
 type lagging struct {
 	listener net.Listener
 	now, old string // addresses
@@ -23,7 +23,8 @@ type lagging struct {
 	reads    int // reads answered with old data
 }
 
-// lag creates a server that stays at the current state of the world's server.
+// lag starts a ZooKeeper server that has the current data of the test's main server, but receives
+// no later changes.
 func (w *world) lag() *lagging {
 	w.t.Helper()
 	c := w.config
@@ -90,7 +91,9 @@ func (l *lagging) serve(client net.Conn) {
 	if err != nil {
 		return
 	}
-	own := append([]byte{}, hello...) // a separate session on the old server, which has seen nothing
+	// Open a separate session on the stale server: copy the connect request, and clear its last
+	// seen zxid and its session id.
+	own := append([]byte{}, hello...)
 	clear(own[8:16])
 	clear(own[20:28])
 	if _, err := old.Write(own); err != nil {
@@ -170,8 +173,9 @@ func readFrame(c net.Conn) ([]byte, error) {
 	return frame, err
 }
 
-// A broker whose session has expired starts a new one on a server that has fallen behind. It must
-// not mistake the old head of the log for a restored backup.
+// A broker's session expires, and the broker reconnects to a ZooKeeper server that has fallen
+// behind. That server has an older end of the metadata log. The broker must not conclude that
+// ZooKeeper was restored from a backup.
 func TestLaggingServerIsNotMistakenForABackup(t *testing.T) {
 	w := newWorld(t)
 	if w.server == nil {

@@ -72,7 +72,7 @@ func TestImportSurvivesLostResponses(t *testing.T) {
 }
 
 func TestImportIsFenced(t *testing.T) {
-	// Each of these happens just before the last multi arrives.
+	// Each function interferes just before the import's last multi request reaches ZooKeeper.
 	for name, interfere := range map[string]func(w *world, other *Migration) error{
 		"an election": func(w *world, _ *Migration) error {
 			_, err := w.plain.Set(w.path(controllerEpochPath), []byte("9"), -1)

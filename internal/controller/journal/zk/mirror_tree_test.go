@@ -42,13 +42,15 @@ func TestLockedTopicHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-// writeByHand returns a write of the mirror, whose goroutine must have ended.
+// writeByHand returns a mirrorWrite, so that the test itself can write metadata to ZooKeeper as the
+// mirror would. The mirror's goroutine must have been stopped.
 func (r protectedRoot) writeByHand() *mirrorWrite {
 	r.mirror.ctx = r.t.Context()
 	return r.mirror.newWrite(r.orders.f, r.mirror.root)
 }
 
-// pretendAnnouncement fires the watch of a mirror whose goroutine has ended.
+// pretendAnnouncement fires the mirror's ZooKeeper watch, as if a tool had posted a config change
+// notification. The mirror's goroutine must have been stopped.
 func (r protectedRoot) pretendAnnouncement() {
 	fired := make(chan gozk.Event, 1)
 	fired <- gozk.Event{}

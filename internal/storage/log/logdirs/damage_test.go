@@ -25,8 +25,8 @@ func TestLogWithoutDamageLeavesTheListOfDamagedLogs(t *testing.T) {
 	}
 }
 
-// The scrub finds and reports damage that no consumer reads. Only a directory that cannot be read
-// goes offline.
+// The background scan of the logs reports corruption even if no consumer reads those records.
+// Corruption does not take a log directory offline. Only read errors do.
 func TestScrubFindsDamageThatNobodyReads(t *testing.T) {
 	f := newDirsFixture(t)
 	failing := ""

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// strayWithoutFirstRecord marks t-0 as stray, with the records 1:b and 2:c after a deleted one.
+// strayWithoutFirstRecord writes the records a, b and c to partition t-0, deletes the first, and
+// marks the log as stray.
 func strayWithoutFirstRecord(f *dirsFixture, d *Dirs) {
 	f.t.Helper()
 	_, err := f.committed(d, "/b", 0, "a", "b", "c").DeleteRecordsBefore(1)
@@ -161,7 +162,8 @@ func TestSetAsideIsListedAndRemoved(t *testing.T) {
 	}
 }
 
-// Every release that has written the note has written version 0.
+// When a stray log is moved aside, a JSON file in its directory describes it. The log is restored
+// only if that file has version 0, the only version that any release writes.
 func TestStrayLogComesBackOnlyIfItsNoteHasAKnownVersion(t *testing.T) {
 	for version, want := range []bool{true, false} {
 		f := newSteppedFixture(t)

@@ -47,10 +47,11 @@ func withMock(t *testing.T, o Options, test func(t *testing.T, s *store, m *mock
 	})
 }
 
-// testPartBytes is less than S3 allows, and more than smallBytes.
+// testPartBytes is the part size of multipart uploads in the tests. It is below S3's minimum, but
+// large enough that the memory limit for parts applies (see smallBytes).
 const testPartBytes = 300 << 10
 
-// loseAnswer lets a request have its effect, and closes the connection.
+// loseAnswer executes a request, and then closes the connection without sending the response.
 func loseAnswer(m *mock, r *http.Request) bool {
 	m.serve(httptest.NewRecorder(), r)
 	panic(http.ErrAbortHandler)
@@ -364,7 +365,9 @@ func TestOneOfTwoSwapsWinsWhereTheServerHasNoConditions(t *testing.T) {
 		withMock(t, Options{}, func(t *testing.T, s *store, m *mock) {
 			m.intercept = func(w http.ResponseWriter, r *http.Request, _ int) bool {
 				if r.Method == http.MethodPut {
-					time.Sleep(time.Second) // both have compared by then
+					// Delay the write, so that both clients have compared the old value before
+					// either writes.
+					time.Sleep(time.Second)
 				}
 				if !ignores && r.Header.Get("If-Match")+r.Header.Get("If-None-Match") != "" {
 					return refuse(w, 501, "NotImplemented")
