@@ -38,7 +38,8 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestLines: each line of the tables, and each goal, names a case and one of its figures.
+// Each table row and each performance goal must refer to an existing benchmark case, and to a
+// metric that the case reports.
 func TestLines(t *testing.T) {
 	all := cases.All()
 	lines := slices.Concat(cases.Page, production.Page)
@@ -54,7 +55,8 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// TestDocumentWithoutMeasuring writes a page from the file of -json alone.
+// TestDocumentWithoutMeasuring generates a results page from a saved JSON file, without running any
+// benchmark.
 func TestDocumentWithoutMeasuring(t *testing.T) {
 	document := t.TempDir() + "/page.md"
 	if err := os.WriteFile(document,

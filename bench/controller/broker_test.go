@@ -24,7 +24,7 @@ const (
 	fetchWaitMs       = 500
 )
 
-// broker is what a controller sees of a broker.
+// broker is a fake broker that only talks to the controller.
 type broker struct {
 	c    *cluster
 	id   int32
@@ -71,7 +71,8 @@ func (b *broker) kill() {
 	b.link.close()
 }
 
-// keepBeating spreads the heartbeats of all brokers over the interval.
+// keepBeating sends heartbeats until ctx ends. The first one is delayed according to the broker's
+// id, so that the brokers' heartbeats are spread evenly over the interval.
 func (b *broker) keepBeating(ctx context.Context) error {
 	pause := heartbeatInterval * time.Duration(b.id-firstBrokerID) / time.Duration(b.c.brokers)
 	for clock.Sleep(ctx, pause) {
@@ -98,7 +99,8 @@ func (b *broker) heartbeat(ctx context.Context, wantShutdown bool) (*kmsg.Broker
 	return resp, err
 }
 
-// expandISRs takes all replicas of some partitions that the broker leads into their ISRs.
+// expandISRs sends an AlterPartition request that adds all replicas to the ISR of each given
+// partition. The broker must be their leader.
 func (b *broker) expandISRs(image *metadata.Image, led []partitionOf) error {
 	if len(led) == 0 {
 		return nil

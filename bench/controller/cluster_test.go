@@ -37,14 +37,14 @@ type cluster struct {
 	t      *testing.T
 	id     string
 	nodes  []*kit.Server // the controllers, by id
-	killed *kit.Server   // the one of them that is down, or nil
+	killed *kit.Server   // the controller that is down, or nil
 	addrs  []string
 	admin  *link
 	all    []*broker
 
 	observer *controller.Controller // follows the metadata log as a real broker does
-	fencings atomic.Int64           // that the observer has seen
-	stopped  int64                  // how often a broker was stopped on purpose
+	fencings atomic.Int64           // how many times the observer has seen a broker fenced
+	stopped  int64                  // the number of deliberate broker stops
 
 	longestHeartbeat longest
 }
@@ -53,7 +53,8 @@ func startCluster(t *testing.T, s shape) *cluster {
 	c := &cluster{shape: s, t: t}
 	c.startControllers()
 	c.id = kit.AwaitMatch(t, func() string {
-		text, _ := os.ReadFile(filepath.Join(c.nodes[0].Dir, "meta.properties")) // missing until the controllers have met
+		// The file does not exist until the controllers have contacted each other.
+		text, _ := os.ReadFile(filepath.Join(c.nodes[0].Dir, "meta.properties"))
 		return string(text)
 	}, `cluster.id=(\S+)\n`)[1]
 	c.startObserver()
@@ -150,8 +151,8 @@ func (c *cluster) newLink() *link {
 	return l
 }
 
-// ask tries the controllers in turn, until one answers with a code that is not retriable. That code
-// is the error.
+// ask sends a request to each controller in turn, until it succeeds or fails with a non-retriable
+// error. The code function extracts the error code from a response.
 func ask[R kmsg.Response](ctx context.Context, l *link, req kmsg.Request, code func(R) int16) (answer R, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -198,7 +199,8 @@ func (l *link) close() {
 	l.disconnect()
 }
 
-// longest keeps the longest of the times since the last take.
+// longest tracks the maximum of a series of durations. Its take method returns the maximum and
+// resets it.
 type longest struct {
 	mu   sync.Mutex
 	time time.Duration

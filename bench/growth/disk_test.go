@@ -6,8 +6,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// unsynced is a disk that ignores syncs. In a vfstest.Mem they copy the whole file or directory,
-// which would look like growth.
+// unsynced is a file system that ignores syncs. vfstest.Mem copies the whole file or directory on
+// each sync, so the code under test would seem to get more expensive as its data grows.
 type unsynced struct{ vfs.FS }
 
 func (unsynced) SyncDir(string) error { return nil }
@@ -20,8 +20,9 @@ type unsyncedFile struct{ vfs.File }
 
 func (unsyncedFile) Sync() error { return nil }
 
-// WriteAt makes a hole of the zeros that a log writes ahead of its records, because a vfstest.Mem
-// copies a file to overwrite a part of it.
+// WriteAt extends the file sparsely instead of writing the zeros with which a log preallocates
+// space. Real zeros would later be overwritten, and vfstest.Mem copies the whole file for each
+// overwrite.
 func (f unsyncedFile) WriteAt(p []byte, off int64) (int, error) {
 	size, err := f.Size()
 	if err == nil && off >= size && bytes.Count(p, []byte{0}) == len(p) {

@@ -23,7 +23,7 @@ type Workload struct {
 	// PerSecond is the fixed request rate of all connections together. If it is 0, requests are
 	// sent as fast as the replies allow.
 	PerSecond    int
-	Spin         bool          // the client waits without sleeping, so that its waking up is not measured: see load.Produce
+	Spin         bool          // busy-poll for replies, to exclude the client's wakeup latency
 	Flush        bool          // the server must sync records before acknowledging them
 	Keep         int64         // the bytes retained per partition; 0 means 200 MB
 	SegmentBytes int64         // 0: 64 MiB
@@ -35,27 +35,30 @@ type Workload struct {
 // Case is one thing that is measured.
 type Case struct {
 	Name     string // the short name that -cases selects
-	Title    string // a line of the report
+	Title    string // the one-line title in the report
 	Workload Workload
-	Config   Config // how servers are started for it
+	Config   Config // the configuration of the servers for this case
 	// Measure runs the case once on a running server. The topic Target.Topic exists and is empty.
 	Measure func(ctx context.Context, t *Target) (Figures, error)
-	// Fresh starts a new server for each run, and discards no run. It is for cases that a server's
-	// earlier work would distort.
-	Fresh   bool
-	Paired  bool     // many short rounds, of which only Main is kept: see paired.go
+	// Fresh starts a new server for each run, and does not discard any run as a warm-up. Use it if
+	// a server's earlier work would distort the result.
+	Fresh bool
+	// Paired compares two servers in many short, alternating runs, so that changes in the machine's
+	// speed affect both alike. Only the metric named by Main is kept. See paired.go.
+	Paired  bool
 	NoTopic bool     // Measure makes the topics that it needs
-	Any     bool     // Measure needs no protocol, so it is used even for a Driver
-	Main    string   // the figure that the case is about
+	Any     bool     // Measure also works on servers that do not speak Kafka's protocol
+	Main    string   // the name of the case's primary metric
 	Show    []string // further figures for the table
 	Only    []string // the servers to measure; empty means all
-	Touch   int      // MB of memory that are touched before a run; 0: as the options say
+	Touch   int      // the MB of memory to pre-fault before a run; 0 means Options.Touch
 
-	// Series takes the place of Measure. It is called once for each server, makes its data, and
-	// calls Target.Rounds.
+	// Series is an alternative to Measure. It is called once for each server. It must create its
+	// own test data, and then call Target.Rounds to take the measurements.
 	Series func(ctx context.Context, t *Target) error
-	// Production marks a case that needs a complete broker, so the limit server skips it. The time
-	// of Java's JIT compilers is excluded, because a broker in production has finished compiling.
+	// Production marks a case that needs a complete broker, so it does not run on the minimal
+	// server of package limit. The CPU time of Java's JIT compilers is excluded, because a broker
+	// in production has finished compiling.
 	Production bool
 	Except     map[string]string // servers that cannot run the case, with the reason for the report
 }
@@ -63,8 +66,9 @@ type Case struct {
 // ErrNotThisOne reports that a server does not support a case or a feature.
 var ErrNotThisOne = errors.New("not on this server")
 
-// Driver is a server that does not speak Kafka's protocol, and so generates the workload itself. It
-// must bracket the measured work with t.Measured.
+// Driver is implemented for servers that do not speak Kafka's protocol, and so need their own load
+// generator. Drive must call t.Measured before the measured work, and the returned function after
+// it.
 type Driver interface {
 	Drive(ctx context.Context, t *Target) (Figures, error)
 }
@@ -80,13 +84,13 @@ type Target struct {
 	Case   *Case
 	Server string // the server's name
 	Instance
-	Topic   string // t.Topic-0, -1, ... if the workload has several
+	Topic   string // the topic's name; several topics get the suffixes -0, -1, ...
 	Round   int    // the round number; 0 is a warm-up
 	Warmup  time.Duration
 	Time    time.Duration
 	Options *Options
 
-	settles  bool      // the server is a Settler
+	settles  bool      // the server has a JIT compiler, and needs a long warm-up
 	profiler *profiler // nil: no profiles are saved
 	runs     []Figures // the results, without warm-up runs
 	notes    []string
@@ -111,7 +115,8 @@ func (t *Target) Measured() (stop func() Usage) {
 	}
 }
 
-// Size returns full, or small if the run only checks that the case works.
+// Size chooses the size of a workload. It returns the first argument for a real measurement, and
+// the second for a smoke test.
 func (t *Target) Size(full, small int) int {
 	if t.Options.Small {
 		return small

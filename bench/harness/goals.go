@@ -8,22 +8,26 @@ import (
 	"strings"
 )
 
-// Goal is a bound for a figure divided by another one: a lower bound if more is better. The divisor
-// is from another server (Beside), from another case (ByCase), or has another name (ByFigure).
-// Without any of these, Ratio bounds the figure itself.
+// Goal is a performance target: a metric (Figure), divided by a baseline, must reach Ratio. Ratio
+// is a minimum if higher values are better, and otherwise a maximum. The baseline is one of these:
+//   - Beside: the same metric on another server
+//   - ByCase: the same metric in another case
+//   - ByFigure: another metric
+//
+// If none of them is set, the metric itself is compared with Ratio.
 type Goal struct {
 	Text, Case, Figure string
 	Server, Beside     string
 	ByCase, ByFigure   string
 	Ratio              float64
-	EveryRound         bool // the worst round counts, not the medians
-	Paired             bool // the median of the rounds' ratios counts
+	EveryRound         bool // judge the goal by the worst round instead of the medians
+	Paired             bool // compute the ratio in each round, and judge the goal by the median
 }
 
 // divisor names what the figure is divided by. It is empty if the goal bounds the figure itself.
 func (g Goal) divisor() string { return cmp.Or(g.Beside, g.ByCase, g.ByFigure) }
 
-// values returns the figure and its divisor, round by round.
+// values returns, for each round, the goal's metric and the baseline by which it is divided.
 func (g Goal) values(cases []Outcome) (figures, divisors []float64) {
 	figures = valuesOf(cases, g.Case, g.Server, g.Figure)
 	if g.divisor() == "" {
@@ -32,7 +36,8 @@ func (g Goal) values(cases []Outcome) (figures, divisors []float64) {
 	return figures, valuesOf(cases, cmp.Or(g.ByCase, g.Case), cmp.Or(g.Beside, g.Server), cmp.Or(g.ByFigure, g.Figure))
 }
 
-// valuesOf returns a figure of each round that has measured it.
+// valuesOf returns the values of one metric for a case and a server, one value for each round that
+// measured it.
 func valuesOf(cases []Outcome, name, server, figure string) []float64 {
 	i := slices.IndexFunc(cases, func(o Outcome) bool { return o.Name == name })
 	if i < 0 || cases[i].Column(server) == nil {

@@ -17,7 +17,7 @@ type Usage struct {
 	Client  time.Duration // processor time of this process, the load generator
 	Machine time.Duration // processor time of the machine, with interrupts and kernel threads
 	RSSAnon int64         // anonymous resident bytes of all server processes, at the end
-	RSSFile int64         // resident bytes of their mapped files, such as programs and indexes
+	RSSFile int64         // resident bytes of the server's mapped files, such as indexes
 	RSSMost int64         // total resident bytes of the largest server process
 }
 
@@ -64,8 +64,8 @@ func (m *meter) stop() Usage {
 
 const tick = time.Second / 100 // the unit of times in /proc, on every Linux that Go supports
 
-// compilerCPU is the processor time of a Java process's compiler threads. Linux keeps 15 bytes of a
-// thread's name.
+// compilerCPU returns the CPU time of a JVM's JIT compiler threads. It looks for "CompilerThre",
+// because Linux truncates thread names to 15 bytes.
 func compilerCPU(pid int) (sum time.Duration) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 	for _, thread := range threads {
@@ -101,7 +101,9 @@ func machineCPU() (sum time.Duration) {
 	line, _, _ := strings.Cut(string(b), "\n")
 	for i, f := range strings.Fields(line) {
 		if i == 4 || i == 5 || i > 7 || i == 0 {
-			continue // "cpu", idle, iowait; guest is in user
+			// Skip the "cpu" label and the idle, iowait, steal and guest times. Guest time is
+			// already included in user time.
+			continue
 		}
 		n, _ := strconv.ParseInt(f, 10, 64)
 		sum += time.Duration(n) * tick
@@ -109,8 +111,8 @@ func machineCPU() (sum time.Duration) {
 	return sum
 }
 
-// Resident is the memory that a process holds, in bytes: its own, and mapped files (shared memory
-// counts as these).
+// Resident returns a process's resident memory in bytes, split into anonymous and file-backed
+// memory. Shared memory counts as file-backed.
 func Resident(pid int) (anon, file int64) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

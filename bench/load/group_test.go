@@ -38,7 +38,7 @@ func broker(t *testing.T) string {
 	return b.Addr()
 }
 
-// A group comes together, takes one more, loses one, and ends.
+// Five members form a group. Then one member joins, one leaves, and the group is closed.
 func TestGroupOnABroker(t *testing.T) {
 	addr := broker(t)
 	topics := Topics{Name: "grouped", Count: 1, Partitions: 13, Replicas: 1}
@@ -84,7 +84,7 @@ func (g *Group) generation() (highest int32) {
 	return highest
 }
 
-// A group whose broker says no ends with the reason, not with patience.
+// If the broker rejects a group, Join and Close return an error instead of waiting.
 func TestGroupThatCannotBe(t *testing.T) {
 	g := &Group{Addr: broker(t), Name: "", Topic: "none", Partitions: 1, Heartbeat: time.Millisecond}
 	g.Start(t.Context())

@@ -9,8 +9,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Produce is a load of Produce requests, each with one batch for one partition; the partitions take
-// turns.
+// Produce is a generator of Produce requests. Each request has one batch for one partition, and the
+// partitions are used in round-robin order.
 type Produce struct {
 	Addrs    []string // the leader's address for each partition
 	Dial     Dialer   // nil: DialTCP
@@ -26,14 +26,14 @@ type Produce struct {
 	// Spin busy-polls for replies when PerSecond is set, so that the client's wakeup does not count
 	// as server latency. It occupies one processor.
 	Spin   bool
-	Count  int // requests after which each connection ends; 0: only Time ends it
+	Count  int // the maximum requests per connection; 0 means no limit
 	Warmup time.Duration
 	Time   time.Duration
 	Began  func() // called when Warmup is over, if set
 	Ended  func() // called when Time is over
 }
 
-// Result is what a load did after its warm-up.
+// Result holds the measurements of a load run, excluding the warm-up.
 type Result struct {
 	Requests, Records, Bytes int64
 	Elapsed                  time.Duration
@@ -94,7 +94,8 @@ func (p *Produce) frame(partition int32) []byte {
 
 // produced decodes a Produce v8 reply for one partition. body excludes the correlation id.
 func produced(body []byte) (partition int32, offset int64, err error) {
-	// [topics] name [partitions] index error offset
+	// The body starts with these fields: topic count, topic name, partition count, partition index,
+	// error code and base offset.
 	short := errors.New("a reply that is too short")
 	if len(body) < 6 {
 		return 0, 0, short
@@ -107,9 +108,9 @@ func produced(body []byte) (partition int32, offset int64, err error) {
 	return partition, offset, errorOf("produce", binary.BigEndian.Uint16(body[at+4:]))
 }
 
-// block is what a connection sends: the frames of its partitions, one after the other, again and
-// again. Replies come in the order of the requests, so that all frames can have the same
-// correlation id, and a block never changes.
+// block holds a connection's pre-encoded Produce requests, one for each partition, which the
+// connection sends in a cycle. The bytes never change: responses arrive in request order, so all
+// requests can use the same correlation id.
 type block struct {
 	frame  int // the size of each frame
 	period int // the number of bytes after which the frames repeat
@@ -117,8 +118,9 @@ type block struct {
 	file   *sendFile // a copy for sendfile if the frames are large, or nil
 }
 
-// block encodes a frame for each partition. It repeats enough frames that one write can send a
-// whole window of requests, starting at any partition.
+// block encodes one Produce request for each partition, back to back. It then continues the cycle
+// for InFlight more requests, so that a single write can send InFlight requests starting at any
+// partition.
 func (p *Produce) block(partitions []int32) (*block, error) {
 	b := &block{}
 	for i := range len(partitions) + max(p.InFlight, 1) {

@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// terminate accepts TLS connections and passes what they carry on to a server without TLS.
+// terminate starts a TLS-terminating proxy in front of a plaintext server, and returns the proxy's
+// address.
 func terminate(t *testing.T, to string) (addr string) {
 	t.Helper()
 	file := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
@@ -47,7 +48,7 @@ func terminate(t *testing.T, to string) (addr string) {
 	return l.Addr().String()
 }
 
-// A load over TLS is counted as one without.
+// The load generator counts the same requests and bytes over TLS as over plaintext.
 func TestLoadOverTLS(t *testing.T) {
 	addr := terminate(t, limited(t, 1)[0])
 	dial := DialTLS(&tls.Config{InsecureSkipVerify: true})

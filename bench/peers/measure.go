@@ -42,7 +42,7 @@ func measure(ctx context.Context, t *harness.Target, s system) (harness.Figures,
 	return do(ctx, t, s)
 }
 
-// loadOf is the writing part of a workload.
+// loadOf returns the producer parameters of the target's workload, and a random record to send.
 func loadOf(t *harness.Target) (l drive.Load, record []byte) {
 	w := t.Case.Workload
 	record = make([]byte, w.RecordBytes)
@@ -67,8 +67,8 @@ func produce(ctx context.Context, t *harness.Target, s system) (harness.Figures,
 // limit.
 const filled = 150_000_000
 
-// read fills the partitions, and measures how fast they are read from their start: again and again,
-// where it is possible.
+// read fills the partitions, and measures how fast they can be read from the beginning. It repeats
+// the read until the time is up, unless reading removes the records, as in a queue.
 func read(ctx context.Context, t *harness.Target, s system) (harness.Figures, error) {
 	w := t.Case.Workload
 	l, record := loadOf(t)
@@ -81,7 +81,8 @@ func read(ctx context.Context, t *harness.Target, s system) (harness.Figures, er
 		}
 		written += r.Bytes
 	}
-	each := filled / int64(w.RecordBytes) * 9 / 10 // the partitions are not quite equally full
+	// Read only 90% of the average, because some partitions have fewer records than others.
+	each := filled / int64(w.RecordBytes) * 9 / 10
 	stop := t.Measured()
 	start := time.Now()
 	var total load.Result
@@ -161,7 +162,8 @@ func follow(ctx context.Context, t *harness.Target, s system) (harness.Figures, 
 	return f, nil
 }
 
-// deliveries are the records that came to the first reader of each partition.
+// deliveries collects the end-to-end latency of the records that the first reader of each partition
+// receives.
 type deliveries struct {
 	since atomic.Int64 // records due before this Unix time in nanoseconds are ignored
 	mu    sync.Mutex

@@ -9,7 +9,8 @@ import (
 	"gregor/bench/peers/rabbitmq"
 )
 
-// rabbitKind is RabbitMQ with one of its equivalents of a partition.
+// rabbitKind is a way to benchmark RabbitMQ. It says whether a quorum queue or a stream stands in
+// for a Kafka partition.
 type rabbitKind struct {
 	binary string
 	what   string
@@ -24,8 +25,8 @@ const (
 
 func (k rabbitKind) Name() string { return k.what }
 
-// Has implements harness.Chooser. Cases that measure only the server process are the same for all
-// three variants.
+// Has implements harness.Chooser. Cases that measure only the server process would give the same
+// result for all three RabbitMQ variants, so only the quorum queue variant runs them.
 func (k rabbitKind) Has(c *harness.Case) bool {
 	w := c.Workload
 	switch {
@@ -36,7 +37,7 @@ func (k rabbitKind) Has(c *harness.Case) bool {
 	case work[c.Name] == nil:
 		return false
 	case k.what == quorum:
-		return w.Readers <= 1 // consumers of a queue share it
+		return w.Readers <= 1 // a queue delivers each record to only one of its consumers
 	case k.what == batched:
 		return w.Records > 1
 	}

@@ -26,7 +26,9 @@ func TestBlockingCallDoesNotFreezeTheProcess(t *testing.T) {
 		read := make(chan error)
 		go func() {
 			isRunning.Store(true)
-			for range round % 700 { // each round meets the stop of the world at another moment
+			// Spin for a varying time, so that the stop-the-world pause hits the system call at a
+			// different point in each round.
+			for range round % 700 {
 				isRunning.Load()
 			}
 			_, err := syscall.Read(pipe[0], []byte{0})

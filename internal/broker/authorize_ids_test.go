@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// otherName is a node whose image has the given name for every topic id.
+// otherName is a fake node that resolves every topic id to the same topic name.
 type otherName struct {
 	authorize.Node
 	name string
@@ -22,7 +22,9 @@ type otherName struct {
 
 func (n otherName) TopicName(bool, string, [16]byte) string { return n.name }
 
-// Between the rule and the handler, a topic may be created, or restored under another name.
+// A request that names a topic by id is authorized for the topic's name. Before the handler runs,
+// the topic may be created, or restored under another name. The handler must serve it only under
+// the name that was authorized.
 func TestOffsetsAreServedOnlyForTheAuthorizedName(t *testing.T) {
 	id := topicID(guardedName)
 	requests := []kmsg.Request{
@@ -70,7 +72,9 @@ func TestOffsetsAreServedOnlyForTheAuthorizedName(t *testing.T) {
 	}
 }
 
-// A topic id may lose or change its name while the coordinator collects all offsets of a group.
+// While the coordinator collects all offsets of a group, a topic id may come to resolve to another
+// name, or to none. So the response must be filtered by the topic names that are stored with the
+// offsets.
 func TestAllOffsetsAreFilteredByTheirStoredName(t *testing.T) {
 	tb := startGuardedBroker(t)
 	for _, kind := range []kmsg.ACLResourceType{groups, topics} {

@@ -54,7 +54,8 @@ func contents(t *testing.T, resp *kmsg.FetchResponse) string {
 	return strings.Join(out, ", ")
 }
 
-// The life of a session, with and without topic ids.
+// The test takes a fetch session through its whole life cycle, in Fetch versions with and without
+// topic ids.
 func TestFetchSessionSendsOnlyChanges(t *testing.T) {
 	for _, v := range []int16{7, 12, 13, 18} {
 		t.Run(fmt.Sprint("version ", v), func(t *testing.T) {
@@ -175,8 +176,8 @@ func TestFetchSessionIsFair(t *testing.T) {
 	}
 }
 
-// The next request of a session reports that a permission has ended, also for a partition without
-// changes.
+// After an ACL is removed, the next incremental fetch reports the authorization error, even for a
+// partition that has no other changes.
 func TestFetchSessionReportsARemovedACL(t *testing.T) {
 	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
 	tb.createTopic("t", 1)

@@ -59,7 +59,9 @@ func TestTransactionalProduceWaitsForItsCoordinator(t *testing.T) {
 	tb, questions := startTransactional(t)
 	c := tb.dial()
 	first, second := txnProduce(9, 7, 0, 0, "a"), txnProduce(12, 7, 0, 1, "b")
-	c.Send(first, second) // the pipelined second batch waits behind the first, without a request of its own
+	// The pipelined second batch waits behind the first. It causes no second request to the
+	// coordinator.
+	c.Send(first, second)
 	q := <-questions
 	if q.TransactionalID != "tx" || q.ProducerID != 7 || q.Add ||
 		len(q.Partitions) != 1 || q.Partitions[0] != (ident.TopicPartition{Topic: "t"}) {
@@ -169,8 +171,8 @@ func TestReadCommittedSeesOnlyFinishedTransactions(t *testing.T) {
 			t.Fatal(kerr.ErrorForCode(got.ErrorCode))
 		}
 	}
-	produce(1, "rolled back") // 0
-	produce(2, "kept")        // 1
+	produce(1, "rolled back") // offset 0
+	produce(2, "kept")        // offset 1
 	tb.mark(log.Marker{ProducerID: 1})
 
 	consumer := tb.dial()

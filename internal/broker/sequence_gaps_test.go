@@ -75,8 +75,9 @@ func TestBatchAfterARefusedOneGetsTheSameError(t *testing.T) {
 	}
 }
 
-// If the retry of a refused batch fails with an error that is not retriable, the log checks the
-// next batches.
+// If the retry of a refused batch fails with a non-retriable error, the producer will not send it
+// again. The broker must then stop refusing the later batches, and leave the sequence check to the
+// log.
 func TestGapEndsWithoutRetry(t *testing.T) {
 	var gaps sequenceGaps
 	gaps.noteRefused(ident.PartitionKey{}, sequenced(0, 0, "a"), log.ErrNoSpace)
@@ -86,8 +87,9 @@ func TestGapEndsWithoutRetry(t *testing.T) {
 	}
 }
 
-// If a producer retries later batches but not the first refused one, it has given up that batch,
-// and the log checks the others. Until then they get the same error as the first one.
+// After the broker refuses a batch, the producer's later batches get the same error. If the
+// producer retries a later batch without retrying the first refused one, it has given up on that
+// batch. The broker then stops refusing, and leaves the sequence check to the log.
 func TestProducerGivesUpABatch(t *testing.T) {
 	var gaps sequenceGaps
 	part := ident.PartitionKey{Topic: "t"}
@@ -132,7 +134,7 @@ type pipeline struct {
 	rnd    *rand.Rand
 	l      *log.Log
 	gaps   sequenceGaps
-	refuse int // percent
+	refuse int // the percentage of batches that are refused at random
 
 	next  int32   // the first sequence number that was never sent
 	wire  []int32 // sequence numbers in flight
@@ -168,8 +170,8 @@ func (p *pipeline) serve() (sequence int32, err error) {
 	return sequence, err
 }
 
-// drains retries like librdkafka: it waits until no batch is in flight, then sends all refused ones
-// again.
+// drains sends the producer's next batches, with librdkafka's retry strategy: after a refusal, it
+// waits until no batch is in flight, and then resends all refused batches.
 func (p *pipeline) drains() {
 	if len(p.again) == 0 {
 		p.wire = append(p.wire, p.next)

@@ -10,8 +10,8 @@ import (
 
 var updateScripts = flag.Bool("update-scripts", false, "write the scripts of bin/ and bin/windows/ from the command table")
 
-// shellScript follows links to itself one by one, because older versions of macOS have no readlink
-// -f.
+// shellScript is the template of a tool's wrapper script. To find its real directory, the script
+// resolves symlinks in a loop, because older versions of macOS lack `readlink -f`.
 const shellScript = `#!/bin/sh
 self=$0
 while target=$(readlink -- "$self"); do
@@ -20,7 +20,8 @@ done
 exec "$(dirname -- "$self")/gregor" %s "$@"
 `
 
-// batchScript does not use call, which would expand % and ^ in the arguments a second time.
+// batchScript is the template of a tool's Windows batch file. It avoids the "call" command, which
+// would expand % and ^ in the arguments a second time.
 const batchScript = "@\"%%~dp0gregor.bat\" %s %%*\r\n"
 
 // Each of Kafka's tools has a script in bin/, with and without .sh, and a batch file in

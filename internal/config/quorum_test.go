@@ -37,7 +37,7 @@ func TestValidQuorumSettingsAreParsed(t *testing.T) {
 		props map[string]string
 		roles string
 		alone bool
-		want  string // voters, bootstrap servers
+		want  string // the expected voters, followed by the expected bootstrap servers
 	}{
 		{"nothing", nil, "broker,controller", true, "[] []"},
 		{"one voter", with(nil, "controller.quorum.voters=1@a:1"), "broker,controller", true, "[1@a:1] []"},
@@ -115,7 +115,8 @@ func TestInvalidQuorumSettingsAreRefused(t *testing.T) {
 	}
 }
 
-// The advertised addresses of controller listeners.
+// A controller listener's advertised address comes from advertised.listeners if it is listed there.
+// Otherwise it is derived from listeners, the voter list or the host name.
 func TestControllerListenersGetAdvertisedAddresses(t *testing.T) {
 	controller := with(combined, "process.roles=controller", "listeners=CONTROLLER://0.0.0.0:9093")
 	for _, c := range []struct {

@@ -7,7 +7,8 @@ import (
 )
 
 func TestOnlyChangesThatShortenTheLifeOfARecordRemoveSooner(t *testing.T) {
-	// cleanup takes the settings of a broker and of a topic from one list.
+	// cleanup parses a list of name=value pairs, which may mix broker and topic settings, and
+	// returns the topic's effective cleanup settings.
 	cleanup := func(list string) Cleanup {
 		settings := map[string]string{}
 		for pair := range strings.FieldsSeq(list) {

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A step of the wall clock neither fences a broker nor lengthens its session. The metadata log has
-// the stepped time.
+// A jump of the wall clock neither fences a broker nor extends its session. Timestamps in the
+// metadata log do follow the wall clock.
 func TestSessionIgnoresStepsOfTheWallClock(t *testing.T) {
 	for _, step := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
 		kit.Bubble(t, func(t *testing.T) {

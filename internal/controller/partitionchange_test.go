@@ -63,7 +63,9 @@ func TestPartitionChangeMatchesNaiveRules(t *testing.T) {
 			lost = rapid.SampledFrom(p.Replicas).Draw(t, "who")
 			isr, p.alive = without(isr, lost), without(p.alive, lost)
 		}
-		if len(isr) == 0 { // they left because they failed: a leader never removes itself
+		// A leader never removes itself from the ISR. So an empty ISR means that all its members
+		// have failed.
+		if len(isr) == 0 {
 			p.alive = difference(p.alive, p.ISR)
 		}
 		kind := election(rapid.IntRange(0, 2).Draw(t, "election"))
@@ -115,7 +117,7 @@ func TestPartitionChangeMatchesNaiveRules(t *testing.T) {
 	})
 }
 
-// checkPartition checks what is true for every partition at any time.
+// checkPartition checks the invariants that every partition must always satisfy.
 func checkPartition(t *rapid.T, hasELR bool, minISR int, p *metadata.Partition) {
 	for _, id := range p.ISR {
 		if slices.Contains(p.ELR, id) {

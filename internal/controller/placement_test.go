@@ -70,8 +70,8 @@ func checkPlaced(t *rapid.T, brokers []*metadata.Broker, placed []int32, replica
 	if brokers[placed[0]].Fenced {
 		t.Fatalf("the leader of %v is fenced", placed)
 	}
-	// Racks are used evenly: none has two replicas more than another rack that still had a free
-	// broker.
+	// Racks must be used evenly. A rack may have at most one replica more than any rack that still
+	// has an unused broker.
 	used, size := map[string]int{}, map[string]int{}
 	for _, b := range brokers {
 		size[rackOf(b)]++
@@ -99,8 +99,9 @@ func checkPlaced(t *rapid.T, brokers []*metadata.Broker, placed []int32, replica
 	}
 }
 
-// checkSpread: without racks and fenced brokers, whole rounds are even. A shuffle may cut a round
-// short twice.
+// checkSpread checks that all brokers have about the same count, in a cluster without racks or
+// fenced brokers. Placement goes round-robin through the brokers. Some tolerance is needed, because
+// reshuffling the brokers can leave up to two passes incomplete.
 func checkSpread(t *rapid.T, counts map[int32]int, brokers, total int) {
 	for id := range int32(brokers) {
 		if n, even := counts[id], total/brokers; n < even-2 || n > even+2+brokers {

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// aclRequest reads lines like "TOPIC orders LITERAL User:ann * READ ALLOW". A dash is a text that
-// is not set, and a word that Kafka does not know is UNKNOWN.
+// aclRequest builds a CreateACLs or DeleteACLs request from lines like "TOPIC orders LITERAL
+// User:ann * READ ALLOW". A dash stands for an unset string. An unrecognized enum name becomes
+// UNKNOWN.
 func aclRequest(d *datadriven.TestData) kmsg.Request {
 	create, remove := kmsg.NewPtrCreateACLsRequest(), kmsg.NewPtrDeleteACLsRequest()
 	create.Version, remove.Version = 3, 3

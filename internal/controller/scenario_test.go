@@ -17,9 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Scenarios are the files of testdata/scenarios: each command is followed by the records and the
-// reply of the machine. Rewrite them with -rewrite and check the diff. `tick` advances the time;
-// random numbers come from a counter.
+// TestScenarios runs the files in testdata/scenarios. In these files, each command is followed by
+// the metadata records and the response that the controller must produce. The `tick` command
+// advances the clock, and random numbers are replaced by a counter.
+//
+// To update the expected output, run the test with -rewrite and review the diff.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := newScenario(t, nil)
@@ -69,7 +71,8 @@ func (s *scenario) configure(t *testing.T, props map[string]string) {
 	s.e.config = values
 }
 
-// start creates a new machine, as a failover does: the image stays, the soft state is lost.
+// start creates a new controller state machine, as a failover does. The metadata image is kept, and
+// all state that exists only in memory is lost.
 func (s *scenario) start(t *testing.T, image *metadata.Image) {
 	t.Helper()
 	m, err := newMachine("C", image, s.e.nowMs)
@@ -90,7 +93,7 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	case "caller": // sets the caller of the following requests
 		s.from = Caller{Principal: "User:" + text(d, "user", "ANONYMOUS"), ClientID: text(d, "client", "")}
 		return ""
-	case "metadata-version": // even one that this version does not support
+	case "metadata-version": // sets any metadata.version, even an unsupported one
 		level, err := strconv.Atoi(d.CmdArgs[0].Key)
 		if err != nil {
 			t.Fatal(err)
@@ -134,7 +137,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	return s.decide(t, s.m.request(s.e, from, req))
 }
 
-// tick advances the time in the steps that the machine asked for.
+// tick advances the clock by ms milliseconds. On the way, it runs the controller's timers whenever
+// they are due, and returns the resulting records as text.
 func (s *scenario) tick(t *testing.T, ms int64) string {
 	var out strings.Builder
 	for end := s.e.nowMs + ms; ; {
@@ -245,7 +249,7 @@ func (s *scenario) state() string {
 	return out.String()
 }
 
-// replayed returns the image that the snapshot of an image leads to.
+// replayed converts a metadata image to snapshot records, and builds a new image from them.
 func replayed(t interface{ Fatal(...any) }, image *metadata.Image) *metadata.Image {
 	delta := metadata.NewDelta(metadata.NewImage(image.ClusterID()))
 	for r := range image.Records() {
@@ -305,7 +309,7 @@ func pairs(text string) map[string]string {
 	return m
 }
 
-// Arguments of a scenario's command.
+// The following functions parse the arguments of a command in a scenario file.
 
 func text(d *datadriven.TestData, key, def string) string {
 	for _, a := range d.CmdArgs {
@@ -326,14 +330,15 @@ func number(d *datadriven.TestData, key string, def int64) int64 {
 	return n
 }
 
-// numbers reads (1,2,3).
+// numbers parses a command argument of the form key=(1,2,3). It returns nil if the argument is
+// absent.
 func numbers(d *datadriven.TestData, key string) []int32 {
 	for _, a := range d.CmdArgs {
 		if a.Key == key {
 			list := []int32{}
 			for _, v := range a.Vals {
 				if v == "" {
-					continue // ()
+					continue // the empty list "()" is parsed as one empty value
 				}
 				n, err := strconv.Atoi(v)
 				if err != nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A change of the voters writes a batch between the two tenures. A transfer of the leadership that
-// fails writes none.
+// The controller loses leadership and regains it within the same epoch. A request that was queued
+// earlier must fail with NOT_CONTROLLER and write nothing. The test covers both causes: a change of
+// voters, which writes a batch in between, and a failed leadership transfer, which does not.
 func TestControllerThatLeadsAnewInItsEpochWritesNothingFromBefore(t *testing.T) {
 	for _, changesVoters := range []bool{true, false} {
 		kit.Bubble(t, func(t *testing.T) {

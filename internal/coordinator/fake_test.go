@@ -9,7 +9,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// memoryLog is a Log in memory. Its high watermark follows its end, unless it is held.
+// memoryLog is an in-memory Log. Each append advances the high watermark to the log end, unless the
+// held field is set.
 type memoryLog struct {
 	mu        sync.Mutex
 	batches   [][]byte
@@ -67,7 +68,8 @@ func (l *memoryLog) AppendMarker(epoch int32, m Marker) (int64, error) {
 	return l.Append(epoch, record.EndTxnBatch(m.ProducerID, m.ProducerEpoch, m.Commit, m.CoordinatorEpoch, 0))
 }
 
-// release commits everything, and all later appends.
+// release advances the high watermark to the log end. From then on, each append is committed
+// immediately.
 func (l *memoryLog) release() {
 	l.mu.Lock()
 	l.held = false
@@ -142,8 +144,8 @@ func (l *memoryLog) appendCount() int {
 	return l.appends
 }
 
-// sum is a machine that adds numbers. Its log has the numbers. Its soft state has the requests that
-// wait for a total.
+// sum is a test state machine that adds up the numbers in its log. Requests that wait for a certain
+// total are kept only in memory.
 type sum struct {
 	total     int
 	committed int   // the total of the committed numbers
@@ -154,17 +156,17 @@ type sum struct {
 	txn       map[int64]int
 }
 
-// ask is an event of sum.
+// ask is a request to the test state machine, which adds up numbers.
 type ask struct {
 	add       int // write a number and answer with the total when it is committed
 	read      bool
 	wait      int // answer when the total has reached this value
 	after     int64
-	many      int   // write that many ones, all or none
-	divisible bool  // allows the records of many to be split over several batches
-	txn       int64 // add in the transaction of this producer
+	many      int   // write this many records with the value 1, atomically
+	divisible bool  // the records that the many field writes may span several batches
+	txn       int64 // the id of the producer in whose transaction the number is added
 	guard     uint64
-	send      int // a number to send to the outbox
+	send      int // a number that the state machine emits as an outgoing message
 }
 
 func newSum(int32) Machine[ask, int] { return &sum{waiting: map[Token]int{}, txn: map[int64]int{}} }

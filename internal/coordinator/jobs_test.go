@@ -12,14 +12,15 @@ import (
 	"gregor/test/kit"
 )
 
-// step is an event of scripted: the decision itself.
+// step is the event type of the scripted state machine. The machine handles an event by calling it.
 type step func(m *scripted, t Token, out *Effects[int])
 
-// scripted is a machine whose events say what it does.
+// scripted is a test state machine whose events are functions, so each test decides what the
+// machine does.
 type scripted struct {
-	Machine[step, int] // for the methods that the tests do not use
+	Machine[step, int] // nil; embedded only to satisfy the interface
 
-	dueMs  int64 // of its timer; 0: none
+	dueMs  int64 // when the machine's timer fires; 0 means no timer
 	nowMs  int64
 	onTick func()
 }
@@ -35,7 +36,8 @@ func (m *scripted) Decide(t Token, e step, now clock.Time, out *Effects[int]) {
 	e(m, t, out)
 }
 
-// scriptedShard is one partition with a scripted machine. It keeps a list of what has happened.
+// scriptedShard runs the scripted test state machine on one coordinator partition. It records job
+// results and errors for the test to check.
 type scriptedShard struct {
 	*Runtime[step, int]
 	t   *testing.T
@@ -68,7 +70,8 @@ func (s *scriptedShard) note(what string) {
 	s.happened = append(s.happened, what)
 }
 
-// want checks what has happened since the last call.
+// want checks the job results and errors that were recorded since the last call, and then clears
+// them.
 func (s *scriptedShard) want(want ...string) {
 	s.t.Helper()
 	synctest.Wait()
@@ -80,7 +83,8 @@ func (s *scriptedShard) want(want ...string) {
 	s.happened = nil
 }
 
-// do runs decide as one decision, and replies. An error is added to the list that want checks.
+// do submits an event that calls decide inside the state machine and then replies. If the event
+// fails, do records the error, so that the test can check it with the want method.
 func (s *scriptedShard) do(decide func(*scripted, *Effects[int])) {
 	event := func(m *scripted, t Token, out *Effects[int]) {
 		decide(m, out)
@@ -94,7 +98,8 @@ func (s *scriptedShard) do(decide func(*scripted, *Effects[int])) {
 	synctest.Wait()
 }
 
-// start starts a job. When its result reaches the machine, name is noted.
+// start starts a background job. When the state machine receives the job's result, it records the
+// given name for the want method.
 func (s *scriptedShard) start(name string, cost int64, run func(context.Context)) {
 	s.do(func(_ *scripted, out *Effects[int]) {
 		out.Start(Job{Cost: cost, Run: func(ctx context.Context) any {
@@ -123,7 +128,7 @@ func TestCheapJobsGoFirstButStarveNoCostlyOne(t *testing.T) {
 	withScriptedShard(t, func(s *scriptedShard) {
 		s.start("cheap", 10, forASecond)
 		s.start("costly", 30, forASecond)
-		for range 4 { // a cheap job always waits
+		for range 4 { // keep a cheap job in the queue at all times
 			s.start("cheap", 10, forASecond)
 			time.Sleep(time.Second)
 			synctest.Wait()
@@ -143,7 +148,8 @@ func TestResultOfAJobNeverReachesAnotherMachine(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.want(ErrAppend.Error())
 
-		// Simulate a worker that checked the old machine's context, and was then delayed until now.
+		// Simulate a job of the discarded state machine that delivers its result late. The worker
+		// checked for cancellation in time, but was then delayed until now.
 		dropped, drop := context.WithCancel(context.Background())
 		drop()
 		late := func(*scripted, Token, *Effects[int]) { s.note("late") }

@@ -58,7 +58,7 @@ func TestSecondProcessWithANodeIDIsRefused(t *testing.T) {
 		}
 	}
 	c.refused(2, elsewhere("a"), "node.id=2 belongs to another process", fmt.Sprintf("127.0.0.1:%d", c.ports[1]))
-	// A node that is only a broker is detected when it registers.
+	// On a broker-only node, the duplicate node id is detected when the broker registers.
 	var servers []string
 	for _, p := range c.ports {
 		servers = append(servers, fmt.Sprintf("127.0.0.1:%d", p))
@@ -114,7 +114,9 @@ func TestWipedVoterRejoinsWithoutLoss(t *testing.T) {
 	}
 	produce()
 	id := c.nodes[0].ClusterID()
-	for _, node := range []int{1, 2} { // one after the other, so that in the end a majority has lost its disks
+	// Wipe two of the three voters, one after the other, so that a majority has lost its disk in
+	// the end.
+	for _, node := range []int{1, 2} {
 		c.stop(node)
 		if err := os.RemoveAll(filepath.Join(c.dir, fmt.Sprint(node))); err != nil {
 			t.Fatal(err)

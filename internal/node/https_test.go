@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// An https listener speaks HTTP/2 with clients that ask for it, and HTTP/1.1 with the others and
-// where HTTP/2 forbids the cipher suite.
+// An https listener uses HTTP/2 if the client asks for it. It uses HTTP/1.1 for other clients, and
+// whenever the cipher suite is one that HTTP/2 forbids.
 func TestHTTPSOffersHTTP2(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	const cbc = "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA"

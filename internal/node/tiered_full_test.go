@@ -21,7 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The regular check of the retention comes only after minutes here.
+// Disks fill up while the remote store is down. When the store returns, the brokers must free space
+// without waiting for the periodic retention check, which is minutes away in this test.
 func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {

@@ -18,7 +18,7 @@ type quietZooKeeper struct{}
 
 func (quietZooKeeper) Printf(string, ...any) {}
 
-// orderer writes below /admin.
+// orderer is a ZooKeeper client that writes admin requests under /admin, as old Kafka tools do.
 type orderer struct {
 	*gozk.Conn
 	t *testing.T
@@ -51,7 +51,8 @@ func (o orderer) awaitGone(path string) {
 	})
 }
 
-// awaitEmptied waits until an order has the given data, or is gone.
+// awaitEmptied waits until the controller has processed an admin request in ZooKeeper: the
+// request's znode is deleted, or its data equals the empty argument.
 func (o orderer) awaitEmptied(path, empty string) {
 	o.t.Helper()
 	kit.Until(o.t, path+" is emptied", func() bool {
@@ -81,7 +82,8 @@ func TestOrdersInZooKeeperAreCarriedOut(t *testing.T) {
 		admin.create(path, data)
 		admin.awaitGone(path)
 	}
-	// moved waits until the broker that is asked has the new assignment.
+	// moved polls the metadata of the topic "moved" until its partition satisfies the condition,
+	// and returns the partition.
 	moved := func(what string, holds func(p kadm.PartitionDetail) bool) kadm.PartitionDetail {
 		t.Helper()
 		var p kadm.PartitionDetail

@@ -74,7 +74,8 @@ func (ts *testServer) restart() {
 	ts.start()
 }
 
-// powered lets the next start work on a disk that crash can take the power from.
+// powered sets the disk for the server's next start. It wraps the disk so that setting ts.off
+// simulates a power failure, after which all modifications fail.
 func (ts *testServer) powered(disk *vfstest.Mem) {
 	off := &atomic.Bool{}
 	ts.disk, ts.off = disk, off
@@ -91,7 +92,7 @@ func (ts *testServer) powered(disk *vfstest.Mem) {
 
 var errPower = errors.New("power failure")
 
-// crash takes the power away, and starts the server on what is left.
+// crash simulates a power failure, and restarts the server with the data that has survived.
 func (ts *testServer) crash() {
 	ts.t.Helper()
 	ts.off.Store(true)
@@ -100,8 +101,8 @@ func (ts *testServer) crash() {
 	ts.start()
 }
 
-// kill ends the process between two changes of the disk, and starts the server on what it wrote,
-// synced or not.
+// kill simulates SIGKILL between two disk operations, and restarts the server. All written data
+// survives, even if it was not synced.
 func (ts *testServer) kill() {
 	ts.t.Helper()
 	ts.off.Store(true)
@@ -136,7 +137,7 @@ type quiet struct{}
 
 func (quiet) Printf(string, ...any) {}
 
-// peer is a client that sends what a test says.
+// peer is a low-level ZooKeeper client with which a test sends individual protocol messages.
 type peer struct {
 	net.Conn
 	t         *testing.T
@@ -157,7 +158,7 @@ func (ts *testServer) dial() *peer {
 	return &peer{Conn: nc, t: ts.t}
 }
 
-// session opens a session.
+// session connects a new client and opens a session for it.
 func (ts *testServer) session(timeoutMs int32) *peer {
 	ts.t.Helper()
 	p := ts.dial()
@@ -189,7 +190,7 @@ func (p *peer) frame(b []byte) {
 	}
 }
 
-// encode is a request as a frame.
+// encode appends a request to b as a length-prefixed frame, with the next xid.
 func (p *peer) encode(b []byte, r proto.Request) []byte {
 	p.xid++
 	at := len(b)
@@ -278,7 +279,7 @@ func setData(path, data string) *proto.SetDataRequest {
 	return &proto.SetDataRequest{Path: path, Data: []byte(data), Version: -1}
 }
 
-// word asks a four-letter word.
+// word sends a four-letter command, such as "ruok", and returns the response.
 func (ts *testServer) word(w string) string {
 	ts.t.Helper()
 	p := ts.dial()

@@ -208,8 +208,8 @@ func TestManyWatchesDoNotBlockOtherClients(t *testing.T) {
 	}
 }
 
-// TestSlowReaderUsesBoundedMemory has a client that asks for much more than it reads: the server
-// keeps little for it, and serves others.
+// A client requests 100 MB of data and does not read the responses. The server must buffer only a
+// small part of them, and must keep serving other clients.
 func TestSlowReaderUsesBoundedMemory(t *testing.T) {
 	ts := newServer(t)
 	other := ts.session(60000)
@@ -231,7 +231,7 @@ func TestSlowReaderUsesBoundedMemory(t *testing.T) {
 	if mem.HeapAlloc > 60<<20 {
 		t.Errorf("%d MB are kept", mem.HeapAlloc>>20)
 	}
-	for i := range 200 { // nothing is lost when it reads at last
+	for i := range 200 { // when the slow client finally reads, it gets every response
 		if h, body := slow.receive(); h.Err != proto.OK || len(body) < 500_000 {
 			t.Fatal(i, h, len(body))
 		}
@@ -324,7 +324,8 @@ func TestMalformedFrameClosesOnlyItsConnection(t *testing.T) {
 		}
 	}
 	kit.Until(t, "the connections end", func() bool { return len(ts.connections()) == 2 })
-	kit.Until(t, "no request waits", func() bool { return ts.limiter.waiting() == 0 }) // a request counts until after its answer is sent
+	// The limiter releases a request only after its response is sent, so the count may lag briefly.
+	kit.Until(t, "no request waits", func() bool { return ts.limiter.waiting() == 0 })
 }
 
 // TestConnectionsOfOneAddressAreLimited refuses more connections than are allowed, and takes new
@@ -341,7 +342,8 @@ func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 	ts.session(60000).must(create("/a", ""))
 }
 
-// Readers block while too many requests are unanswered, but every connection may have one request.
+// The server stops reading from connections while too many requests are unanswered in total. Even
+// then, each connection may have one request in progress.
 func TestGlobalLimitBlocksReaders(t *testing.T) {
 	g := newRequestLimiter(32, 1000)
 	a, b := newConnLimit(), newConnLimit()
@@ -359,7 +361,8 @@ func TestGlobalLimitBlocksReaders(t *testing.T) {
 			}
 		}()
 	}
-	if c := newConnLimit(); !g.enter(c, 5000) { // one request always, whatever its size
+	// A connection without pending requests may always start one, of any size.
+	if c := newConnLimit(); !g.enter(c, 5000) {
 		t.Error("kept out")
 	} else {
 		g.leave(c, 5000)
@@ -391,7 +394,8 @@ func TestGlobalLimitBlocksReaders(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeft ends a server with clients in every state.
+// TestNothingIsLeft stops a server that has active, idle and half-connected clients. No goroutine
+// may leak.
 func TestNothingIsLeft(t *testing.T) {
 	before := runtime.NumGoroutine()
 	ts := newServer(t)

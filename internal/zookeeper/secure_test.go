@@ -18,7 +18,7 @@ import (
 	"gregor/test/kit"
 )
 
-// secureServer has a port for TLS, and users.
+// secureServer starts a server with a TLS port and the SASL users "super" and "alice".
 func secureServer(t *testing.T, ca *kit.Authority, change ...func(*Config)) *testServer {
 	users := filepath.Join(t.TempDir(), "jaas.conf")
 	text := `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_super="super-secret" user_alice="alice-secret"; };`
@@ -35,7 +35,8 @@ func secureServer(t *testing.T, ca *kit.Authority, change ...func(*Config)) *tes
 
 func tomorrow() time.Time { return time.Now().Add(24 * time.Hour) }
 
-// tlsDialer connects with a certificate; "": without one.
+// tlsDialer returns a TLS dialer that uses the given truststore and keystore files. If the keystore
+// path is empty, the dialer presents no client certificate.
 func tlsDialer(t *testing.T, ca, keys string) *secure.Dialer {
 	t.Helper()
 	d, err := secure.NewDialer(map[string]string{
@@ -47,7 +48,8 @@ func tlsDialer(t *testing.T, ca, keys string) *secure.Dialer {
 	return d
 }
 
-// connect starts a session with go-zookeeper's client. It returns why the connection failed.
+// connect starts a session with the go-zookeeper client. If the connection fails, it returns the
+// underlying error.
 func connect(t *testing.T, addr net.Addr, d *secure.Dialer) (*zk.Conn, error) {
 	t.Helper()
 	failed := make(chan error, 100)
@@ -82,7 +84,7 @@ func connect(t *testing.T, addr net.Addr, d *secure.Dialer) (*zk.Conn, error) {
 	}
 }
 
-// told tells why a read failed.
+// told wraps a connection, and sends its read errors to a channel.
 type told struct {
 	net.Conn
 	failed chan error
@@ -101,7 +103,8 @@ func (c *told) Read(b []byte) (int, error) {
 
 func scheme(s, id string, perms int32) zk.ACL { return zk.ACL{Perms: perms, Scheme: s, ID: id} }
 
-// A client with a certificate is who its subject says, and owns what it creates.
+// The subject of a client's certificate is the client's identity. A znode that the client creates
+// with an "auth" ACL belongs to that identity.
 func TestCertificatesIdentifyClients(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
@@ -178,7 +181,8 @@ func TestBadTLSClientsAreToldWhy(t *testing.T) {
 	}
 }
 
-// One port serves clients with TLS and without, and four-letter words.
+// With port unification, one port serves TLS clients, plaintext clients, and four-letter commands
+// such as "ruok".
 func TestPortUnificationServesTLSAndPlaintext(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.Listen, c.Secure.Address, c.Secure.Unified = false, "", true })
@@ -208,7 +212,7 @@ func TestOnlySecurePortIsOpened(t *testing.T) {
 	}
 }
 
-// New connections use a store that was replaced.
+// After the keystore file is replaced, new connections use the new certificate.
 func TestRenewedStoreIsUsed(t *testing.T) {
 	ca, next := kit.NewAuthority(t), kit.NewAuthority(t)
 	ts := secureServer(t, ca)
@@ -266,7 +270,7 @@ func TestLoginIdentifiesAClient(t *testing.T) {
 	}
 }
 
-// A server that wants logins serves nobody else.
+// A server that requires SASL refuses requests from clients that have not authenticated.
 func TestRequiredLoginRefusesAnonymousClients(t *testing.T) {
 	ts := secureServer(t, kit.NewAuthority(t), func(c *Config) { c.Secure.RequiredSchemes = []string{"sasl"} })
 	if _, _, err := ts.client(time.Minute).Get("/"); err == nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// source is the clone in the working directory.
+// source describes the git checkout in the working directory, from which the release is built.
 type source struct {
 	versions
 	// time is the commit time, which becomes the modification time of every packaged file.
@@ -57,7 +57,7 @@ type program struct {
 	module string
 }
 
-// compileGregor builds gregor, guided by the profile.
+// compileGregor builds gregor with profile-guided optimization.
 func compileGregor(system, arch, profile string) (program, error) {
 	return compile(system, arch, ".", func(out string) []string { return []string{"cmd/gregor/build.sh", "-o", out, "-pgo", profile} })
 }
@@ -76,7 +76,7 @@ func compile(system, arch, module string, command func(out string) []string) (pr
 		return program{}, err
 	}
 	defer os.RemoveAll(dir)
-	// The builder's own settings must not change the result.
+	// Override the Go environment, so that the build machine's settings do not affect the binary.
 	env := []string{
 		"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-mod=readonly", "GOWORK=off",
 		"GOEXPERIMENT=", "GOFIPS140=off", "GO_LDFLAGS=",
@@ -108,8 +108,8 @@ func (s *source) programs(gregor program) tree {
 	return t
 }
 
-// isConfluents reports whether path names a tool without .sh, as Confluent's packages do, such as
-// bin/kafka-topics.
+// isConfluents reports whether the path is a Confluent-style tool name, which has no .sh suffix. An
+// example is bin/kafka-topics.
 func isConfluents(path string) bool {
 	return (strings.HasPrefix(path, "bin/kafka-") || strings.HasPrefix(path, "bin/zookeeper-")) && !strings.HasSuffix(path, ".sh")
 }

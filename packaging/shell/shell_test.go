@@ -13,7 +13,8 @@ import (
 	"gregor/packaging/shell/utility"
 )
 
-// TestMain lets the test binary play the shell under its links.
+// TestMain runs the shell's main function instead of the tests if the test binary is invoked
+// through a link with another name.
 func TestMain(m *testing.M) {
 	if strings.HasSuffix(os.Args[0], ".test") {
 		m.Run()

@@ -27,7 +27,8 @@ func TestShareGroupsPage(t *testing.T) {
 	p.Run("--reset-offsets").Find(`workers +orders +0 +(0)`)
 	p.Rest()
 
-	// The reset has made the record available again, and its rejection gives a dead letter.
+	// The offset reset has made the record available again. Rejecting it must send it to the
+	// dead-letter topic.
 	const one = " --bootstrap-server localhost:9092 --max-messages 1"
 	p.Sh("kafka-console-share-consumer.sh --topic orders --group workers --reject"+one, "first order")
 	p.Sh("kafka-console-consumer.sh --topic dlq.orders --from-beginning --formatter-property print.headers=true"+one, "__dlq.errors.")

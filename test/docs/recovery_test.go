@@ -6,8 +6,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// One cluster suffers the losses of the page one after the other. Node 2 has the only replica of
-// the topic.
+// The test takes one cluster through each data-loss scenario in docs/recovery.md. Node 2 has the
+// topic's only replica.
 func TestRecoveryPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/recovery.md")

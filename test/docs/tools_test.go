@@ -16,8 +16,8 @@ func TestToolsPage(t *testing.T) {
 	p.Run("metadata-shell", "billing-totals-changelog\norders\n")
 	p.Run("GetOffsetShell", "orders:0:2")
 
-	// The page says that a class stands for its tool. That includes a dry run, and a run in the
-	// background.
+	// According to the page, kafka-run-class.sh runs the tool that corresponds to a Java class
+	// name. Check that this also works with --dry-run and with -daemon.
 	p.Sh("kafka-run-class.sh kafka.tools.StreamsResetter --bootstrap-servers localhost:9092 --application-id billing --dry-run", "Dry run")
 	p.Sh("kafka-run-class.sh -daemon -name list -loggc kafka.admin.TopicCommand --bootstrap-server localhost:9092 --list")
 	p.Background("cat logs/list.out").Until("billing-totals-changelog\norders\n")

@@ -16,7 +16,7 @@ import (
 	"gregor/test/kit"
 )
 
-// sealed lists the segments of a partition on a node that are not appended to, oldest first.
+// sealed lists a partition's segment files on a node, oldest first, without the active segment.
 func sealed(t *testing.T, s *kit.Server, partition string) []string {
 	t.Helper()
 	var files []string
@@ -69,15 +69,18 @@ func TestDamageIsRepaired(t *testing.T) {
 	h.produce(60)
 	leader := h.leader()
 	follower := leader%3 + 1
-	// While they run: the scrub finds it.
+	// Corrupt a segment while its broker is running. The periodic background check detects the
+	// damage.
 	for _, id := range []int32{leader, follower} {
 		path := sealed(t, c.Node(id), "t-0")[1]
 		want := damageFile(t, path)
 		awaitFile(t, path, want)
-		kit.AwaitText(t, c.Node(id).Log, "damaged records copied from another replica") // told after the file is whole
+		// The broker logs this only after it has repaired the file, so wait for the message.
+		kit.AwaitText(t, c.Node(id).Log, "damaged records copied from another replica")
 	}
 	h.check()
-	// While one is stopped: what reads it first finds it.
+	// Corrupt a segment while its broker is stopped. The first read after the restart detects the
+	// damage.
 	for _, id := range []int32{leader, follower} {
 		path := sealed(t, c.Node(id), "t-0")[0]
 		if err := c.Node(id).Stop(); err != nil {
@@ -91,8 +94,9 @@ func TestDamageIsRepaired(t *testing.T) {
 	h.checkFiles()
 }
 
-// TestDamageOfTheOnlyReplica: what is whole is served, the rest is an error that clients ask again
-// after, and the log tells the place.
+// TestDamageOfTheOnlyReplica corrupts a segment of a partition with one replica. The broker must
+// serve the intact records, return a retriable error for the damaged ones, and log which file is
+// damaged.
 func TestDamageOfTheOnlyReplica(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("a broker of ours")
@@ -117,7 +121,8 @@ func TestDamageOfTheOnlyReplica(t *testing.T) {
 	first := kit.Client(t, s.Addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(0)}}))
 	last := int64(-1)
 	kit.Until(t, "the broker has found the damage", func() bool {
-		polling, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // nothing comes of what is damaged
+		// The poll needs a timeout, because a fetch of the damaged batch returns no records.
+		polling, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		first.PollRecords(polling, 10).EachRecord(func(r *kgo.Record) { last = r.Offset })
 		return strings.Contains(s.Log(), "damaged records found")

@@ -64,7 +64,7 @@ func (h *heavyTopic) check() {
 	}
 }
 
-// checkFiles stops the brokers and has gregor check look at what they leave.
+// checkFiles stops the brokers, and runs `gregor check` on their data directories.
 func (h *heavyTopic) checkFiles() {
 	h.t.Helper()
 	for _, s := range h.c.Nodes {

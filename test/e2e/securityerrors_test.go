@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestToolsNameWhatIsWrongWithSecurity has real tools connect with one mistake each. The first line
-// of the error must say which, and the tool must not wait for its timeout.
+// TestToolsNameWhatIsWrongWithSecurity runs command-line tools with one wrong security setting at a
+// time. The first line of the error must identify the mistake, and the tool must fail without
+// waiting for its timeout.
 func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("of our tools")

@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// visible is what a reader with read_committed gets of partition 0, up to and with a value, in
-// order.
+// visible consumes partition 0 with read_committed until it has seen the given last value. It
+// returns all values that it has read, in order.
 func visible(t *testing.T, addr, topic, last string) (values []string) {
 	t.Helper()
 	ctx := kit.Context(t)
@@ -34,7 +34,7 @@ func visible(t *testing.T, addr, topic, last string) (values []string) {
 	return values
 }
 
-// transact is a transaction of one record.
+// transact writes one record in a transaction, and then commits or aborts it.
 func transact(ctx context.Context, p *kgo.Client, topic, value string, try kgo.TransactionEndTry) error {
 	if err := p.BeginTransaction(); err != nil {
 		return err
@@ -45,8 +45,8 @@ func transact(ctx context.Context, p *kgo.Client, topic, value string, try kgo.T
 	return p.EndTransaction(ctx, try)
 }
 
-// TestTransactionsWhenTheCoordinatorDies kills each transaction's coordinator while the transaction
-// is open. The next coordinator ends it as the producer says.
+// TestTransactionsWhenTheCoordinatorDies kills the coordinator while a transaction is open. The new
+// coordinator must commit or abort the transaction, as the producer requests.
 func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "transaction.state.log.num.partitions=3")
@@ -107,7 +107,8 @@ func transactionCoordinator(t *testing.T, adm *kadm.Client, id string) (node int
 	return node
 }
 
-// awaitStable returns when nothing of a topic is in an open transaction.
+// awaitStable waits until the last stable offset of the topic's partition 0 has reached the high
+// watermark.
 func awaitStable(t *testing.T, adm *kadm.Client, topic string) {
 	t.Helper()
 	ctx := kit.Context(t)
@@ -123,8 +124,9 @@ func awaitStable(t *testing.T, adm *kadm.Client, topic string) {
 	})
 }
 
-// TestZombie has producers with the same transactional id. What an older one has not committed when
-// a newer one begins is aborted, and whatever it tries then, a record or its commit, is refused.
+// TestZombie starts several producers with the same transactional id, one after another. Each new
+// producer aborts the open transaction of the previous one. The previous producer is then fenced:
+// it can neither write a record nor commit.
 func TestZombie(t *testing.T) {
 	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})
 	ctx := kit.Context(t)
@@ -162,8 +164,8 @@ func TestZombie(t *testing.T) {
 	}
 }
 
-// oneTransactionLog is a transaction log that one broker can have, and timeouts that are looked at
-// often.
+// oneTransactionLog holds settings that let __transaction_state work on a single broker. They also
+// make the broker check for timed-out transactions often.
 var oneTransactionLog = []string{
 	"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=3",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms=100",
@@ -173,8 +175,9 @@ func fenced(err error) bool {
 	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidTxnState)
 }
 
-// TestAbandonedTransaction leaves a transaction open. Readers stop before it, and go on when its
-// time is over; it is aborted, and the producer that comes back too late is told.
+// TestAbandonedTransaction leaves a transaction open, which blocks read_committed consumers. When
+// the transaction times out, it is aborted and the consumers continue. The producer gets an error
+// if it returns after that.
 func TestAbandonedTransaction(t *testing.T) {
 	parallelInGate(t)
 	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})
@@ -191,7 +194,8 @@ func TestAbandonedTransaction(t *testing.T) {
 	if err := transact(ctx, kit.Client(t, s.Addr, kgo.TransactionalID("other")), "t", "behind it", kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
-	// Nothing is stable yet, unless this machine has slept for the time that the transaction has.
+	// The last stable offset must still be 0. The exception is a machine so slow that the
+	// transaction has already timed out.
 	cl := kit.Client(t, s.Addr)
 	adm := kadm.NewClient(cl)
 	stable, err := adm.ListCommittedOffsets(ctx, "t")
@@ -215,7 +219,7 @@ func TestAbandonedTransaction(t *testing.T) {
 	t.Logf("readers go on after %v", took.Round(time.Millisecond))
 }
 
-// openProducers is how many have an open transaction in partition 0.
+// openProducers returns the number of producers that have an open transaction in partition 0.
 func openProducers(t *testing.T, cl *kgo.Client, topic string) (n int) {
 	t.Helper()
 	req := kmsg.NewPtrDescribeProducersRequest()

@@ -18,11 +18,12 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// playPatience is for a machine that does much else.
+// playPatience is the timeout for one run of the tutorial. It is generous because the machine may
+// be busy.
 const playPatience = 3 * time.Minute
 
-// play runs `gregor tutorial` of a binary, in a directory that has nothing to do with it, and
-// returns its exit code, what it printed, and the directory that its own are made in.
+// play runs `gregor tutorial` with the given binary, from an empty working directory. It returns
+// the exit code, the output, and the directory that it passed as TMPDIR.
 func play(t *testing.T, binary string, args ...string) (code int, out, temp string) {
 	t.Helper()
 	temp = t.TempDir()
@@ -45,13 +46,15 @@ func skipTutorial(t *testing.T) {
 	}
 }
 
-// TestTutorial plays all of the tutorial, with GREGOR_ZOOKEEPER on Apache's ZooKeeper. Any other
-// outcome than the tutorial's, a record that is lost or one that comes twice makes it fail.
+// TestTutorial runs the full `gregor tutorial`. It fails if a step has an unexpected result, or if
+// a record is lost or duplicated. If GREGOR_ZOOKEEPER is set, it uses Apache ZooKeeper.
 func TestTutorial(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
 	parallelInGate(t)
-	args := []string{"--port", strconv.Itoa(kit.FreePorts(t, 4))} // another tutorial could choose the port of a stopped broker
+	// Reserve the ports. Otherwise a tutorial in a parallel test could take the port of a broker
+	// that is temporarily stopped.
+	args := []string{"--port", strconv.Itoa(kit.FreePorts(t, 4))}
 	if os.Getenv("GREGOR_ZOOKEEPER") != "" {
 		args = append(args, "--zookeeper", zookeeper.StartAny(t).Connect)
 	}
@@ -66,8 +69,8 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
-// TestPlayTutorial: the short tutorial finds every outcome, says so step by step, and leaves
-// nothing behind.
+// `gregor tutorial --short` succeeds, prints the result of each step, and leaves no temporary files
+// behind.
 func TestPlayTutorial(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
@@ -96,12 +99,12 @@ func TestPlayTutorial(t *testing.T) {
 	}
 }
 
-// TestPlayTutorialFails: an outcome that is missing gives exit code 1, a verdict that says which,
-// and the logs.
+// If a step of `gregor tutorial` has an unexpected result, the command exits with code 1, reports
+// which step failed, and keeps the logs.
 func TestPlayTutorialFails(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
-	// A tool that tells another outcome.
+	// Replace one tool with a script that prints an offset which the tutorial does not expect.
 	if err := os.WriteFile(filepath.Join(home, "bin", "kafka-get-offsets.sh"),
 		[]byte("#!/bin/sh\necho kafka_temp_topic:0:3\n"), 0o755); err != nil {
 		t.Fatal(err)
@@ -147,8 +150,8 @@ func TestPlayTutorialFails(t *testing.T) {
 	}
 }
 
-// replaceControllerOnce stands in for zookeeper-shell.sh. Before it first reads /controller, it has
-// another broker elected.
+// replaceControllerOnce is a fake zookeeper-shell.sh. On the first "get /controller", it forces the
+// election of another broker as controller before it answers.
 const replaceControllerOnce = `#!/bin/sh
 server=$1
 shift
@@ -161,8 +164,8 @@ fi
 shell "$@"
 `
 
-// TestTutorialAsksForTheControllerAgain: the broker that is first named after the kill need not be
-// the one that ZooKeeper names.
+// After the tutorial kills the controller, the controller may change once more before the tutorial
+// reads /controller from ZooKeeper. The tutorial must then ask again instead of failing.
 func TestTutorialAsksForTheControllerAgain(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
@@ -179,10 +182,10 @@ func TestTutorialAsksForTheControllerAgain(t *testing.T) {
 	}
 }
 
-// newHome is a directory with what is shipped, bin/ and config/, and the binary under test where
-// bin/ looks for it. Call it before the test becomes parallel: a process that another test starts
-// meanwhile holds the new files open for writing for a moment, and until then they cannot be
-// executed.
+// newHome creates a temporary installation with bin/, config/ and the binary under test.
+//
+// Call it before t.Parallel. Otherwise a process forked by another test could briefly inherit the
+// descriptors of the files being written, and executing those files would fail with ETXTBSY.
 func newHome(t *testing.T) string {
 	t.Helper()
 	home := t.TempDir()
@@ -195,7 +198,8 @@ func newHome(t *testing.T) string {
 		t.Fatal(err)
 	}
 	to := filepath.Join(home, "build", "gregor")
-	if err := os.Link(kit.Binary(t), to); err != nil { // on another file system
+	// A hard link fails across file systems, so fall back to copying.
+	if err := os.Link(kit.Binary(t), to); err != nil {
 		copyFile(t, kit.Binary(t), to)
 	}
 	return home

@@ -2,16 +2,17 @@ package e2e
 
 import "testing"
 
-// TestZooKeeperDamage: without a quorum of controllers a damaged replica gives the lead away, and
-// is repaired, too.
+// TestZooKeeperDamage checks that a damaged replica gives up leadership and is repaired in
+// ZooKeeper mode, as it is in KRaft mode.
 func TestZooKeeperDamage(t *testing.T) {
 	parallelInGate(t)
 	_, c := startOnZooKeeper(t, "unclean.leader.election.enable=false")
-	damageAtTheStart(t, c, damages[:2]) // a leader's, a follower's
+	damageAtTheStart(t, c, damages[:2]) // damage on a leader, and damage on a follower
 }
 
-// TestZooKeeperDamageThatDoesNotFit: nor does it matter where the metadata is for one that is
-// copied again as a whole.
+// TestZooKeeperDamageThatDoesNotFit damages a replica in ZooKeeper mode so that it cannot be
+// patched with bytes from another replica. As in KRaft mode, the whole replica must be copied
+// again.
 func TestZooKeeperDamageThatDoesNotFit(t *testing.T) {
 	parallelInGate(t)
 	_, c := startOnZooKeeper(t, "log.scrub.interval.ms=300", "auto.leader.rebalance.enable=false", "log.segment.delete.delay.ms=100")

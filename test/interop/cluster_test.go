@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestJavaClientsOnCluster runs Apache Kafka's clients against three brokers. They are given one of
-// them, so the others are found by what it says of them.
+// TestJavaClientsOnCluster runs Apache Kafka's Java clients against three brokers. The clients get
+// only one bootstrap server, so they must discover the other brokers from its metadata.
 func TestJavaClientsOnCluster(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
@@ -35,9 +35,9 @@ func TestJavaClientsOnCluster(t *testing.T) {
 	}
 }
 
-// TestJavaClientsThroughFailover kills every broker in turn under Apache Kafka's producer and
-// consumer group, and ends each once as a service manager does. The gate kills one broker, and ends
-// one.
+// TestJavaClientsThroughFailover runs Apache Kafka's Java producer and a consumer group while
+// brokers fail. In the soak test, each broker is killed once and shut down cleanly once. A normal
+// test run does only one kill and one clean shutdown.
 func TestJavaClientsThroughFailover(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)

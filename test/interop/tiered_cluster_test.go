@@ -21,9 +21,9 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// tieredCluster is a node with the controller and a broker, which share one directory as their
-// bucket. The properties files are those of Apache Kafka with Aiven's plugin, so either program can
-// run on either node.
+// tieredCluster has two nodes: one runs the controller, and the other is only a broker. They share
+// one directory as their remote store. Their properties files are written for Apache Kafka with
+// Aiven's tiered storage plugin, so each node can run either Apache Kafka or gregor.
 type tieredCluster struct {
 	t      *testing.T
 	bucket string
@@ -43,8 +43,8 @@ func newTieredCluster(t *testing.T, more ...string) *tieredCluster {
 	return c
 }
 
-// tieredSettings returns the settings of a broker with Aiven's plugin, which copies and deletes
-// soon.
+// tieredSettings returns broker settings for Aiven's tiered storage plugin. The intervals are
+// short, so that segments are uploaded and deleted quickly.
 func tieredSettings(t *testing.T, k *reference.Kafka, bucket string) []string {
 	plugin, err := k.Plugin(t.Context())
 	if err != nil {
@@ -100,8 +100,8 @@ func encryption(t *testing.T) []string {
 
 func (c *tieredCluster) addr() string { return c.nodes[1].broker() }
 
-// ask repeats a request until it succeeds. Each call has a new client, because a node may have
-// changed its program.
+// ask retries a request until it succeeds. Each call uses a new client, because a node may have
+// switched between gregor and Apache Kafka.
 func (c *tieredCluster) ask(what string, try func(context.Context, *kadm.Client) error) {
 	c.t.Helper()
 	client := kit.Client(c.t, c.addr(), quickMetadata)
@@ -148,7 +148,7 @@ func (c *tieredCluster) firstLocalOffset(broker int32, topic string) (int64, err
 
 // objects returns the paths of a topic's objects, by offset.
 func (c *tieredCluster) objects(topic string) (paths []string) {
-	// The brokers delete files meanwhile, so errors say nothing.
+	// Ignore errors, because the brokers delete files during the walk.
 	_ = filepath.WalkDir(c.bucket, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() && strings.Contains(filepath.ToSlash(path), "/cluster/"+topic+"-") {
 			paths = append(paths, path)

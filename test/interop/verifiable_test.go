@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// apacheTool runs a tool in a JVM of its own, which those need that print when the JVM ends or that
-// read its standard input.
+// apacheTool runs one of Apache Kafka's tools in a separate JVM. That is necessary for tools that
+// read standard input, or that print output when the JVM exits.
 func apacheTool(t *testing.T, k *reference.Kafka, stdin, name string, args ...string) reference.Result {
 	t.Helper()
 	cmd, err := k.Tool(kit.Context(t), name, args...)

@@ -8,8 +8,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A voter reports to a leader that runs Apache Kafka: that leader can then raise kraft.version, and
-// stores a new address of the voter.
+// A gregor voter sends its supported kraft.version and its address to a quorum leader that runs
+// Apache Kafka. The leader must then be able to raise kraft.version, and must store the voter's new
+// address after a change.
 func TestVoterReportsToApacheKafka(t *testing.T) {
 	kit.SoakOnly(t)
 	k := kafka(t)

@@ -17,8 +17,8 @@ import (
 // stay.
 const zkLongSessionMs = 600_000
 
-// zkStartOn starts a server on a data directory. It takes snapshots often, so that a history leaves
-// several.
+// zkStartOn starts a ZooKeeper server on a data directory. A low snapCount makes the server write
+// several snapshots during a test.
 func zkStartOn(t *testing.T, data string, apache bool) *zk.Server {
 	t.Helper()
 	o := zkTimeless("snapCount=400", fmt.Sprint("maxSessionTimeout=", zkLongSessionMs))
@@ -26,7 +26,7 @@ func zkStartOn(t *testing.T, data string, apache bool) *zk.Server {
 	return zk.Start(t, o)
 }
 
-// zkDump walks the tree over the protocol and writes down all of it, as it is.
+// zkDump reads the whole znode tree through a client connection, and returns it as lines of text.
 func zkDump(t *testing.T, s *zk.Server) (lines []string) {
 	t.Helper()
 	c, err := zk.Dial(s.Addr, zk.Hello{TimeoutMs: 10_000})
@@ -70,8 +70,8 @@ func zkDump(t *testing.T, s *zk.Server) (lines []string) {
 	return lines
 }
 
-// zkHistory plays random operations of two clients on a server, and leaves one of them connected,
-// with nodes that are bound to its session.
+// zkHistory has two clients send random writes to a server. It returns one of the clients, which is
+// still connected and owns ephemeral znodes.
 func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn) {
 	t.Helper()
 	side := &side{t: t, server: s, conns: map[string]*zkConn{}}
@@ -94,8 +94,9 @@ func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn)
 	return side.conns["a"].Conn
 }
 
-// TestZooKeeperFiles has a data directory change hands between our server and Apache's after kill
-// -9, again and again. Each finds what the other left: every node with its stat, and the sessions.
+// TestZooKeeperFiles runs gregor's ZooKeeper server and Apache ZooKeeper alternately on one data
+// directory, with a kill -9 in between. Each must recover the other's sessions and all znodes,
+// including their stats.
 func TestZooKeeperFiles(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
@@ -130,7 +131,8 @@ func TestZooKeeperFiles(t *testing.T) {
 	t.Logf("%d nodes at the end", len(before))
 }
 
-// TestZooKeeperDamage damages a data directory, and has both open a copy: they find the same.
+// TestZooKeeperDamage damages a ZooKeeper data directory. gregor's server and Apache ZooKeeper each
+// open a copy, and must recover the same data.
 func TestZooKeeperDamage(t *testing.T) {
 	t.Parallel()
 	t.Logf("GREGOR_SEED=%d", kit.Seed())
@@ -146,7 +148,7 @@ func TestZooKeeperDamage(t *testing.T) {
 			flip := func(dir string) { zkFlip(t, zkNewest(t, dir, "snapshot."), 10) }
 			for _, damage := range []struct {
 				name string
-				do   [2]func(version2 string) // to our copy, and to Apache's
+				do   [2]func(version2 string) // [0] damages gregor's copy, and [1] Apache's
 			}{
 				{"torn log", [2]func(string){tear, tear}},
 				{"empty snapshot", [2]func(string){empty, empty}},
@@ -211,7 +213,8 @@ func zkNewest(t *testing.T, dir, prefix string) string {
 	return filepath.Join(dir, name)
 }
 
-// zkCut cuts bytes off what was written: what is preallocated behind it is zeros.
+// zkCut truncates a file so that it loses the last n bytes of its data. Preallocated zeros at the
+// end of the file do not count as data.
 func zkCut(t *testing.T, file string, n int64) {
 	t.Helper()
 	b, err := os.ReadFile(file)

@@ -7,14 +7,16 @@ import (
 	"testing/synctest"
 )
 
-// Bubble runs a test on a simulated clock, as synctest.Test does. With the race detector it runs on
-// one processor.
+// Bubble runs a test on a simulated clock, as synctest.Test does. Under the race detector, it also
+// sets GOMAXPROCS to 1 to avoid a crash in Go 1.26.
 //
-// Go 1.26 has one context of the race detector for all timers of a bubble. A goroutine that
-// receives from a timer which is already due fires it by itself, so two threads can use that
-// context at once. That ends the process with SIGSEGV or "ThreadSanitizer: CHECK failed". With one
-// processor, only one thread fires timers at a time. The detector still finds races, because it
-// compares what happens before what, and not what happens at the same time.
+// In that version, all timers of a synctest bubble share one race detector context. A goroutine
+// that receives from an expired timer fires the timer itself, so two threads can use that context
+// at once. The process then dies with SIGSEGV or "ThreadSanitizer: CHECK failed". With one
+// processor, only one thread fires timers at a time.
+//
+// The detector still finds races, because it relies on happens-before relations, not on parallel
+// execution.
 func Bubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	if Race {
@@ -24,7 +26,7 @@ func Bubble(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, test)
 }
 
-// bubbles is shared by parallel tests, because the number of processors belongs to the process.
+// bubbles is shared by all parallel tests, because GOMAXPROCS applies to the whole process.
 var bubbles oneProcessor
 
 // oneProcessor sets GOMAXPROCS to 1 while any caller is between enter and leave.

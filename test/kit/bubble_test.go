@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Many goroutines fire timers that are due, in two bubbles at once. With the race detector,
-// synctest.Test alone crashes here.
+// In two parallel synctest bubbles, many goroutines receive from timers that are already due. Under
+// the race detector, this crashes plain synctest.Test, but must not crash Bubble.
 func TestBubbleOutlastsTimersThatFireTogether(t *testing.T) {
 	const processors = 4
 	before := runtime.GOMAXPROCS(processors)
@@ -40,7 +40,8 @@ func TestBubbleOutlastsTimersThatFireTogether(t *testing.T) {
 	}
 }
 
-// The crash is rare in ordinary tests, so nothing else would show that a test does not use Bubble.
+// Tests must call kit.Bubble instead of synctest.Test, which can crash under the race detector. The
+// crash is too rare to reveal a direct call, so this test searches the source code.
 func TestOnlyBubbleCallsSynctest(t *testing.T) {
 	const root = "../.."
 	users := 0

@@ -67,8 +67,8 @@ func soak(duration time.Duration, only, logs string) error {
 	return report(os.Stdout, jobs, earlier, r.run(interrupted, jobs, duration))
 }
 
-// historyOfUser reads the history from the user's cache, where it outlasts `make clean` and serves
-// all clones.
+// historyOfUser reads the record of earlier soak runs. It is kept in the user's cache directory, so
+// that it survives `make clean` and is shared by all clones of the repository.
 func historyOfUser() (*history, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -64,8 +64,9 @@ func manyACLs(ctx context.Context, t *harness.Target) error {
 	return at(at10N).measureSettled(t)
 }
 
-// aclsOfOthers returns ACLs for a range of other users. Each user gets its own prefix, and one of
-// the client's topics.
+// aclsOfOthers returns ACLs for the users numbered in [from, to), none of which is the benchmark's
+// client. Each user may write to its own topic prefix, and to one of the topics that the client
+// uses.
 func aclsOfOthers(from, to int) (acls []kmsg.CreateACLsRequestCreation) {
 	for i := from; i < to; i++ {
 		user := fmt.Sprint("user-", i)

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// MB are counted before compression.
+// These are the names of the metrics. "MB" means megabytes before compression.
 const (
 	gzipCPU        = "gzip CPU ms/MB"
 	zstdCPU        = "zstd CPU ms/MB"

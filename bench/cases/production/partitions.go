@@ -11,8 +11,10 @@ import (
 const (
 	metadataCPU  = "Metadata CPU µs"
 	shutdownTime = "shutdown s"
-	startTime    = "start s"       // until the broker answers Metadata
-	leadsTime    = "leads again s" // from the start until all replicas are in sync, and the preferred ones lead
+	startTime    = "start s" // until the broker answers Metadata
+	// leadsTime is the time from a broker's restart until all replicas are in sync and all
+	// partitions have their preferred leaders.
+	leadsTime = "leads again s"
 )
 
 func partitionCases() []harness.Case {
@@ -66,8 +68,8 @@ func measurePartitions(ctx context.Context, t *harness.Target, all []load.Partit
 	})
 }
 
-// restartLast stops and starts the last broker. In each round it leads its share, and has a batch
-// to sync in each partition.
+// restartLast measures the shutdown and restart of the last broker. Each round begins in the same
+// state: the broker leads its preferred partitions, and each partition has one new batch to sync.
 func restartLast(ctx context.Context, t *harness.Target, all []load.Partition) (harness.Figures, error) {
 	if err := writeEach(ctx, all); err != nil {
 		return nil, err

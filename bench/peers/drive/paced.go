@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// pace sends each request when it is due, whatever the acknowledgements do: one thread for all
-// connections, which take turns.
+// pace sends requests on a fixed schedule, without waiting for acknowledgements. A single thread
+// sends on all connections in round-robin order.
 func (l Load) pace(ctx context.Context, writers []*driven, start time.Time) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -17,13 +17,15 @@ func (l Load) pace(ctx context.Context, writers []*driven, start time.Time) erro
 	failed := make(chan error, len(writers))
 	due := make([]chan time.Time, len(writers))
 	for i, w := range writers {
-		due[i] = make(chan time.Time, pacedSlots-1) // the receiver holds one more request
+		// The capacity is one less than the limit of requests in flight, because the goroutine
+		// below holds one request while it waits for the acknowledgement.
+		due[i] = make(chan time.Time, pacedSlots-1)
 		wg.Go(func() {
 			for d := range due[i] {
 				if err := w.take(d); err != nil {
 					failed <- err
 					w.Close()
-					for range due[i] { // let the sender go on to its end
+					for range due[i] { // drain the channel, so that the sender does not block
 					}
 				}
 			}
@@ -46,7 +48,7 @@ func (l Load) pace(ctx context.Context, writers []*driven, start time.Time) erro
 	}
 	wg.Wait()
 	select {
-	case err = <-failed: // prefer the receiver's error, which causes any error of the sender
+	case err = <-failed: // a receive error also makes Send fail, so report the root cause
 	default:
 	}
 	return err

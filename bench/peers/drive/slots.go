@@ -19,7 +19,8 @@ func NewSlots(slots, each int) *Slots {
 	return s
 }
 
-// Acknowledged counts some acknowledgements of a request.
+// Acknowledged records that count more acknowledgements have arrived for the request with the given
+// number.
 func (s *Slots) Acknowledged(request, count int) { s.missing[request%len(s.missing)] -= count }
 
 // Done reports whether the oldest request is fully acknowledged, and if so advances to the next

@@ -13,8 +13,8 @@ import (
 
 // Writer is a connection that sends requests. Send and Wait may be called from one goroutine each.
 type Writer interface {
-	// Send sends the next request. The first eight bytes of its records are the time it was due:
-	// Unix time in nanoseconds.
+	// Send sends the next request. It stores the request's scheduled time in the first eight bytes
+	// of each record, as Unix nanoseconds.
 	Send(due time.Time) error
 	// Wait waits until all records of the oldest outstanding request are acknowledged.
 	Wait() error
@@ -23,9 +23,11 @@ type Writer interface {
 
 // Load holds the parameters of a load that are common to all protocols.
 type Load struct {
-	Conns      int
-	InFlight   int // the maximum requests in flight per connection; ignored with PerSecond
-	PerSecond  int // requests a second of all connections, sent when they are due; 0: as fast as acknowledgements come
+	Conns    int
+	InFlight int // the maximum requests in flight per connection; ignored with PerSecond
+	// PerSecond is the fixed request rate of all connections together. If it is 0, requests are
+	// sent as fast as acknowledgements arrive.
+	PerSecond  int
 	PerRequest int // records per request
 	Bytes      int // the total size of a request's records
 	Warmup     time.Duration
@@ -34,7 +36,7 @@ type Load struct {
 	Ended      func() // called when Time is over, if set
 }
 
-// Slots is how many requests a writer must be able to have under way.
+// Slots returns the maximum number of requests that one writer can have in flight.
 func (l Load) Slots() int {
 	if l.PerSecond > 0 {
 		return pacedSlots
@@ -46,7 +48,7 @@ func (l Load) Slots() int {
 // load.
 const pacedSlots = 1 << 10
 
-// grace is how long after the end an acknowledgement is waited for.
+// grace is how long to wait for outstanding acknowledgements after the load has ended.
 const grace = 20 * time.Second
 
 // Run generates the load. It calls open to create each connection.

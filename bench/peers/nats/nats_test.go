@@ -10,7 +10,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// start starts the server that `make build/nats-server` builds, if it did.
+// start starts the nats-server binary that GREGOR_NATS names. It skips the test if that variable is
+// not set.
 func start(t *testing.T, o Options) *Server {
 	t.Helper()
 	o.Binary = os.Getenv("GREGOR_NATS")
@@ -32,7 +33,7 @@ func start(t *testing.T, o Options) *Server {
 	return s
 }
 
-// Whatever way records are published, as many as were acknowledged are read again.
+// In each publishing mode, a reader must be able to read the acknowledged records.
 func TestLoads(t *testing.T) {
 	for mode, name := range []string{"each", "fast"} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +63,8 @@ func TestLoads(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if again, err := f.Run(t.Context()); err != nil || again.Records != got.Records { // from the start
+			// A second run must read from the start again.
+			if again, err := f.Run(t.Context()); err != nil || again.Records != got.Records {
 				t.Errorf("the second time %+v, %v", again, err)
 			}
 			each /= 2

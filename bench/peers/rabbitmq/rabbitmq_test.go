@@ -12,7 +12,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// start starts a server, if there is one.
+// start starts the RabbitMQ server that GREGOR_RABBITMQ names. It skips the test if that variable
+// is not set.
 func start(t *testing.T) *Server {
 	t.Helper()
 	binary := os.Getenv("GREGOR_RABBITMQ")
@@ -27,8 +28,9 @@ func start(t *testing.T) *Server {
 	return s
 }
 
-// free finds ports in a row that nobody listens on, below those that systems give to outgoing
-// connections: the server takes seconds until it listens.
+// free returns the first of n consecutive free ports. They are below the ephemeral port range,
+// because RabbitMQ takes seconds to start, and an outgoing connection could take an ephemeral port
+// meanwhile.
 func free(t *testing.T, n int) int {
 	t.Helper()
 next:
@@ -46,7 +48,8 @@ next:
 	return 0
 }
 
-// As many records as were acknowledged are read again, of queues and of streams.
+// For both queues and streams, a reader must receive as many records as were acknowledged to the
+// writer.
 func TestLoads(t *testing.T) {
 	s := start(t)
 	const size, perRequest = 100, 8
@@ -67,7 +70,7 @@ func TestLoads(t *testing.T) {
 		write  func(drive.Load) (load.Result, error)
 		read   func(records int64) (load.Result, error)
 		drop   func() error
-		framed bool // bytes are counted with what is around the records
+		framed bool // byte counts include the protocol's framing
 	}{
 		{"queue", func() error { return queues.Create(t.Context()) },
 			func(l drive.Load) (load.Result, error) {

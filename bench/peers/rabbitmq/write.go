@@ -11,15 +11,15 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Write is a load of records for the streams, which take turns: a request is a Publish of that many
-// records for one stream.
+// Write is a producer workload for RabbitMQ streams. Each request publishes PerRequest records to
+// one stream, and the streams are used in round-robin order.
 type Write struct {
 	drive.Load
 	Streams
-	// Batched puts a request's records in one entry, which the server stores and confirms as one:
-	// the protocol's sub-entry batch, which is what a record batch is to Kafka.
+	// Batched sends a request's records as one "sub-entry batch", RabbitMQ's equivalent of a Kafka
+	// record batch. The server stores and confirms it as a unit.
 	Batched bool
-	Record  []byte // each record; its first eight bytes are overwritten
+	Record  []byte // the content of each record; a timestamp replaces the first eight bytes
 }
 
 // Run makes the load until its time is over.
@@ -49,7 +49,7 @@ func (p Write) open(ctx context.Context, id int) (drive.Writer, error) {
 	return w, nil
 }
 
-// publish is a request, encoded.
+// publish is an encoded publish request.
 type publish struct {
 	bytes   []byte
 	numbers []int // the byte position of each entry's publishing id

@@ -13,7 +13,8 @@ import (
 
 const nowMs = 1_000_000_000
 
-// healthy has three brokers, and a topic t whose one partition ends at offset 10.
+// healthy returns the facts of a healthy cluster with three brokers. Its topic "t" has one
+// partition, which ends at offset 10.
 func healthy() *facts {
 	f := &facts{Time: time.UnixMilli(nowMs), interval: 10 * time.Second, Quorum: &quorum{Leader: 1}}
 	for id := int32(1); id <= 3; id++ {

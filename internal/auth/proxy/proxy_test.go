@@ -44,7 +44,8 @@ func route(t *testing.T, r *Routes, target string) string {
 	return proxy.String()
 }
 
-// No connection is made here, so no name is looked up.
+// The proxy settings must select the same proxy for a URL as in Java. The test opens no
+// connections, so the host names need not exist.
 func TestAHostIsReachedAsInJava(t *testing.T) {
 	for _, c := range []struct{ settings, target, want string }{
 		{"", "https://idp", "direct"},
@@ -106,10 +107,12 @@ func TestWrongPropertiesAreRefusedByName(t *testing.T) {
 	}
 }
 
-// step is what a proxy expects, and what it answers. An HTTP request is read to its end.
+// step is one exchange in a fake proxy's handshake: the bytes that it expects, and its reply. If it
+// expects an HTTP request, the proxy reads the whole request.
 type step struct{ expect, answer string }
 
-// scriptedProxy serves one connection. After its steps it passes the bytes on to target.
+// scriptedProxy starts a fake proxy for one connection. It performs the given handshake steps, and
+// then forwards all traffic to the target.
 func scriptedProxy(t *testing.T, target net.Addr, steps []step) (port int) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

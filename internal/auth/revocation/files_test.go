@@ -119,7 +119,8 @@ func TestABadFileNeverTakesARevocationBack(t *testing.T) {
 		save(t, path, before[:50])
 		holds()
 		r.expectLogged("damaged", 1)
-		// Other TLS settings can change meanwhile.
+		// While the CRL file is damaged, a change of other TLS settings creates a new checker. It
+		// must keep using the last valid CRL.
 		newRigWith(t, revocation.Options{Previous: r.Checker}, at(path)).expect(ann, revoked)
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)

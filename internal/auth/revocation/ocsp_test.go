@@ -75,7 +75,7 @@ func TestAnswerDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
 			r.serve(responderURL, c.answer)
 			r.expect(ann, c.want)
 
-			// A staple is judged in the same way.
+			// The same OCSP response gives the same result when it is stapled to the TLS handshake.
 			stapled := peer(ann)
 			stapled.Staple = c.answer
 			kind, _, _ := bytes.Cut([]byte(c.want), []byte(": "))
@@ -95,7 +95,8 @@ func TestListsAreAskedWhenTheResponderCannotTell(t *testing.T) {
 		r.expect(ann, good)
 		r.expectRequests(1)
 
-		// While nothing else can tell, the answer from before counts.
+		// While neither the OCSP responder nor the CRL is available, the cached OCSP response
+		// applies.
 		r.handle(responderURL, nil)
 		time.Sleep(time.Minute)
 		r.expect(ann, good)
@@ -160,8 +161,8 @@ func TestTheClockSkewOfAnswersCanBeSet(t *testing.T) {
 	}
 }
 
-// withNonce signs an answer again with an extension of the whole response, which package ocsp
-// cannot write.
+// withNonce adds a nonce to an OCSP response, and signs the response again. It edits the ASN.1
+// directly, because package ocsp cannot write response-level extensions.
 func (signer *identity) withNonce(answer []byte, nonce pkix.Extension) []byte {
 	var outer struct {
 		Status asn1.Enumerated

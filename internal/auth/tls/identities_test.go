@@ -19,7 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// identity is a certificate with its key, and the certificates that it sends behind its own.
+// identity is a certificate with its private key, and the rest of the chain that is sent in a
+// handshake.
 type identity struct {
 	cert *x509.Certificate
 	key  crypto.Signer
@@ -34,7 +35,8 @@ func curveKey(curve elliptic.Curve) crypto.Signer {
 
 func shortRSAKey() crypto.Signer { return kit.MustGet(rsa.GenerateKey(rand.Reader, 1024)) }
 
-// certify makes a certificate for localhost, which is signed by its own key if by is nil.
+// certify creates a certificate for localhost. The first argument is the issuer. If it is nil, the
+// certificate is self-signed.
 func certify(by *identity, name string, key crypto.Signer, changes ...change) *identity {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, DNSNames: []string{"localhost"},
@@ -92,8 +94,8 @@ func (i *identity) storePEM() string {
 	return text
 }
 
-// settingsOf returns settings that present own and trust authority; either may be nil. A server
-// with these settings requires a client certificate.
+// settingsOf returns TLS settings with the first identity in the keystore and the second in the
+// truststore. Either may be nil. With a truststore, the settings also require client certificates.
 func settingsOf(own, authority *identity, more ...string) map[string]string {
 	all := map[string]string{}
 	if own != nil {
@@ -108,8 +110,8 @@ func settingsOf(own, authority *identity, more ...string) map[string]string {
 	return all
 }
 
-// showing returns the config of a foreign peer that presents own, unless that is nil, and accepts
-// any certificate.
+// showing returns a crypto/tls config for the other end of a connection. It presents the given
+// identity, if that is not nil, and accepts any certificate.
 func showing(own *identity) *tls.Config {
 	config := &tls.Config{InsecureSkipVerify: true, ServerName: "localhost"}
 	if own != nil {
@@ -120,8 +122,8 @@ func showing(own *identity) *tls.Config {
 	return config
 }
 
-// visit connects a client of another program to a server. It returns what the client has got, and
-// the server's error.
+// visit connects a plain crypto/tls client to the server. It returns the client's connection state
+// and the server's error.
 func visit(t *testing.T, server *Server, config *tls.Config) (tls.ConnectionState, error) {
 	t.Helper()
 	near, far := memoryPipe()
@@ -132,14 +134,14 @@ func visit(t *testing.T, server *Server, config *tls.Config) (tls.ConnectionStat
 	}()
 	conn := tls.Client(near, config)
 	if conn.Handshake() == nil {
-		_, _ = conn.Read(make([]byte, 1)) // takes the session ticket
+		_, _ = conn.Read(make([]byte, 1)) // a read makes the client process the session ticket
 	}
 	near.closeWrite()
 	return conn.ConnectionState(), <-done
 }
 
-// call connects a client to a server of another program. It returns what the server has got, and
-// the client's error.
+// call connects the client to a plain crypto/tls server. It returns the server's connection state
+// and the client's error.
 func call(t *testing.T, client *Client, config *tls.Config, host string) (tls.ConnectionState, error) {
 	t.Helper()
 	near, far := memoryPipe()
@@ -160,8 +162,8 @@ func quietServer(t *testing.T, settings map[string]string) *Server {
 	return mustServer(t, new(kit.Buffer), settings)
 }
 
-// wantError fails unless the error, or its explanation for the log, has the text. An empty text
-// wants no error.
+// wantError checks that the error's message, or its longer explanation for the log, contains the
+// wanted text. If that text is empty, err must be nil.
 func wantError(t *testing.T, what string, err error, want string) {
 	t.Helper()
 	got := ""

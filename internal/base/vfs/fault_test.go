@@ -21,8 +21,10 @@ func failing(kind vfs.Op, err error) func(vfs.Op, string) error {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-// TestFaultAsksBeforeEachOperation checks that the hook is asked once with the kind and the name,
-// that its error prevents the operation, and that the operation is done as without Fault otherwise.
+// TestFaultAsksBeforeEachOperation checks three things for each file operation:
+//   - The hook is called once, with the kind of operation and the file name.
+//   - If the hook returns an error, the operation is not performed.
+//   - Otherwise, the operation works as it does without Fault.
 func TestFaultAsksBeforeEachOperation(t *testing.T) {
 	for _, c := range []struct {
 		op      vfs.Op
@@ -98,8 +100,9 @@ func TestAShortWriteStoresItsFirstBytes(t *testing.T) {
 	}
 }
 
-// TestSyncAfterAFailedSync checks that after a LostSync only bytes that are written again reach the
-// disk, and after another error all do.
+// TestSyncAfterAFailedSync checks what a second sync saves after the first one has failed. After an
+// ordinary error, it saves all data. A LostSync error drops the dirty data, so the second sync
+// saves only the bytes that were written again.
 func TestSyncAfterAFailedSync(t *testing.T) {
 	for _, c := range []struct {
 		name    string

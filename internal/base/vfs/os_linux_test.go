@@ -12,8 +12,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// TestDescriptorServesSendfile checks that the descriptor of a removed file can be sent from, and
-// that no child process inherits it.
+// TestDescriptorServesSendfile checks that sendfile works on the descriptor of a deleted file, and
+// that child processes do not inherit the descriptor.
 func TestDescriptorServesSendfile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f")
 	check(vfs.WriteFile(vfs.OS{}, name, []byte("0123456789"), vfs.Unsynced))
@@ -47,8 +47,8 @@ func TestLockConflictsWithJava(t *testing.T) {
 	wantLocked(t, errorOf(vfs.OS{}.Lock(name)), name)
 }
 
-// TestSyncReachesTheKernel checks that Sync and SyncDir make their system calls, which a pipe
-// refuses, and report the error.
+// TestSyncReachesTheKernel checks that Sync and SyncDir really make their system calls and report
+// errors. It uses a named pipe, on which those calls fail with EINVAL.
 func TestSyncReachesTheKernel(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "pipe")
 	check(unix.Mkfifo(name, 0o600))
@@ -68,8 +68,8 @@ func TestDiskSyncReachesTheKernel(t *testing.T) {
 	wantError(t, "the sync of a closed disk", d.Sync(), unix.EBADF)
 }
 
-// TestKernelReleasesAreComparedByNumber checks that releases are compared by number, and that an
-// unreadable one counts as old.
+// Kernel versions are compared numerically, not as strings. A version that cannot be parsed counts
+// as too old.
 func TestKernelReleasesAreComparedByNumber(t *testing.T) {
 	for release, want := range map[string]bool{
 		"5.8.0": true, "5.10.0-generic": true, "6.1.0-13-amd64": true, "10.0": true,
@@ -79,8 +79,8 @@ func TestKernelReleasesAreComparedByNumber(t *testing.T) {
 	}
 }
 
-// TestTheBootIDIsAUUID checks that the boot id is the kernel's UUID without the end of its line, so
-// that it comes back the same from a lock file.
+// TestTheBootIDIsAUUID checks that the boot id is the kernel's UUID without a trailing newline.
+// With the newline, it would differ from the id that is read back from a lock file.
 func TestTheBootIDIsAUUID(t *testing.T) {
 	if id := (vfs.OS{}).BootID(); !regexp.MustCompile(`^[0-9a-f-]{36}$`).MatchString(id) {
 		t.Errorf("got the boot id %q, want a UUID", id)

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Nobody else can read a private file, also not through a descriptor that was opened while its name
-// was that of a public one.
+// Other users cannot read a file made by CreatePrivate. That holds even if they have already opened
+// an earlier, world-readable file with the same name.
 func TestPrivateFileCannotBeReadByOthers(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "secret")
 	early, err := os.Create(name)

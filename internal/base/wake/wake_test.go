@@ -7,7 +7,7 @@ import (
 )
 
 func TestUpNeverBlocksAndLeavesOneSignal(t *testing.T) {
-	// In a bubble, a call that blocks fails the test at once.
+	// Under testing/synctest, a call that blocks forever fails the test immediately.
 	kit.Bubble(t, func(t *testing.T) {
 		c := make(chan struct{}, 1)
 		Up(c)

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The controller may know a topic that the image of its own broker still lacks.
+// A broker cannot authorize the deletion of a topic id that it does not know. It must not forward
+// the request, because the controller may already know the topic and would delete it.
 func TestDeletionByAnUnknownIDDoesNotReachTheController(t *testing.T) {
 	c := annAfter(metadata.NewDelta(metadata.NewImage("cluster")))
 	id := ident.NewUUID()
@@ -44,7 +45,9 @@ func TestDeletionByIDIsLimitedToTheAuthorizedName(t *testing.T) {
 		}
 	}
 	req := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
-	trash.RequireName(&req.Topics[0], "evidence") // The client must not choose the name.
+	// The client supplies its own expected topic name. The broker must replace it with the name
+	// that was authorized.
+	trash.RequireName(&req.Topics[0], "evidence")
 
 	OnDeletedTopics(annAfter(delta), req)
 	if len(req.Topics) != 1 || !trash.AllowsName(&req.Topics[0], "orders") || trash.AllowsName(&req.Topics[0], "evidence") {

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestSecurityIsUnderstoodOrRefused: a setting that cannot be followed is refused by its name,
-// never passed over.
+// An unsupported or invalid security setting causes an error that names the setting. It is never
+// ignored.
 func TestSecurityIsUnderstoodOrRefused(t *testing.T) {
 	jaas := `sasl.jaas.config=X required username="u" password="p";`
 	dir := t.TempDir()
@@ -20,7 +20,7 @@ func TestSecurityIsUnderstoodOrRefused(t *testing.T) {
 	}
 	for _, test := range []struct {
 		lines []string
-		want  string // what the error names; "" for none
+		want  string // the setting that the error must name; "" means no error
 	}{
 		{[]string{"security.protocol=PLAINTEXT"}, ""},
 		{[]string{"security.protocol=plaintext"}, ""},

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// The answers that need no cluster, against those of Apache Kafka 4.4.0's tool.
+// The kafka-features commands that need no cluster must print the same output as in Apache Kafka
+// 4.4.0.
 func TestOfflineFeatureCommandsMatchKafka(t *testing.T) {
 	for line, want := range map[string]string{
 		"version-mapping": "metadata.version=33 (4.4-IV2)\nkraft.version=1\ntransaction.version=2\ngroup.version=1\n" +

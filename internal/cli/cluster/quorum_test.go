@@ -84,7 +84,8 @@ func TestTimesArePrintedRelativeToNow(t *testing.T) {
 	}
 }
 
-// A broker that has no controller to ask keeps its client waiting: the message says where to look.
+// A broker that cannot reach a controller lets the client's request time out. So the message for a
+// read timeout must suggest --bootstrap-controller.
 func TestReadTimeoutPointsToTheControllers(t *testing.T) {
 	at := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092}
 	err := fmt.Errorf("request: %w", &net.OpError{Op: "read", Net: "tcp", Addr: at, Err: os.ErrDeadlineExceeded})

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describedStreams is a group whose topology also declares an input topic and a foreign topic as
-// changelogs.
+// describedStreams returns the description of a streams group. Besides its real changelog topic,
+// its topology lists an input topic and another application's topic as changelogs.
 func describedStreams(name string) kmsg.StreamsGroupDescribeResponseGroup {
 	g := kmsg.StreamsGroupDescribeResponseGroup{
 		Group: name, State: "Empty", Epoch: 4, AssignmentEpoch: 3,

@@ -26,7 +26,7 @@ func TestCheckReportsIncompatibilities(t *testing.T) {
 	stored := with("", "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
 	stored[0].configs[0].Source = kmsg.ConfigSourceDynamicBrokerConfig
 	for _, c := range []struct {
-		want     string // "": no finding
+		want     string // the expected finding, or "" if there must be none
 		settings []resource
 		change   func(*cluster)
 	}{

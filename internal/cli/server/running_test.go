@@ -73,8 +73,8 @@ func TestZooKeepersAreFoundByTheirCommandLines(t *testing.T) {
 	}
 }
 
-// TestStopSparesOtherInstallationsByDefault: servers of other installations are left alone, unless
-// a file, a directory or --all names them.
+// The stop command does not stop the servers of other gregor installations, unless the user selects
+// them by config file, by data directory or with --all.
 func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{
 		"one.properties":             "node.id=1\nlog.dirs=data/one\n",
@@ -92,7 +92,8 @@ func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 		start(2, "/other/gregor", "", "server-start", "two.properties"),
 		start(3, "/mine/gregor", "", "up", "--data", "data/up"),
 		start(4, "/other/gregor", "other", "up"),
-		{Pid: 5, Dir: dir, Args: []string{"/other/gregor", "server-start", "one.properties"}}, // the system does not say what it runs
+		// For this process, the operating system does not report the executable's path.
+		{Pid: 5, Dir: dir, Args: []string{"/other/gregor", "server-start", "one.properties"}},
 	})
 	for _, c := range []struct {
 		name  string
@@ -133,8 +134,8 @@ func TestStopOptionsAreValidated(t *testing.T) {
 	}
 }
 
-// The relative paths of a server whose working directory is unknown do not lead to the files of the
-// user who stops it.
+// If a server's working directory is unknown, the stop command must not resolve the server's
+// relative paths against its own working directory. It could stop the wrong server.
 func TestStopDoesNotGuessTheWorkingDirectory(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{"s.properties": "node.id=4\nlog.dirs=data\n", "data/meta.properties": ""})
 	t.Chdir(dir)

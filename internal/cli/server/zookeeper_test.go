@@ -50,7 +50,7 @@ func TestZooKeeperStartsOrReportsWhyNot(t *testing.T) {
 		}
 	}
 
-	// A server that started logs it, and stops with its context.
+	// The server logs "server started", and stops when its context is cancelled.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out bytes.Buffer

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestTopicDescriptionMatchesKafka has a line of Apache Kafka 3.9 (Elr: N/A) and one of 4.3.
+// TestTopicDescriptionMatchesKafka checks the output against the formats of Apache Kafka 3.9, which
+// prints "Elr: N/A", and of Apache Kafka 4.3.
 func TestTopicDescriptionMatchesKafka(t *testing.T) {
 	topic := topicDescription{
 		Topic: "orders", TopicID: "oIpHN3jxQlen3YZEYjBHTA", PartitionCount: 3, ReplicationFactor: 2,

@@ -11,13 +11,14 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestRandomHistoriesKeepAcknowledgedOffsets runs random requests, failures and failovers against a
-// machine. After each step it checks that
-//   - a machine that replays the log has the same hard state, wherever the log is cut;
-//   - the counters of a group match its members;
-//   - an acknowledged offset, or a later one, is still there.
+// TestRandomHistoriesKeepAcknowledgedOffsets runs random requests, failures and failovers against
+// the group coordinator's state machine. After each step it checks that:
+//   - Replaying the log produces the same persistent state, wherever a failover has truncated the
+//     log.
+//   - Each group's counters match its members.
+//   - Each acknowledged offset is still stored, unless a later commit has replaced it.
 //
-// In the end all members stop, and each request must have been answered.
+// At the end all members stop, and each request must have been answered.
 func TestRandomHistoriesKeepAcknowledgedOffsets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := &history{t: t, w: newWorld(), acknowledged: map[place]int64{}, commits: map[coordinator.Token]commit{}}
@@ -64,15 +65,15 @@ type history struct {
 	mute         []coordinator.Token // events without a reply
 	commits      map[coordinator.Token]commit
 	acknowledged map[place]int64
-	at           int64 // offsets only grow, so that a later one can be recognized
+	at           int64 // the latest offset; it only grows, so later commits have higher offsets
 }
 
 func (h *history) group(t *rapid.T) string {
 	return rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group")
 }
 
-// somebody chooses a member or an assigned id of the group, or an unknown one, sometimes with an
-// old generation.
+// somebody draws the sender of a request: a member of the group, a pending member that has only
+// been given its id, or an unknown member. Sometimes it returns a stale generation.
 func (h *history) somebody(t *rapid.T, id string) (member string, generation int32, instance *string) {
 	var ids []string
 	if g := h.w.m.groups[id]; g != nil {
@@ -224,7 +225,7 @@ func (h *history) failover(t *rapid.T) {
 
 func (h *history) check() {
 	t, w := h.t, h.w
-	// A replay of the log must give the same hard state.
+	// Replaying the log must produce the same persistent state.
 	config := func() Config { return w.config }
 	again := replayed(config, w.log, w.markers)
 	if a, b := hardState(w.m), hardState(again); a != b {
@@ -236,7 +237,8 @@ func (h *history) check() {
 			t.Fatalf("group %s: %v", id, err)
 		}
 	}
-	// Acknowledged offsets. Later records in the log may have changed them.
+	// Check the acknowledged offset commits. Later records in the log may have overwritten or
+	// deleted them.
 	for token, c := range h.commits {
 		r, ok := w.answered[token].(*kmsg.OffsetCommitResponse)
 		if !ok {
@@ -285,7 +287,8 @@ func (h *history) check() {
 	}
 }
 
-// position returns the position of an offset in the log.
+// position finds the record that commits the given offset, and returns the index just after it in
+// the coordinator's log.
 func (h *history) position(p place, at int64) int64 {
 	for i := range h.w.log {
 		if e, err := decode(h.w.log[i].Key, h.w.log[i].Value); err == nil && e.offset != nil &&
@@ -297,7 +300,8 @@ func (h *history) position(p place, at int64) int64 {
 	return 0
 }
 
-// removedAfter reports whether the offset was deleted or has expired since.
+// removedAfter reports whether the given committed offset was later deleted or has expired, that
+// is, whether a tombstone follows it in the log.
 func (h *history) removedAfter(p place, at int64) bool {
 	for i := h.position(p, at); i < int64(len(h.w.log)); i++ {
 		e, err := decode(h.w.log[i].Key, h.w.log[i].Value)

@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stall lets time pass in which the machine gets no tick. Then the timers that are due run.
+// stall simulates a blocked coordinator: it advances the clock without running any timer, and then
+// runs the timers that have become due.
 func (w *world) stall(ms int64) {
 	w.now += ms
 	w.pass(0)
@@ -22,7 +23,10 @@ func TestDeadMemberIsRemovedAlthoughTheLoopAlwaysStalls(t *testing.T) {
 			if turn > sessionMs/clockCheckMs+1 {
 				t.Fatalf("with %d ms between stalls the dead member is still there after %d of them", pauseMs, turn)
 			}
-			if turn%2 == 0 { // the answer comes at the end of a turn, so the next heartbeat may miss one
+			// The live member sends a heartbeat only in every other iteration. The response arrives
+			// at the end of an iteration, so a real client's next heartbeat could be too late for
+			// the following one.
+			if turn%2 == 0 {
 				w.ask(Caller{}, &kmsg.HeartbeatRequest{Group: "g", MemberID: "c-1", Generation: 1})
 			}
 			w.stall(3 * sessionMs)

@@ -22,7 +22,7 @@ type consumer struct {
 	disconnect func()
 }
 
-// join opens a session with t0 and more partitions.
+// join opens a share session for partition t0 and any further given partitions.
 func (f *fixture) join(member string, more ...ident.TopicIDPartition) *consumer {
 	f.t.Helper()
 	conn, disconnect := context.WithCancel(f.t.Context())
@@ -90,8 +90,8 @@ func checkRecords(t *testing.T, got Fetched) {
 	}
 }
 
-// show writes a result as in "0-2#1 5-5#2": ranges of offsets, and their number of deliveries.
-// Partitions other than t0 are named.
+// show formats a share fetch result as offset ranges with their delivery counts, such as "0-2#1
+// 5-5#2". For partitions other than t0, it adds a prefix such as "t1:".
 func show(all []Fetched) string {
 	var words []string
 	for _, got := range all {
@@ -108,7 +108,8 @@ func show(all []Fetched) string {
 	return strings.Join(words, " ")
 }
 
-// wantFetch compares the result of a fetch of one millisecond, which is enough in a bubble.
+// wantFetch fetches records and checks the result. A wait of one millisecond is enough, because the
+// clock is simulated.
 func (c *consumer) wantFetch(want string) {
 	c.f.t.Helper()
 	wantEqual(c.f, "the fetch of "+c.member, show(c.fetch(time.Millisecond)), want)

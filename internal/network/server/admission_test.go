@@ -49,8 +49,8 @@ func TestConnectionAboveTheLimitWaits(t *testing.T) {
 	fourth.Receive(kmsg.NewPtrApiVersionsRequest(), fourth.Corr)
 }
 
-// twoListeners starts a server with one listener for clients and one for other brokers. dial
-// connects to either.
+// twoListeners starts a server with one listener for clients and one for other brokers. The
+// returned function connects to the listener with the given name.
 func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at func(listener string) *kit.Conn) {
 	t.Helper()
 	all := map[string]string{
@@ -89,7 +89,7 @@ func TestMaxConnectionsExemptsBrokers(t *testing.T) {
 	oldest.Ended()
 	ask(other)
 	kit.Until(t, "one connection is closed", func() bool { return ts.connections() == 3 })
-	// A lower limit closes more client connections, but not the broker's.
+	// Lowering the limit closes another client connection, but not the inter-broker connection.
 	if err := ts.live.Update(map[string]string{"max.connections": "2"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestConnectionsAboveTheBrokersRateWait(t *testing.T) {
 	ask(at("PLAINTEXT"))
 }
 
-// A listener can have its own rate.
+// A listener can have its own max.connection.creation.rate.
 func TestListenerHasItsOwnConnectionRate(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"quota.window.num": "2", "listener.name.inside.max.connection.creation.rate": "2"})
 	for range 20 {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// limitedLogin lets alice in with a credential that is valid for a time.
+// limitedLogin is a fake authenticator that accepts the user alice with a credential that expires.
 type limitedLogin struct {
 	onlyAlice
 	reauth, valid time.Duration

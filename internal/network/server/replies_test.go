@@ -41,12 +41,12 @@ func (q *replyQueue) all() (sent string, replies int) {
 	}
 }
 
-// Responses leave in the order of the requests, no matter when they are finished, and in as few
-// pieces as their buffers allow.
+// Responses are written in request order, even if they finish in another order. They are combined
+// into as few chunks as their buffers allow.
 func TestRepliesKeepTheirOrder(t *testing.T) {
 	q := queue()
 	var ids []slotID
-	for i := range 100 { // more than the first size of the ring
+	for i := range 100 { // enough requests to make the queue's ring buffer grow
 		ids = append(ids, q.add(false))
 		if i%3 == 2 {
 			q.finish(ids[i-1], reply(fmt.Sprintf("%d ", i-1)))
@@ -76,8 +76,10 @@ func TestRepliesKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// While the reader processes requests, it writes the finished responses itself before it waits.
-// While it waits, the goroutine that finishes a response writes.
+// Only one goroutine at a time may write responses to a connection:
+//   - While the connection's reader goroutine is processing requests, it is the writer. It writes
+//     the finished responses before it waits for more requests.
+//   - While the reader goroutine is waiting, the goroutine that finishes a response writes it.
 func TestExactlyOneGoroutineGetsTheRightToWrite(t *testing.T) {
 	q := queue()
 	first, second, third := q.add(false), q.add(false), q.add(false)
@@ -124,7 +126,7 @@ func TestSecondResponsePanics(t *testing.T) {
 	}
 }
 
-// waitUntilClosed waits for the goroutine that has the right to write.
+// waitUntilClosed does not return while another goroutine is still writing responses.
 func TestWaitUntilClosedWaitsForTheWriter(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		q := queue()

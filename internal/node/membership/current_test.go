@@ -19,9 +19,9 @@ import (
 // tellingController reports the end of the metadata log if a heartbeat asks for it.
 type tellingController struct {
 	fenced  bool
-	offset  int64 // 0: it ignores the question
+	offset  int64 // the log end offset to report; 0 means that none is reported
 	epoch   int32
-	barrier int64 // the offset of a barrier; 0: none can be written
+	barrier int64 // the offset that a no-op metadata write gets; 0 makes the write fail
 }
 
 func (c tellingController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {

@@ -27,7 +27,8 @@ func TestTheListOfRemoteSegmentsIsSyncedAndKept(t *testing.T) {
 	}
 }
 
-// Without settings nothing is deleted from a topic's logs.
+// If a broker cannot serve a tiered topic, for example because it has no remote store, TopicConfig
+// must fail. That protects the data, because a log without valid settings deletes nothing.
 func TestATieredTopicHasNoSettingsOnABrokerThatCannotServeIt(t *testing.T) {
 	tiered := map[string]string{config.TieredKey: "true"}
 	for _, props := range []map[string]string{nil, {config.StoreURLKey: "s3://b", "log.cleanup.policy": "compact"}} {

@@ -7,8 +7,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestQuickOutlineAgreesWithTheSlowPath: what the quick way accepts, the careful way accepts and
-// reads alike; and a record that lies whole in memory and is sound does not need the careful way.
+// TestQuickOutlineAgreesWithTheSlowPath compares the two record parsers. If the fast parser accepts
+// a record, the slow parser must accept it with the same result. The fast parser must accept every
+// valid record that is completely in memory.
 func TestQuickOutlineAgreesWithTheSlowPath(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))

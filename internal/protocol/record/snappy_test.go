@@ -6,8 +6,12 @@ import (
 )
 
 func TestS2IsRefusedFromProducersButReadFromLogs(t *testing.T) {
-	// The block has one record whose value is "abcd" three times: ten literal bytes, a copy from
-	// four bytes back, S2's repetition of that copy, and one literal byte.
+	// S2 is an extension of Snappy. This block holds one record with the value "abcdabcdabcd",
+	// encoded as:
+	//   - ten literal bytes
+	//   - a copy from four bytes back
+	//   - a repeat of that copy, which only S2 allows
+	//   - one literal byte
 	block := []byte{19, 9 << 2, 36, 0, 0, 0, 1, 24, 'a', 'b', 'c', 'd', 1, 4, 1, 0, 0, 0}
 	stored := forge(block, Snappy, nil)
 	if err := ValidateProduced(stored, lenient); !errors.Is(err, ErrInvalidRecord) {

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// valueSource draws a scalar with the Go type of zero.
+// valueSource draws a random scalar that has the same Go type as the zero argument.
 type valueSource func(t *rapid.T, zero any) any
 
 func drawAnyValue(t *rapid.T, zero any) any {
@@ -27,7 +27,8 @@ func drawAnyValue(t *rapid.T, zero any) any {
 	return convertTo(zero, rapid.Int64().Draw(t, "integer"))
 }
 
-// drawSmallValue draws what all compatible types can hold: text in bytes, and 0 or 1 in integers.
+// drawSmallValue draws a value that is valid in all wire-compatible Protobuf types. A bytes field
+// gets valid UTF-8, and an integer field gets 0 or 1.
 func drawSmallValue(t *rapid.T, zero any) any {
 	switch zero.(type) {
 	case bool, string, float32, float64:

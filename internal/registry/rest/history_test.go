@@ -15,20 +15,21 @@ import (
 	"gregor/test/kit"
 )
 
-// history is a registry that gets random requests, and in between records of other registries. It
-// checks each decision.
+// history drives a schema registry with random requests, and checks the result of each. Between
+// requests, it adds records to the schemas topic as if other registries had written them.
 type history struct {
 	*registrytest.Store
 	t        *testing.T
 	random   *rand.Rand
 	meanings map[string]string // the schema of each id seen so far, keyed by context and id
 
-	// isDisputed says that a foreign record has given an id to a second schema since the last
-	// decision. Compaction that ends before the next one is the exception that package subjects
-	// states.
+	// isDisputed is true if, since the last request, another registry has assigned an existing id
+	// to a second schema. If the log is compacted before the next request, the id may resolve to
+	// that second schema. Package subjects documents this limitation, so the test does not compact
+	// at those offsets.
 	isDisputed  bool
 	ends        []int // the end offsets of batches, at which compaction may stop
-	foreignEnds []int // since the last decision
+	foreignEnds []int // the end offsets of other registries' writes since the last request
 }
 
 func TestRandomHistoriesSurviveCompactionAndKeepTheirIDs(t *testing.T) {
@@ -144,7 +145,9 @@ func (h *history) mustEqual(what, got, want string) {
 	h.t.Fatalf("%s: got\n%s\nwant\n%s", what, got, want)
 }
 
-// replayCompacted keeps only the last record of each key below end, and no tombstone below horizon.
+// replayCompacted replays the log as if it had been compacted, and returns the resulting state. In
+// log[:end], it skips all but the last record of each key. In log[:horizon], it also skips
+// tombstones.
 func replayCompacted(log []subjects.Record, end, horizon int) *subjects.State {
 	last := map[string]int{}
 	for i, r := range log[:end] {

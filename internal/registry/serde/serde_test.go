@@ -16,8 +16,9 @@ import (
 	"gregor/test/kit"
 )
 
-// foreignRegistry is a fake registry that gives responses which gregor's would not. It reports a
-// version without a text as not found.
+// foreignRegistry is a fake schema registry that can send responses that gregor's own registry
+// never sends. If the answer function returns a version without a schema, it responds with "not
+// found".
 type foreignRegistry struct {
 	answer   func(path string) client.Version
 	requests int
@@ -51,7 +52,8 @@ func avro(text string, references ...client.Reference) client.Version {
 	return client.Version{ID: 1, Schema: client.Schema{Type: schema.Avro, Text: text, References: references}}
 }
 
-// one is the number 1, or the second symbol of an enum, with schema 1.
+// one returns an encoded record value with schema id 1. Depending on the schema, its Avro payload
+// means the integer 1 or the second symbol of an enum.
 func one() Part { return Value[Header]("t", []byte{0, 0, 0, 0, 1, 2}, nil) }
 
 func TestUnknownIDIsRememberedBriefly(t *testing.T) {
@@ -80,7 +82,7 @@ func TestUnknownIDIsRememberedBriefly(t *testing.T) {
 
 func TestSerdesShareTheBytesOfACacheButNoEntries(t *testing.T) {
 	s, registry := serdeOn(t, func(string) client.Version { return avro(`"int"` + strings.Repeat(" ", 10_000)) })
-	cache := NewCache(75_000) // for two of them
+	cache := NewCache(75_000) // room for the schemas of two of the three serdes
 	a, b, c := cache.NewSerde(s.client), cache.NewSerde(s.client), cache.NewSerde(s.client)
 	var requests []int
 	for _, s := range []*Serde{a, b, a, c, a, b} {

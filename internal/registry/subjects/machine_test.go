@@ -12,7 +12,7 @@ import (
 	"gregor/internal/registry/framing"
 )
 
-// topic is a machine with the log that it has read.
+// topic is a fake schemas topic: its records, and the registry state machine that has applied them.
 type topic struct {
 	*Machine
 	log []Record
@@ -38,7 +38,9 @@ func (t *topic) append(r Record) {
 	_ = t.Apply(r) // skipped records show up in Counts
 }
 
-// change returns the records of all decisions, as lines.
+// change applies the change that the fill function describes, and returns all appended records as
+// text lines. If the registry must write corrective records first, change appends those and tries
+// again.
 func (t *topic) change(fill func(*State, *Batch)) (lines []string) {
 	for range 100 {
 		batch := t.State().NewBatch()
@@ -212,7 +214,9 @@ func TestRegisteredDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// FuzzApply checks that repairs terminate after any records, and change no version.
+// FuzzApply loads arbitrary records into the schemas topic. The registry may then append corrective
+// records (see State.Repairs). It must append only finitely many, and they must not change any
+// schema version.
 func FuzzApply(f *testing.F) {
 	for _, line := range damagedLines() {
 		f.Add(schemaLine("a", 1, 1, "x") + "\n" + line + "\n" + `{"keytype":"CLEAR_SUBJECT","subject":":.c:"} => {}`)

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// BenchmarkCompaction cleans logs in files. Each key has two records, far apart.
+// BenchmarkCompaction compacts logs on the real file system. Each key has two records, far apart.
 func BenchmarkCompaction(b *testing.B) {
 	for _, c := range []struct {
 		records, bytes int

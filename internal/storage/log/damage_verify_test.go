@@ -14,8 +14,9 @@ func scrubAll(l *Log) error {
 	return l.scrubSegments(*l.segments.Load(), func(int) error { return nil })
 }
 
-// The log is truncated, and perhaps filled again, before each access that a reader makes to the
-// file without a lock.
+// A reader must not report damage when the log is truncated concurrently. The test truncates the
+// log just before each of the reader's unlocked file reads in turn. In some runs it also appends
+// new batches.
 func TestNoReaderTakesATruncationForDamage(t *testing.T) {
 	readers := map[string]func(*Log) error{
 		"scrub": scrubAll,
@@ -49,7 +50,9 @@ func TestNoReaderTakesATruncationForDamage(t *testing.T) {
 	}
 }
 
-// truncateDuringRead returns false if the reader makes fewer accesses.
+// truncateDuringRead truncates and refills a log while the read function is running. The access
+// argument says at which file read that happens. The result is false if the function finishes with
+// fewer file reads.
 func truncateDuringRead(t *testing.T, read func(*Log) error, access, refill int) bool {
 	x := newTxnLog(t)
 	for range 16 {
@@ -78,7 +81,9 @@ func truncateDuringRead(t *testing.T, read func(*Log) error, access, refill int)
 	return access == 0
 }
 
-// The scrub takes the size while a truncation waits for the disk, and reads when that is over.
+// The background check for corruption reads a segment's size during a truncation, and reads the
+// data afterwards. The segment is then shorter than expected. The check must retry instead of
+// reporting damage.
 func TestSizeFromInsideATruncationProvesNoDamage(t *testing.T) {
 	x := newTxnLog(t)
 	x.write(1, 1)

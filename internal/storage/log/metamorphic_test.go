@@ -11,16 +11,17 @@ import (
 	"gregor/test/kit"
 )
 
-// manner is one way to run the same operations. It must not affect any read, except that compaction
-// removes superseded records.
+// manner is a variant of the test run: a set of log settings, and a schedule of restarts and
+// maintenance. All variants must give the same read results, except that compaction removes
+// superseded records.
 type manner struct {
 	name                                string
 	segmentBytes, indexBytes, flushEach int
-	restart, kill, compact, sweep       int // after so many operations; 0: never
+	restart, kill, compact, sweep       int // intervals, counted in operations; 0 means never
 }
 
-// play does the operations of a seed in a manner, and gives what the log says in the end, with the
-// last committed value of each key.
+// play applies the seed's random operations to a new log, using this variant's settings. It returns
+// the log's final state, and the last committed value of each key.
 func (by manner) play(t *testing.T, seed uint64, operations int) (logtest.FileState, map[string]string) {
 	t.Helper()
 	f := newFixture(t)
@@ -45,7 +46,7 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (logtest.FileSt
 	rnd := rand.New(rand.NewPCG(seed, 11))
 	sequence := map[int64]int32{}
 	epoch := int32(0)
-	m := &logtest.KeyedLog{} // for compactNow
+	m := &logtest.KeyedLog{} // only needed to call compactNow
 	for n := range operations {
 		f.clock.Ms += 500
 		switch k := rnd.IntN(20); {
@@ -109,10 +110,12 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// The test does the same operations, of transactions too, with other sizes of segments, intervals
-// of indexes, flushes, restarts, kills and compactions. What is read, with both isolation levels,
-// is the same: every record and every answer about producers, epochs, aborted transactions and
-// times, or with compaction the last committed value of every key.
+// The test applies the same operations, including transactions, to several logs. The logs differ in
+// segment size and index interval, and in when they are flushed, restarted, killed and compacted.
+//
+// At both isolation levels, all logs must return the same records. They must also agree on producer
+// state, leader epochs, aborted transactions and timestamp lookups. A compacted log may lack
+// records, but must have the same last committed value for every key.
 func TestReadsDoNotDependOnSegmentsOrRestarts(t *testing.T) {
 	plain := manner{name: "plain", segmentBytes: 1 << 20, indexBytes: 4096}
 	manners := []manner{

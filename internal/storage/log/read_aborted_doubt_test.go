@@ -31,7 +31,7 @@ func TestNoAbortedRecordIsServedBesideDamage(t *testing.T) {
 		if len(x.l.Damages()) != 1 {
 			t.Errorf("the damage is %v, want one range for the repair", x.l.Damages())
 		}
-		_, err = x.l.LocalAborted(0, later) // as the cleaner asks
+		_, err = x.l.LocalAborted(0, later) // the call that the log cleaner makes
 		logtest.ExpectError(t, err, ErrDamaged)
 		slice, _, err := x.l.ReadCommitted(0, x.l.EndOffset(), 1<<20, true)
 		x.check(err)
@@ -64,8 +64,9 @@ func TestRecoveryDoesNotBelieveEmptySnapshotsOfApacheKafka(t *testing.T) {
 	x.expectCommitted()
 }
 
-// Apache Kafka truncates a segment and fills it again, and leaves the checksums as they are. Then
-// the index is lost.
+// Apache Kafka can truncate a segment and refill it to the same size without updating gregor's
+// checksums of the transaction indexes. If the transaction index is then lost, the stale checksum
+// must not hide an aborted transaction.
 func TestChecksumOfAnotherSegmentOfTheSameSizeHidesNoAbort(t *testing.T) {
 	x := newTxnLog(t)
 	x.write(1, 1)

@@ -19,8 +19,8 @@ import (
 type txnLog struct {
 	*fixture
 	l      *Log
-	opened map[string]int // by suffix
-	reads  map[string]int // the same
+	opened map[string]int // the number of opens, by file name suffix
+	reads  map[string]int // the number of reads, by file name suffix
 }
 
 func newTxnLog(t *testing.T) *txnLog {
@@ -58,7 +58,8 @@ func (x *txnLog) end(producer int64, commit bool) {
 	x.check(err)
 }
 
-// restart opens the log again, without the files whose names end in certain ways.
+// restart closes the log, cleanly or not, and reopens it. In between, it deletes the files that
+// have any of the given suffixes.
 func (x *txnLog) restart(clean bool, lost ...string) {
 	end := x.l.EndOffset()
 	x.check(x.l.Flush(end))
@@ -101,7 +102,8 @@ func TestFirstCommittedReadDoesNotReadALongTransaction(t *testing.T) {
 	x.restart(true)
 	x.expectAborted(20, 10)
 
-	// The index stays verified in a run that only appends, and through a roll and a kill.
+	// The transaction index needs no new verification after any of these: a restart followed only
+	// by appends, a segment roll, or an unclean shutdown.
 	x.restart(true)
 	x.append(x.l, logtest.Batch("plain"))
 	x.restart(true)
@@ -226,7 +228,7 @@ func TestSizeAndTimeNeedNoVisitToEverySegment(t *testing.T) {
 	for _, s := range list {
 		s.used = false
 	}
-	list[1].size.Store(0) // a visit would show in the sums
+	list[1].size.Store(0) // if the log visited this segment again, its total size would be wrong
 	expect()
 	for i, s := range list[:7] {
 		if s.used && i != 3 {
@@ -307,7 +309,7 @@ func TestDamagedOffsetOfAMarkerHidesNoAbort(t *testing.T) {
 			_, err = x.l.LocalAborted(0, 4) // verifies the indexes
 			logtest.ExpectError(t, err, ErrDamaged)
 
-			logtest.Flip(t, x.fs, path, 0, bit) // as a repair does
+			logtest.Flip(t, x.fs, path, 0, bit) // flip the bit back, to simulate a repair
 			x.restart(true)
 			x.expectCommitted(committed)
 		})

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// unawareNode has a log from offset 8 on, as a version without tiered storage makes it. It returns
-// the epochs of all records too.
+// unawareNode returns a node whose files look as if a version without tiered storage had written
+// them: the log starts at offset 8, although earlier records are in the remote store. It also
+// returns the leader epochs of the complete log.
 func unawareNode(t *testing.T) (*tieredNode, []logfile.EpochStart) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	epochs := n.l.Epochs()
@@ -33,7 +34,7 @@ func (n *tieredNode) wantDoubtAfterPowerFailure(want bool) {
 
 func TestStartWithoutANoteStaysInDoubtUntilItIsSettled(t *testing.T) {
 	n, epochs := unawareNode(t)
-	n.retain() // writes a note
+	n.retain() // saves the log start offset in the file gregor-remote-part
 	n.wantDoubtAfterPowerFailure(true)
 	n.must(n.l.SettleStart(8, 0, epochs))
 	n.wantDoubtAfterPowerFailure(false)

@@ -6,8 +6,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A log acts on its topic's settings only while they are valid, and while its replica passes
-// changes on to it.
+// A log's configuration is marked provisional when the log must not act on it. That is the case
+// while the topic's settings are invalid, and while the replica is offline and so receives no
+// updates.
 func TestLogIsProvisionalWithoutValidSettings(t *testing.T) {
 	f := newFixture(t)
 	expect := func(when string, want bool) {

@@ -102,8 +102,9 @@ func TestEmptyFollowerSkipsAllCopiedRecordsOnRequest(t *testing.T) {
 	}
 }
 
-// The old leader has copied a segment of which the new one, elected uncleanly, has only the first
-// record.
+// The old leader has uploaded a segment. After an unclean election, the new leader has only the
+// first record of that segment, followed by different records. A new follower must start its local
+// log in the middle of that remote segment, and join the ISR.
 func TestFollowerContinuesInsideASegmentWithALostEnd(t *testing.T) {
 	lost := tieredWorld(t)
 	lost.fillTo(1, 5)
@@ -168,7 +169,8 @@ func TestFollowerKeepsItsLogUntilItCanContinue(t *testing.T) {
 	}
 }
 
-// servedRemote is a connection to a manager, whose answers take a millisecond.
+// servedRemote is a fake connection to another broker's replica manager. Each response takes a
+// millisecond.
 type servedRemote struct {
 	requests chan func()
 	t        *testing.T
@@ -208,7 +210,8 @@ func TestStoreThatHangsDelaysNoOtherPartitionAndNoStop(t *testing.T) {
 				w.topic("u", 1, 2)
 				w.produce(1, "u", AcksLeader, nil, "a")
 
-				// The same broker, with goroutines.
+				// Recreate broker 2's replica manager so that it works in background goroutines
+				// instead of inline.
 				b := w.brokers[2]
 				o := b.manager.o
 				o.Inline = false
@@ -236,7 +239,7 @@ func TestStoreThatHangsDelaysNoOtherPartitionAndNoStop(t *testing.T) {
 				if waited := time.Since(before); waited > 0 {
 					t.Errorf("the stop has waited for %v", waited)
 				}
-				time.Sleep(20 * time.Millisecond) // for the last answers
+				time.Sleep(20 * time.Millisecond) // let the responses in flight arrive
 			})
 		})
 	}
@@ -260,8 +263,9 @@ func TestHoleThatTheRemoteTierCoversIsNotFetched(t *testing.T) {
 	b.wantSetAside(0)
 }
 
-// Without its first local segment the log cannot end where that began, and it must not go on after
-// a gap.
+// A follower of a tiered partition loses its first local segment while it is stopped. It can
+// neither truncate its log to the start of that segment nor continue with a gap. After the restart
+// it must end up with all of the leader's records.
 func TestFollowerWithoutItsFirstLocalSegmentHasNoGap(t *testing.T) {
 	for _, leaderStart := range []int64{0, 2, 4, 6} {
 		t.Run(fmt.Sprint("the leader starts at ", leaderStart), func(t *testing.T) {
@@ -311,8 +315,9 @@ func TestFollowerSetsAsideRecordsThatTheStoreLacks(t *testing.T) {
 	}
 }
 
-// The leader would count on records that the follower fetches now, and drops when the store has
-// answered.
+// A follower is restarted while it waits for the remote store, and then fetches records. The
+// store's late response must not replace the follower's log. That would drop records which the
+// leader counts as replicated.
 func TestLateAnswerOfTheTierDoesNotReplaceALogThatWasMoved(t *testing.T) {
 	w := tieredWorld(t)
 	w.addBroker(2, "/d")

@@ -11,8 +11,9 @@ import (
 
 const manyPartitions = 20
 
-// worldWithManyLogs has a stopped broker with a record in each partition of m. Its next process
-// counts the checkpoints it writes.
+// worldWithManyLogs returns a cluster with one stopped broker. It has many partitions of topic "m",
+// each an empty log that starts at offset 5. The returned counter counts the recovery point
+// checkpoints that the broker writes after its restart.
 func worldWithManyLogs(t *testing.T) (w *world, b *testBroker, checkpoints *int) {
 	w = newWorld(t, 1)
 	records := []metadata.Record{&metadata.TopicRecord{Name: "m", TopicID: id("m")}}
@@ -36,7 +37,8 @@ func worldWithManyLogs(t *testing.T) (w *world, b *testBroker, checkpoints *int)
 	return w, b, checkpoints
 }
 
-// Each checkpoint lists all logs, so one for each log would take quadratic time.
+// When many lost logs are recreated at once, the broker writes the checkpoint file only once. The
+// file lists all logs, so writing it once per log would take quadratic time.
 func TestManyLostLogsShareACheckpoint(t *testing.T) {
 	w, b, checkpoints := worldWithManyLogs(t)
 	var elections []metadata.Record

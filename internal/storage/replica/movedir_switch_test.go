@@ -16,17 +16,20 @@ import (
 	"gregor/test/kit"
 )
 
-// letOthersRun lets other goroutines end, or come to wait for a mutex. synctest.Wait cannot tell
-// the latter.
+// letOthersRun yields so that other goroutines can finish or block on a mutex. synctest.Wait cannot
+// be used, because it does not treat waiting for a mutex as being blocked.
 func letOthersRun() {
 	for range 200 {
 		runtime.Gosched()
 	}
 }
 
-// duringSwitch moves a replica to /b, and begins do in the middle of the last step: at the
-// operation on a file with the number at. It returns when both have ended, and reports whether the
-// step has so many operations.
+// duringSwitch moves a replica to the log directory /b, and runs the do function concurrently with
+// the final switch of directories. The at argument is the number of the switch's file operation at
+// which the function starts.
+//
+// duringSwitch returns when both the move and the function have finished. It returns false if the
+// switch has too few file operations to start the function.
 func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	d.t.Helper()
 	var doing sync.WaitGroup
@@ -56,8 +59,9 @@ func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	return began
 }
 
-// switchCase prepares a partition in /a that has 20 records, of which 10 are committed. It returns
-// what happens during the switch, and what must hold afterwards.
+// switchCase is a test case for the final step of a move between log directories. It is given a
+// partition in /a with 20 records, of which 10 are committed. It returns an action to run during
+// that step, and a check to run afterwards.
 type switchCase func(d *manyDirs, p *Partition) (during, after func() error)
 
 func nothing() error { return nil }
@@ -125,7 +129,8 @@ var switchCases = map[string]switchCase{
 	},
 	"the leader epoch has no records": func(d *manyDirs, p *Partition) (during, after func() error) {
 		d.beginEpoch(5)
-		return nothing, func() error { // what a follower asks that led in an epoch between
+		// Send the query of a follower that was the leader in epoch 3, which this log has skipped.
+		return nothing, func() error {
 			found, err := p.EndOffsetForEpoch(3, NoEpoch)
 			return errors.Join(err, wantOffset("end of epoch 3", found.EndOffset, 20))
 		}
@@ -162,8 +167,8 @@ func wantOffset(what string, got, want int64) error {
 	return nil
 }
 
-// The last step of a move closes one log and opens another. No request fails because of that, and
-// nothing that it did is undone.
+// The last step of a move between log directories closes the old log and opens the new one. A
+// concurrent request must not fail, and its effects must not be lost.
 func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
 	for name, prepare := range switchCases {
 		t.Run(name, func(t *testing.T) {
@@ -178,8 +183,9 @@ func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
 	}
 }
 
-// requestAt plays a case at one operation of the switch. It reports whether there was such an
-// operation, and the case has held.
+// requestAt moves a replica to another log directory, and runs a test case during the final switch
+// to the new directory. The at argument is the number of the file operation at which the case
+// starts. requestAt returns false if the case fails, or if the switch has fewer operations.
 func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -202,8 +208,8 @@ func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 	return held
 }
 
-// A request for a third directory replaces the complete copy with an empty one. That one must not
-// take the place of the log.
+// A replica's move to /b is about to finish when a request redirects it to /c. This replaces the
+// complete future log with an empty one. The empty log must not become the current log.
 func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -231,10 +237,10 @@ func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 	})
 }
 
-// The disk of the copy fails between the two renames, while a leader epoch waits to begin. Only
-// this replica goes offline.
+// A move between log directories ends with two renames. The destination disk fails between them,
+// while a leader epoch change is waiting for the move. Only this replica must go offline.
 func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
-	for range 20 { // which of the two goes on first is up to the scheduler
+	for range 20 { // repeat, because the move and the epoch change race with each other
 		withDirs(t, func(d *manyDirs) {
 			d.topic("t", 1)
 			p := d.partition("t", 0)

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// threeRecords is a topic on brokers 1 and 2 that both have three records of, with a controller
-// that knows of log directories.
+// threeRecords returns a cluster in which brokers 1 and 2 both have the same three records of topic
+// "t". Its metadata.version is high enough to track each replica's log directory.
 func threeRecords(t *testing.T) (w *world, want []string) {
 	t.Helper()
 	w = newWorld(t, 1, 2)
@@ -28,7 +28,8 @@ func threeRecords(t *testing.T) (w *world, want []string) {
 	return w, want
 }
 
-// withoutFetches lets two seconds pass in which brokers hear of the metadata, and no fetch arrives.
+// withoutFetches advances the clock by two seconds. During that time, brokers receive metadata
+// updates, but no fetch request is delivered.
 func (w *world) withoutFetches() {
 	w.t.Helper()
 	for range 20 {
@@ -42,7 +43,8 @@ func (w *world) withoutFetches() {
 	}
 }
 
-// underWay is a fetch that was sent and will arrive late; its connection has ended.
+// underWay takes a follower's next fetch request, and then breaks the follower's connection. It
+// returns the request, so that the test can deliver it late.
 func (w *world) underWay(from, to int32) kmsg.Request {
 	w.t.Helper()
 	req := serialized(w.t, w.brokers[from].manager.NextFetch(to))
@@ -50,16 +52,16 @@ func (w *world) underWay(from, to int32) kmsg.Request {
 	return req
 }
 
-// isEmptyAndOut fails if broker 2 has records, or is in the ISR without one.
+// isEmptyAndOut checks that broker 2's replica is empty and is not in the ISR.
 func (w *world) isEmptyAndOut() {
 	w.t.Helper()
 	w.same("t", nil, 2)
 	w.isr("t", 1)
 }
 
-// A replica is made anew, and its first fetch is held up. The leader remembers what the log before
-// had told, and must not take the empty one into the ISR by that: if the leader died, everything
-// would be lost.
+// A follower deletes and recreates its log, and its first new fetch is delayed. The leader still
+// remembers the old log's fetch offset, but must not use it to add the empty replica to the ISR. If
+// it did and then died, all records would be lost.
 func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		t.Run(fmt.Sprintf("old controller %v", old), func(t *testing.T) {
@@ -68,7 +70,7 @@ func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 			w.canRepair(2)
 			b, p := w.brokers[2], w.partition(2, "t")
 			l := p.Log()
-			stale := w.underWay(2, 1) // of the log before
+			stale := w.underWay(2, 1) // a delayed fetch, sent before the log is recreated
 			b.manager.leave(p, &repairState{})
 			w.settle()
 			b.manager.copyAgain(p, l)
@@ -89,8 +91,8 @@ func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 	}
 }
 
-// A damaged log is kept until the controller has taken the replica for lost: the leader would
-// believe that it is still there.
+// A follower must not delete and recreate its damaged log before the controller has marked the
+// replica as lost. Otherwise the leader would believe that the follower still has the records.
 func TestReplicaIsLostBeforeItIsMadeAnew(t *testing.T) {
 	w, _ := threeRecords(t)
 	w.canRepair(2)
@@ -105,7 +107,8 @@ func TestReplicaIsLostBeforeItIsMadeAnew(t *testing.T) {
 	}
 }
 
-// A broker comes back with an empty disk in the place of the one it had.
+// A follower restarts with an empty disk. A delayed fetch from before the restart must not bring it
+// back into the ISR. It may rejoin only after it has fetched the records again.
 func TestReplacedDiskJoinsByItsOwnFetch(t *testing.T) {
 	w, want := threeRecords(t)
 	b := w.brokers[2]
@@ -124,7 +127,9 @@ func TestReplacedDiskJoinsByItsOwnFetch(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// A replica is taken away and given back, and the leader hears of both at once.
+// A follower is removed from the assignment, which deletes its log, and is then added again. The
+// leader receives both changes in one metadata update. It must wait for a new fetch before it adds
+// the follower to the ISR.
 func TestReassignedReplicaJoinsByItsOwnFetch(t *testing.T) {
 	w, want := threeRecords(t)
 	stale := w.underWay(2, 1)
@@ -146,8 +151,9 @@ func TestReassignedReplicaJoinsByItsOwnFetch(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// The directory that the metadata names is not the one that was fetched for: whatever is there, it
-// was never heard of.
+// The metadata assigns a follower's replica to a different log directory. The follower's earlier
+// fetches prove nothing about the log in that directory. So the leader must wait for a new fetch
+// before it adds the follower to the ISR.
 func TestOtherDirectoryJoinsByItsOwnFetch(t *testing.T) {
 	w, want := threeRecords(t)
 	w.canRepair(2)
@@ -155,19 +161,19 @@ func TestOtherDirectoryJoinsByItsOwnFetch(t *testing.T) {
 	r := metadata.NewPartitionChangeRecord()
 	r.TopicID, r.PartitionID, r.Directories = id("t"), 0, []metadata.UUID{metadata.DirUnassigned, {9, 9}}
 	w.change(r, &metadata.BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: w.brokers[2].epoch, Fenced: -1})
-	for range 5 { // only the leader hears of it
+	for range 5 { // deliver the metadata change only to the leader
 		w.deliver(1)
 		w.clock = w.clock.Add(time.Second)
 		w.brokers[1].manager.Tick()
 	}
 	w.isr("t", 1)
-	w.settle() // the broker says where its log is
+	w.settle() // now the follower receives the metadata too, and fetches
 	w.same("t", want, 1, 2)
 	w.isr("t", 1, 2)
 }
 
-// A replica that moved to another directory has all that it had, and nothing to fetch. It must come
-// back into the ISR all the same.
+// A follower outside the ISR moves its replica to another log directory. It already has all
+// records, so its fetches return nothing. It must still rejoin the ISR.
 func TestMovedReplicaComesBack(t *testing.T) {
 	w, want := threeRecords(t)
 	b := w.brokers[2]

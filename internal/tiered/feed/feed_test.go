@@ -22,7 +22,7 @@ func inCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
 	kit.Bubble(t, func(t *testing.T) { test(t, newCluster(t)) })
 }
 
-// afterRetries lets every pause after a failure pass.
+// afterRetries sleeps longer than the maximum retry backoff, so that all pending retries run.
 func afterRetries() {
 	time.Sleep(2 * longestPause)
 	synctest.Wait()

@@ -31,7 +31,7 @@ func TestAStartAfterACrashReadsOnlyWhatTheSnapshotLacks(t *testing.T) {
 				c.logs[home].appendValues(batch...)
 			}
 		})
-		c.start(1) // It is not closed.
+		c.start(1) // never closed, as in a crash
 		c.change(func() { c.logs[home].add(n, n+1) })
 		if got := c.start(1).Stats(); got.RecordsRead != 2 || got.Segments != n+2 || got.Loaded != testPartitions {
 			t.Errorf("got %+v, want %d segments after 2 records", got, n+2)

@@ -77,7 +77,8 @@ func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
 	add("switched-on-since", -time.Second, &backup.Topic{})
 	older := add("twice", 0, &backup.Topic{Tiered: true, Deleted: noon})
 	newer := add("twice", time.Hour, &backup.Topic{Tiered: true})
-	// A client has created a topic in the new cluster, whose backup is newer.
+	// Before the restore, a client has created a topic with the same name in the new cluster. That
+	// topic's backup is newer than the backup of the topic to restore.
 	hidden := add("used-too-early", time.Hour, &backup.Topic{Tiered: true})
 	hidden.saved.At = noon.Add(-time.Hour)
 	add("used-too-early", 0, &backup.Topic{}).stored = nil
@@ -219,8 +220,9 @@ func TestRecordsThatAnUncleanElectionHadLostAreNotRestoredSilently(t *testing.T)
 	}
 }
 
-// Brokers delete what the catalog has below the log start, and a drill may have put only the oldest
-// segments there.
+// The remote segments have a gap, and __remote_log_metadata already lists a segment before the gap,
+// for example from a recovery drill. The restored log must start before the gap. Otherwise brokers
+// would delete that segment for being below the log start offset.
 func TestSegmentsOfTheCatalogBeforeAGapStayInTheLog(t *testing.T) {
 	oldest := segment(0, 9, 0)
 	oldest.Partition = tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}
@@ -238,7 +240,9 @@ func TestSegmentsOfTheCatalogBeforeAGapStayInTheLog(t *testing.T) {
 	}
 }
 
-// The backup also counts a topic as deleted that has vanished with lost metadata.
+// If this cluster has recorded a topic's deletion, wouldDelete must return true even if the backup
+// also lists the topic as deleted. The backup proves nothing, because it also lists topics as
+// deleted that only vanished in a loss of metadata.
 func TestTheBackupDoesNotExcuseADeletionOfThisCluster(t *testing.T) {
 	c := &candidate{name: "events", id: metadata.UUID{1: 1}, stored: map[int32][]*inventory.Stored{0: nil}}
 	c.saved = &backup.Saved{Topic: backup.Topic{Deleted: time.Now()}}

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// fixedCatalog always has the same view.
+// fixedCatalog is a fake Catalog that always lists the same remote segments.
 type fixedCatalog struct {
 	Catalog
 	view catalog.View
@@ -23,7 +23,8 @@ type fixedCatalog struct {
 func (c fixedCatalog) Sync(context.Context, tiered.Partition) error { return nil }
 func (c fixedCatalog) View(tiered.Partition) (catalog.View, error)  { return c.view, nil }
 
-// waitingLeader notes whether its wait has ended.
+// waitingLeader is a fake leader that waits for the remote store. It records whether it was told to
+// start serving.
 type waitingLeader struct {
 	Replica
 	serves bool

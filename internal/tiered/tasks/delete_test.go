@@ -19,8 +19,8 @@ var deletePoints = []string{
 	"before DeleteStarted", "after DeleteStarted", "before Delete", "after Delete", "before DeleteFinished", "after DeleteFinished",
 }
 
-// newRemotePair is like newPair, but adds the remote-only segments 0-9, 10-19 and 20-29. The first
-// two have the age oldAge.
+// newRemotePair returns a leader and a follower whose segments 0-9, 10-19 and 20-29 exist only in
+// the remote store. The first two segments were written oldAge ago.
 func newRemotePair(t *testing.T) (c *cluster, leader, follower *testReplica) {
 	c, leader, follower = newPair(t)
 	produce(1, 2, leader, follower)
@@ -38,7 +38,7 @@ func newRemotePair(t *testing.T) (c *cluster, leader, follower *testReplica) {
 
 const oldAge = 10 * time.Minute
 
-// expireOld sets a retention.ms that the old segments of newRemotePair have passed.
+// expireOld sets retention.ms slightly below oldAge, so that the fixture's two old segments expire.
 func expireOld(c *log.Config) { c.RetentionMs = (oldAge - time.Minute).Milliseconds() }
 
 func switchOff(c *log.Config) {
@@ -102,7 +102,8 @@ func TestADeletionSurvivesALeaderCrashAtEachStep(t *testing.T) {
 			pass(soon)
 			leader.b.stop()
 
-			// The follower has not learned the new start, and the retention is long again.
+			// The follower becomes the leader. It has not learned the new log start offset, and it
+			// still has the long retention time.
 			follower.lead(2)
 			pass(soon)
 			if point == "AwaitMetadata" || point == "before DeleteStarted" {
@@ -229,7 +230,8 @@ func TestEmptyReplicaThatIsElectedUncleanlyKeepsTheOnlyCopy(t *testing.T) {
 func TestGapThatNobodyHasDeletedStopsRetention(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
-		// The catalog loses the records of the first segment.
+		// Rebuild the remote segment metadata without the first segment, as if its entries had been
+		// lost.
 		rest := c.view(orders)
 		c.locked(func() { c.state = catalog.State{} })
 		for s := range rest.Reaching(10) {
@@ -275,7 +277,9 @@ func TestSwitchingOffAndOnAgainKeepsTheLocalRecords(t *testing.T) {
 		pass(soon)
 		c.wantSegments()
 		leader.wantStart(30)
-		follower.wantCopied(30) // it has not seen the setting, and must not count on the segments any more
+		// The follower has not seen that tiering is disabled. Even so, it must stop treating the
+		// deleted remote segments as copied.
+		follower.wantCopied(30)
 
 		leader.log.SetConfig(tieredConfig())
 		pass(soon)
@@ -338,7 +342,9 @@ func TestATopicDeletionSurvivesABrokerCrashAtEachStep(t *testing.T) {
 			c.deleteTopic(leader.b)
 			pass(soon)
 			leader.b.stop()
-			follower.b.start() // it has not seen the deletion, and does not lead the catalog
+			// The follower has missed the topic's deletion, and is not the leader of
+			// __remote_log_metadata.
+			follower.b.start()
 			pass(2*interval + soon)
 			c.wantSegments()
 		})
@@ -500,7 +506,8 @@ func TestDeletionOfATopicIsRecordedWhileAllExpirersHang(t *testing.T) {
 	})
 }
 
-// After a drill the topic is deleted, and a moment later a restore takes the prefix over.
+// A cluster deletes a topic while it does not own the remote store's prefix, as after a recovery
+// drill. A moment later it becomes the owner. It must not delete the topic's remote segments then.
 func TestNoBrokerRemembersADeletionFromBeforeItsClusterOwnedThePrefix(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)

@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A backup of the directories brings back a catalog that lists segments which the store has deleted
-// since.
+// A broker is restored from a backup, so its metadata lists a remote segment that has since been
+// deleted from the store. The broker must upload that segment again.
 func TestRestoredBrokerCopiesAgainWhatTheStoreHasDeletedSince(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)

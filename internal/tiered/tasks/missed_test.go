@@ -26,7 +26,8 @@ func TestDeletionThatNoBrokerHasSeenCountsOnlyUnderTheClustersOwnClaim(t *testin
 			pass(interval + soon)
 		}
 		restart(time.Time{}, owner.ErrNotOwner)
-		// A restore takes the prefix over, and records a segment before it creates the topic.
+		// Simulate a restore in progress: the cluster has taken ownership of the remote store's
+		// prefix and has recorded a segment, but has not created the topic yet.
 		takenOver := time.Now()
 		view, _ := leader.b.View(orders)
 		restored := slices.Collect(view.All())[0]

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// newTwentyOne returns a broker that leads 21 partitions. The last is orders, and the others have
-// an index above 0.
+// newTwentyOne returns a broker that leads partitions 0 to 20 of one topic. Partition 0, which the
+// tests call orders, is added last.
 func newTwentyOne(t *testing.T, change ...func(*Options)) (*cluster, *broker) {
 	c := newCluster(t)
 	b := c.addBroker(change...)
@@ -56,8 +56,9 @@ func TestPartitionOfTheCatalogWithoutALeaderHoldsUpNoOther(t *testing.T) {
 	})
 }
 
-// partlyReadOnly is a catalog that has too few replicas in sync for the partitions with an index
-// above 0.
+// partlyReadOnly is a fake of the remote segment metadata that accepts new segments only for
+// partition 0. For other partitions it fails, as if __remote_log_metadata had too few in-sync
+// replicas.
 type partlyReadOnly struct{ *broker }
 
 func (c partlyReadOnly) Add(ctx context.Context, s tiered.Segment) error {

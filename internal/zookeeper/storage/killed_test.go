@@ -9,9 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestLoadedTransactionsSurviveAPowerFailure ends the process between the write and the sync of a
-// transaction, or lets the sync fail. The next process finds the transaction and goes on behind it;
-// then the power fails. Clients have seen the transaction, so it must be there.
+// A transaction is written but not synced, because the process is killed or the sync fails. The
+// next process loads the transaction and appends further ones. Then the power fails. The
+// transaction must survive, because clients have seen it.
 func TestLoadedTransactionsSurviveAPowerFailure(t *testing.T) {
 	for _, prealloc := range []int64{4096, 0} {
 		for name, end := range map[string]error{"killed": errPower, "sync failed": &vfs.LostSync{Err: errPower}} {
@@ -49,8 +49,11 @@ func TestLoadedTransactionsSurviveAPowerFailure(t *testing.T) {
 	}
 }
 
-// The process is killed at each disk operation in turn, and its successors are killed while they
-// start. When a process finally runs, with or without further writes, the power fails.
+// The test repeats these steps for each disk operation of a scenario:
+//  1. Kill the process at that operation.
+//  2. Restart it a random number of times, and kill it during each startup.
+//  3. Let it start fully, and in some runs write more.
+//  4. Cut the power.
 func TestKilledEverywhereThenPower(t *testing.T) {
 	f := newFixture(t)
 	fault, count := powerOff(f.disk, -1)

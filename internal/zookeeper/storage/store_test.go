@@ -137,8 +137,9 @@ func TestMissingLogIsRefused(t *testing.T) {
 	}
 }
 
-// TestZxidsOfANewEpochAreAccepted takes the logs of a server that was in an ensemble: each new
-// leader counts from 1 again.
+// The logs of a former ensemble member have jumps in their zxids, because each new leader raises
+// the epoch and restarts the counter at 1. Such a jump must not be reported as missing
+// transactions.
 func TestZxidsOfANewEpochAreAccepted(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
@@ -156,8 +157,8 @@ func TestZxidsOfANewEpochAreAccepted(t *testing.T) {
 	}
 }
 
-// TestBadSnapshotIsSkipped goes back to the snapshot before, and to the first transaction when
-// there is none.
+// If the newest snapshot is damaged, the store loads the previous one. If there is none, it replays
+// the log from the first transaction.
 func TestBadSnapshotIsSkipped(t *testing.T) {
 	for name, damage := range map[string]func(b []byte) []byte{
 		"empty":   func([]byte) []byte { return nil },
@@ -210,14 +211,16 @@ func TestOldAndZippedSnapshotsAreLoaded(t *testing.T) {
 	f = newFixture(t)
 	s, _ = f.open()
 	f.must(s.Close())
-	f.patch("snapshot.0", func(b []byte) []byte { return b[:len(b)-20-13] }) // before 3.6
+	// Remove the digest at the end, which gives the snapshot format of ZooKeeper before 3.6.
+	f.patch("snapshot.0", func(b []byte) []byte { return b[:len(b)-20-13] })
 	s, r = f.open()
 	if len(r.nodes) != 2 || r.digest != nil {
 		t.Fatal(r)
 	}
 	f.must(s.Close())
 	f.patch("snapshot.0", func(b []byte) []byte { return b[:len(b)-2] })
-	if _, _, err := f.try(); !errors.Is(err, ErrNoSnapshot) { // everything was in it
+	// The truncated snapshot held the only copy of the data, so the store must refuse to open.
+	if _, _, err := f.try(); !errors.Is(err, ErrNoSnapshot) {
 		t.Fatal(err)
 	}
 }
@@ -250,7 +253,7 @@ func TestWaitingTransactionsShareOneSync(t *testing.T) {
 	<-entered
 	close(leave)
 	go func() {
-		for range entered { // the end of the file is cut
+		for range entered { // unblock later syncs, such as the one after the file is trimmed
 		}
 	}()
 	f.must(f.put(s, 101, 100))
@@ -310,7 +313,8 @@ func TestDirectoriesAreChecked(t *testing.T) {
 	f.must(s.Close())
 }
 
-// TestHugeLengthsAllocateLittle reads files whose lengths promise far more than there is.
+// A length field in a small snapshot file is corrupted to 2 GB. Loading the file must allocate
+// little memory.
 func TestHugeLengthsAllocateLittle(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()

@@ -86,7 +86,7 @@ type entry struct {
 	bytes []byte
 }
 
-// world is a tree with its log.
+// world is a znode tree together with the log of the transactions applied to it.
 type world struct {
 	tree *Tree
 	log  []entry
@@ -139,7 +139,7 @@ func TestTreeIsTheModel(t *testing.T) {
 			}
 		}
 		checkCounts(t, w.tree)
-		// The log makes the same tree.
+		// Replaying the transaction log must produce the same tree.
 		again := New(Options{})
 		replay(t, again, w.log, true)
 		same(t, again, w.tree)
@@ -224,7 +224,7 @@ func (c churn) step() {
 			session)
 	case 4, 5, 6, 7, 8, 9, 10, 11:
 		c.write(&proto.DeleteRequest{Path: path, Version: -1}, session)
-	case 12: // all of it
+	case 12: // delete a znode together with its children
 		c.write(&proto.DeleteRequest{Path: path + "/a", Version: -1}, session)
 		c.write(&proto.DeleteRequest{Path: path + "/b", Version: -1}, session)
 		c.write(&proto.DeleteRequest{Path: path, Version: -1}, session)
@@ -233,8 +233,8 @@ func (c churn) step() {
 	}
 }
 
-// TestFuzzySnapshotAndReplayRestoreTheTree takes a snapshot in steps while transactions go on, and
-// replays over it what came after its begin.
+// The test takes a snapshot in steps while transactions continue. Loading the snapshot and
+// replaying all transactions since it began must restore the tree.
 func TestFuzzySnapshotAndReplayRestoreTheTree(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(300, 3000)) {
 		c := churn{rand.New(rand.NewPCG(seed, 0)), newWorld()}
@@ -255,7 +255,7 @@ func TestFuzzySnapshotAndReplayRestoreTheTree(t *testing.T) {
 				if err := l.Node(n); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
-				clear(n.Data) // nothing may be kept of it
+				clear(n.Data) // the loader must not keep a reference to this slice
 			})
 			for range c.IntN(20) {
 				c.step()

@@ -77,7 +77,8 @@ func (s *Site) Path(name string) string {
 	return filepath.Join(s.Dir, name)
 }
 
-// Write creates a file and its directory. The lines are localized.
+// Write creates a file and its directory. In the lines, it replaces the manual's example ports,
+// hosts and paths with those of this installation.
 func (s *Site) Write(name string, lines ...string) {
 	s.t.Helper()
 	s.check(os.MkdirAll(filepath.Dir(s.Path(name)), 0o755))
@@ -127,7 +128,8 @@ func (s *Site) Cluster(settings ...string) (nodes []*Job) {
 	return nodes
 }
 
-// AwaitBrokers waits until the brokers on these ports of the examples know each other.
+// AwaitBrokers waits until each of the given brokers lists all the others. The ports are those that
+// the manual's examples use, such as 9092.
 func (s *Site) AwaitBrokers(ports ...int) {
 	s.t.Helper()
 	var listed []string

@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
-// anonymous is the memory of a process that is its own: heap, stacks and the runtime's, without the
-// pages of files (its binary, which all processes share).
+// anonymous returns a process's anonymous resident memory (RssAnon) in bytes: heap, stacks and
+// runtime data. This excludes file-backed pages, such as those of the executable.
 func anonymous(t *testing.T, pid int) int64 {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
@@ -38,8 +38,8 @@ func anonymous(t *testing.T, pid int) int64 {
 	return kB << 10
 }
 
-// highest samples the memory of a process until the function it returns is called, which gives the
-// largest.
+// highest starts sampling a process's memory. The returned function stops the sampling and returns
+// the peak.
 func highest(t *testing.T, pid int) (stop func() int64) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
@@ -62,7 +62,8 @@ func highest(t *testing.T, pid int) (stop func() int64) {
 	}
 }
 
-// What a broker holds in memory: 40 MB at rest, and 100 MB under all that this machine can send it.
+// A broker may use at most 40 MB of memory when idle, and at most 100 MB under the highest load
+// that this machine can generate.
 func TestMemory(t *testing.T) {
 	const idleLimit, loadLimit = 40 << 20, 100 << 20
 	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{
@@ -80,7 +81,7 @@ func TestMemory(t *testing.T) {
 		records, recordLen int
 		conns, inFlight    int
 		readers            int
-		count              int // requests of each connection in the gate
+		count              int // requests per connection, except in the soak test
 	}{
 		{"batches of 128 KB, 3 connections", 128, 1024, 3, 5, 0, 150},
 		{"batches of 128 KB, 32 connections", 128, 1024, 32, 5, 0, 15},
@@ -124,10 +125,10 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// An idle connection costs the broker its two goroutines and what they need to know, and no buffer.
+// An idle connection costs the broker only two goroutines and a little state. It holds no buffer.
 func TestMemoryOfIdleConnections(t *testing.T) {
 	const n, limit = 2000, 10 << 10
-	// GOGC: what is allocated on the way and not collected yet is not the connections'.
+	// A low GOGC reduces uncollected garbage, which would be counted as memory of the connections.
 	s := kit.Start(t, kit.Options{Ours: true, Env: []string{"GOGC=50"}})
 	before := anonymous(t, s.Pid())
 	for range n {

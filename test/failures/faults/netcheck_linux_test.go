@@ -44,7 +44,7 @@ func TestNetwork(t *testing.T) {
 	if took, err := connect(); err != nil || took < 100*time.Millisecond {
 		t.Fatalf("a slow link: connected in %v, %v", took, err)
 	}
-	// One direction is enough: the answer does not come.
+	// Cutting one direction is enough to block a connection, because the reply to the SYN is lost.
 	w.set(condition{cut: true}, link{0, 1})
 	waiting := kit.StartProcess(t, command(w.hosts[1], "bash", "-c", "exec 3<>/dev/tcp/"+w.hosts[0].addr.String()+"/"+port))
 	select {
@@ -54,7 +54,7 @@ func TestNetwork(t *testing.T) {
 	}
 	w.heal()
 	healed := time.Now()
-	if code := waiting.Wait(t); code != 0 { // by TCP's second attempt
+	if code := waiting.Wait(t); code != 0 { // the retransmitted SYN gets through
 		t.Fatalf("a healed link: exit code %d, want 0\n%s", code, &waiting.Out)
 	}
 	kit.AtMost(t, "a connection over a healed link", time.Since(healed), 10*time.Second)

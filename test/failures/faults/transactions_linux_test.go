@@ -29,47 +29,50 @@ const (
 	copiersCount  = 3
 	tellersCount  = 2
 	copiedAtOnce  = 40
-	transactTime  = 10 * time.Second // after it the coordinator aborts
+	transactTime  = 10 * time.Second // the transaction timeout
 	outcomeWithin = time.Minute
 )
 
-// In the soak the tellers work as fast as they can.
+// betweenTransfers is a client's pause between two money-transfer transactions. The soak test does
+// not pause.
 var betweenTransfers = kit.Size(25*time.Millisecond, 0)
 
-// transactions is a workload of two parts.
+// transactions is a workload with two kinds of transactional clients:
 //
-// Copiers consume a topic that an idempotent producer writes, and produce each record again, to the
-// same partition of another, with the group's offsets in the transaction. Every copy is marked with
-// the attempt it belongs to.
+//   - Copiers consume an input topic, which an idempotent producer writes. They copy each record to
+//     the same partition of an output topic, and commit the group's offsets in the same
+//     transaction. The key of each copy identifies its transaction.
+//   - Tellers transfer money. Each transaction debits one account and credits another, in different
+//     partitions.
 //
-// Tellers move money: a transaction takes from one account and gives to another, in different
-// partitions.
-//
-// Both abort now and then on purpose, or die, that is, leave a transaction open to the next client
-// with their transactional id. What came of each attempt is kept: committed, aborted, or unknown,
-// if the client could not tell. A reader with read_committed watches all the time.
+// Both kinds sometimes abort on purpose. They also sometimes simulate a crash, which leaves a
+// transaction open for the next client with the same transactional id. The outcome of each
+// transaction is recorded as committed, aborted or unknown. A read_committed consumer checks the
+// topics throughout.
 type transactions struct {
 	t      testing.TB
 	c      *cluster
-	ctx    context.Context // of the copiers, the tellers and the reader
+	ctx    context.Context // stops the transactional clients and the checking consumer
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
 	writer     *kgo.Client
-	written    [partitions]atomic.Int64 // of the input, acknowledged
+	written    [partitions]atomic.Int64 // the acknowledged records in each input partition
 	stopWriter context.CancelFunc
 	writing    sync.WaitGroup
 
-	copied, moved atomic.Int64 // records of transactions that are known to be committed
+	// copied and moved count the records that are known to be committed to the output topic and to
+	// the accounts topic.
+	copied, moved atomic.Int64
 	sessions      atomic.Int64
-	pending       atomic.Int64 // offsets in transactions that nobody ended
+	pending       atomic.Int64 // the number of offset commits in abandoned transactions
 
 	mu       sync.Mutex
 	outcomes map[string]outcome
-	view     view // of the reader that watches
+	view     view // what the read_committed consumer has received
 }
 
-// errDied ends a client that leaves a transaction open.
+// errDied simulates a client crash, which leaves the client's transaction open.
 var errDied = errors.New("died")
 
 func dies(attempt int) bool { return attempt%37 == 0 }
@@ -134,8 +137,9 @@ func (x *transactions) write(ctx context.Context) {
 	}
 }
 
-// copier copies in sessions: one that has failed is closed, and the next has the same transactional
-// id, so that it ends what was left of the one before.
+// copier copies records from the input topic to the output topic in transactions. After an error,
+// it replaces its client. The new client has the same transactional id, which ends any transaction
+// that the old one left open.
 func (x *transactions) copier(id string) {
 	for attempt := 0; x.ctx.Err() == nil; {
 		x.sessions.Add(1)
@@ -160,7 +164,8 @@ func (x *transactions) copier(id string) {
 	}
 }
 
-// copy is one transaction. An error says that the session is of no more use.
+// copy writes the records to the output topic in one transaction. After an error, the caller must
+// discard the session.
 func (x *transactions) copy(s *kgo.GroupTransactSession, records []*kgo.Record, name string, attempt int) error {
 	if err := s.Begin(); err != nil {
 		return err
@@ -197,8 +202,8 @@ func (x *transactions) copy(s *kgo.GroupTransactSession, records []*kgo.Record, 
 	return nil
 }
 
-// commitPending commits offsets in a transaction that nobody will end: whoever takes the group's
-// offsets must not see them.
+// commitPending sends TxnOffsetCommit in a transaction that the client then abandons. A consumer
+// that fetches the group's offsets must not see these offsets.
 func (x *transactions) commitPending(ctx context.Context, cl *kgo.Client, id string, records []*kgo.Record) {
 	producer, epoch, err := cl.ProducerID(ctx)
 	if err != nil {
@@ -234,7 +239,8 @@ func (x *transactions) commitPending(ctx context.Context, cl *kgo.Client, id str
 	}
 }
 
-// teller makes transfers. Each has two records: who, and how much.
+// teller runs money transfers until the workload stops. Each transfer is a transaction with two
+// records: a debit in one partition, and a credit in another.
 func (x *transactions) teller(id string, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	for attempt := 0; x.ctx.Err() == nil; {
@@ -288,7 +294,8 @@ func (x *transactions) outcome(name string, o outcome) {
 	x.outcomes[name] = o
 }
 
-// watch reads the output and the accounts as they become visible.
+// watch consumes the output and accounts topics with read_committed, and adds each record to
+// x.view.
 func (x *transactions) watch() {
 	reader, err := kgo.NewClient(x.options(kgo.ConsumeTopics(outputTopic, accountsTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))...)
@@ -311,7 +318,8 @@ func (x *transactions) watch() {
 
 func (x *transactions) done() int64 { return x.copied.Load() + x.moved.Load() }
 
-// progress waits until both parts have gone on, the copiers by n records.
+// progress waits until n more records are committed to the output topic, and n/10 more to the
+// accounts topic. It returns how long that took.
 func (x *transactions) progress(n int64) time.Duration {
 	x.t.Helper()
 	began, copied, moved := time.Now(), x.copied.Load()+n, x.moved.Load()+n/10
@@ -328,8 +336,8 @@ func (x *transactions) stop() {
 	x.work.Wait()
 }
 
-// check waits until the reader has seen whatever is committed by now, and looks at what it has
-// seen.
+// check waits until the read_committed consumer has received all transactions committed so far.
+// Then it compares the received records with the known outcome of each transaction.
 func (x *transactions) check() {
 	t := x.t
 	t.Helper()
@@ -411,8 +419,8 @@ func (x *transactions) finish() {
 		x.copied.Load(), counts[committed], counts[aborted], counts[unknown], x.sessions.Load(), x.pending.Load(), visible, data)
 }
 
-// endAll ends what the clients left open when they were stopped, as their next ones would, rather
-// than wait for the timeout.
+// endAll ends the transactions that the stopped clients left open, without waiting for their
+// timeout. It does so by initializing a new producer for each transactional id.
 func (x *transactions) endAll() {
 	end := func(id string) {
 		cl := kit.Client(x.t, "", x.options(kgo.TransactionalID(id))...)
@@ -428,7 +436,7 @@ func (x *transactions) endAll() {
 	}
 }
 
-// lag says where the group's offsets are not the end of the input.
+// lag returns an error if the group's committed offset is not at the end of each input partition.
 func (x *transactions) lag() error {
 	offsets, err := x.c.admin.FetchOffsets(kit.Context(x.t), copyGroup)
 	if err != nil {
@@ -442,8 +450,8 @@ func (x *transactions) lag() error {
 	return nil
 }
 
-// open says where a transaction is still open: by the coordinators, or by a last stable offset
-// below the high watermark.
+// open returns an error if any transaction is still open. It asks the coordinators with
+// ListTransactions, and also looks for a last stable offset below the high watermark.
 func (x *transactions) open() error {
 	ctx := kit.Context(x.t)
 	listed, err := x.c.admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})

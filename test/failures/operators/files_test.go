@@ -71,16 +71,17 @@ func putInPlace(t *testing.T, dir, replacement string) (old string) {
 	return old
 }
 
-// unmount leaves an empty directory in the place of dir. mount brings it back, and hides what was
-// written meanwhile.
+// unmount simulates an unmounted disk by replacing dir with an empty directory. The returned
+// function restores the original directory. Like a real mount, it hides any files written in the
+// meantime.
 func unmount(t *testing.T, dir string) (mount func()) {
 	t.Helper()
 	disk := putInPlace(t, dir, t.TempDir())
 	return func() { putInPlace(t, dir, disk) }
 }
 
-// partitionsIn returns the partitions of a topic with up to ten that have a directory in a log
-// directory.
+// partitionsIn returns the partitions of a topic that are stored in the given log directory. It
+// finds only partitions 0 to 9.
 func partitionsIn(t *testing.T, dir, topic string) (partitions []int32) {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, topic+"-[0-9]"))

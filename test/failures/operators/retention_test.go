@@ -13,12 +13,13 @@ import (
 // month is an age beyond the default retention of seven days.
 const month = 30 * 24 * time.Hour
 
-// hasWaited matches the log of a node that has waited for its controllers for as long as many
-// retention checks take.
+// hasWaited matches the warning that a node logs after it has waited a while for its controllers.
+// By then, many retention check intervals have passed.
 const hasWaited = `WARN .*waiting for`
 
-// A broker that waits for its controller deletes no records that the settings of a topic or of the
-// cluster keep. When the controller is there, retention works again.
+// A broker that starts before its controller must not apply the default retention, because topic or
+// cluster-wide settings may keep records longer. Once the controller is up, retention must work
+// again.
 func TestBrokerStartsBeforeItsController(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)

@@ -8,8 +8,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A segment that was removed from the last leader by hand is copied from the other replica. No
-// consumer misses its records, also when that broker leads again.
+// While both replicas are stopped, an operator deletes a segment file on the most recent leader.
+// That broker must copy the segment from the other replica. Consumers must get all records, even
+// after it becomes the leader again.
 func TestSegmentIsRemovedByHand(t *testing.T) {
 	t.Parallel()
 	for name, index := range map[string]int{"the oldest": 0, "a middle one": 1} {
@@ -34,7 +35,7 @@ func TestSegmentIsRemovedByHand(t *testing.T) {
 			up(other)
 			orders.awaitInSync(other)
 			orders.expect(other)
-			last.awaitNoDirs("orders-0.*") // it has made no second copy
+			last.awaitNoDirs("orders-0.*") // the broker must not keep an extra copy of the log
 			stop(other)
 			orders.expectWorking(last)
 		})

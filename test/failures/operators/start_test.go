@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A static quorum grows from one voter to three when all files are edited. The old voter may start
-// long before the new ones.
+// A static quorum grows from one voter to three when the operator lists all three in each node's
+// properties file. The original voter may start long before the new ones.
 func TestStaticQuorumGrowsByEditingAllFiles(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)
@@ -36,7 +36,8 @@ func TestStaticQuorumGrowsByEditingAllFiles(t *testing.T) {
 	first.expectRefusal([]string{first.dataDir()}, `the voters were \[1 2 3\]`)
 }
 
-// A list of voters that has never elected a leader can be taken back.
+// The operator adds voters to a static quorum, but never starts them. The enlarged quorum has never
+// elected a leader, so the operator can go back to the old voter list.
 func TestVotersThatNeverStartedAreTakenBack(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)
@@ -53,8 +54,8 @@ func TestVotersThatNeverStartedAreTakenBack(t *testing.T) {
 	orders.expectWorking(n)
 }
 
-// The only voter does not begin a new cluster on an empty disk while a broker of its old cluster
-// runs, also if it was formatted.
+// The only voter restarts with an empty disk while a broker of its old cluster is still running.
+// The voter must refuse to start a new cluster, even if the disk has been formatted.
 func TestOnlyVoterWithAnEmptyDiskHearsItsBroker(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -71,8 +72,8 @@ func TestOnlyVoterWithAnEmptyDiskHearsItsBroker(t *testing.T) {
 	orders.expectWorking(b)
 }
 
-// A broker refuses an older copy of a directory with the only replica, at each attempt, until the
-// operator accepts it.
+// A log directory that holds a partition's only replica is restored from an old backup. The broker
+// refuses to start, on every attempt, until the operator explicitly accepts the older data.
 func TestOlderCopyOfTheOnlyReplica(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(...*node){"copied after a stop": stop, "copied after a kill": crash} {
@@ -96,7 +97,9 @@ func TestOlderCopyOfTheOnlyReplica(t *testing.T) {
 	}
 }
 
-// Apache Kafka and older versions leave gregor-node.json as it is. That is no older copy.
+// A broker with an outdated or damaged gregor-node.json must start, and must not conclude that its
+// directory was restored from an old backup. The file can be outdated because Apache Kafka and
+// older gregor versions do not update it.
 func TestStaleOrDamagedMemoryStarts(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 1)
@@ -146,7 +149,8 @@ func TestDeletedMetaPropertiesKeepTheirIDs(t *testing.T) {
 	}
 }
 
-// A clone of a broker on ZooKeeper is refused before it deposes the original as the controller.
+// In ZooKeeper mode, a second broker starts from a copy of the controller's data directory. It must
+// be refused before it can take the controller role from the original.
 func TestCloneOnZooKeeperLeavesTheControllerAlone(t *testing.T) {
 	t.Parallel()
 	_, brokers := onZooKeeper(t, 1)
@@ -165,8 +169,9 @@ func TestCloneOnZooKeeperLeavesTheControllerAlone(t *testing.T) {
 	}
 }
 
-// A broker creates nothing in a wrong path. It refuses an older ZooKeeper that lacks a topic, and
-// changes nothing in its directory.
+// A broker must refuse to start, without changing its data directory, in two situations:
+//   - zookeeper.connect has the wrong chroot path. The broker must not create that path.
+//   - ZooKeeper was restored from a backup that lacks one of the broker's topics.
 func TestZooKeeperThatLacksATopicIsRefused(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 1)

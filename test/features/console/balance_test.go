@@ -85,7 +85,9 @@ func TestARunIsThatOfItsUser(t *testing.T) {
 		"--operation", "Describe", "--operation", "DescribeConfigs", "--cluster", "--topic", "*")
 	b.base = consoleURL(t, s)
 	logOut := func() {
-		b.open("/quotas") // a live page goes to the login by itself, which may abort the browser's own way there
+		// Log out from a page that does not refresh itself. A refreshing page redirects to the
+		// login page on its own, which could abort the navigation that the logout starts.
+		b.open("/quotas")
 		b.submit("logout")
 	}
 	b.open("/")

@@ -40,7 +40,8 @@ func keepDoing(t *testing.T, every time.Duration, do func(int)) {
 	})
 }
 
-// keepConsuming is a member of a classic group until the test ends, or it is closed.
+// keepConsuming starts a consumer in a classic group. It polls until the test ends or the returned
+// client is closed.
 func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Client {
 	c := kit.Client(t, addr, kgo.ConsumerGroup(group), kgo.ClientID(clientID),
 		kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()),
@@ -55,8 +56,9 @@ func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Clien
 	return c
 }
 
-// join makes a member of a group whose name is its type, on one broker. It returns when the member
-// has a partition of the topic.
+// join adds a member to a group on a single-broker cluster. The kind argument, such as "classic" or
+// "share", is both the group's type and its name. Except for a classic group, join waits until the
+// member is assigned a partition.
 func join(t *testing.T, addr, kind, topic string) (leave func()) {
 	c, topics := kit.Client(t, addr, kgo.ClientID(kind+"-client")), []string{topic}
 	if kind == "classic" {

@@ -24,7 +24,8 @@ func TestGroups(t *testing.T) {
 		b.refused("has members", "reset", "confirm="+kind)
 		b.see("td:nth-child(3)", "2")
 		leave()
-		// The reset is that of the preview, although the topic has grown.
+		// The reset must use the offsets that the preview showed, even if the topic has grown
+		// since.
 		kit.Produce(t, producer, kgo.StringRecord("c"))
 		b.act("reset", "confirm="+kind)
 		b.see("#offsets", topic+" 0 2 3 1")
@@ -49,5 +50,5 @@ func TestGroups(t *testing.T) {
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	b.see("table", "transfer CompleteCommit")
 	b.open("/topic/records?name=classic-input&from=oldest")
-	b.count("tbody tr", 4) // without the marker
+	b.count("tbody tr", 4) // the transaction's commit marker is not listed
 }

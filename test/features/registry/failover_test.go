@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// registrations are concurrent writers at all brokers, and what was acknowledged to them.
+// registrations is a workload that registers schemas concurrently on all brokers. It records which
+// registrations were acknowledged.
 type registrations struct {
 	c    *registries
 	next atomic.Int64
@@ -22,7 +23,8 @@ type registrations struct {
 	acknowledged map[int]version // by the number of the schema
 }
 
-// sharedSubject makes the writers of different brokers meet in subjects.
+// sharedSubject returns the URL path for registering schema n. There are only three subjects, so
+// that clients of different brokers write to the same ones.
 func sharedSubject(n int) string { return fmt.Sprint("/subjects/s", n%3, "/versions") }
 
 // write registers at one broker, and reads each schema back at another.

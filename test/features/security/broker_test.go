@@ -38,21 +38,21 @@ type listener struct {
 	settings []string
 }
 
-// setup describes a node that is a broker and the only controller. It always has the listeners
-// ADMIN, which is open, and CONTROLLER.
+// setup describes a node that is a broker and the only controller. It always has two listeners:
+// CONTROLLER, and ADMIN, which needs no authentication.
 type setup struct {
 	listeners  []listener
 	controller string   // the protocol of the listener CONTROLLER; empty: PLAINTEXT
-	settings   []string // further lines of the properties, which win over the usual ones
+	settings   []string // additional properties, which override the test's defaults
 	env        []string // such as KAFKA_OPTS=...
 	format     []string // further arguments of kafka-storage format
 }
 
-// broker is a node of a setup.
+// broker is a node under test, with its configuration and its process.
 type broker struct {
 	t       *testing.T
 	setup   setup
-	file    string            // its properties
+	file    string            // the path of the properties file
 	addr    map[string]string // by the name of the listener
 	process *kit.Process
 }
@@ -115,8 +115,8 @@ func (s setup) start(t *testing.T) *broker {
 	return b
 }
 
-// refusal returns all that the node says when it refuses to start. The test fails if it starts, or
-// does not say each of the parts.
+// refusal starts a node that is expected to refuse to start, and returns its output. The test fails
+// if the node starts, or if the output lacks any of the given strings.
 func (s setup) refusal(t *testing.T, parts ...string) string {
 	t.Helper()
 	b := s.configure(t)
@@ -132,10 +132,12 @@ func (s setup) refusal(t *testing.T, parts ...string) string {
 	return b.log()
 }
 
-// command is a tool with the environment of the node.
+// command prepares a gregor command that runs with the node's environment variables.
 func (b *broker) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(kit.Binary(b.t), args...)
-	cmd.Env = append(cmd.Environ(), "HOME=") // the machine's own options of Java and its login configuration do not count
+	// Clear HOME and the JVM variables, so that the host's Java options and JAAS configuration do
+	// not affect the test.
+	cmd.Env = append(cmd.Environ(), "HOME=")
 	for _, name := range jvm.Variables(jvm.ZooKeeperServer) {
 		cmd.Env = append(cmd.Env, name+"=")
 	}
@@ -235,9 +237,9 @@ func errorOf(code int16, message *string) error {
 	return fmt.Errorf("%w: %s", err, *message)
 }
 
-// withUsers is a setup with an authorizer. Each user logs in with PLAIN and the password "p", at
-// the listeners CLIENTS and CONTROLLER. The super users are ANONYMOUS, at the listener ADMIN, and
-// node.
+// withUsers returns a setup with an authorizer and the given users. They log in on the CLIENTS and
+// CONTROLLER listeners with SASL/PLAIN and the password "p". The super users are User:node and
+// User:ANONYMOUS, which is the principal on the ADMIN listener.
 func withUsers(users ...string) setup {
 	login := plainModule + ` required username="node" password="p" user_node="p"`
 	for _, user := range users {

@@ -25,7 +25,8 @@ const (
 	allowedURLs  = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 )
 
-// identityProvider publishes one key, beside one of an unknown type, while it is up.
+// identityProvider is a fake OAuth provider. While the up field is true, it serves a JWKS with one
+// usable key and one key of an unknown type.
 type identityProvider struct {
 	url   string
 	token sasl.Mechanism // signed with the key
@@ -69,8 +70,9 @@ func withKeysAt(url string) setup {
 	}}}}
 }
 
-// A node starts without its provider, is ready when it has the keys, and keeps to them whatever is
-// changed at run time.
+// A node starts while its OAuth provider is down, and becomes ready once it has fetched the signing
+// keys. Dynamic config changes can neither switch it to a provider that is not on the allowlist,
+// nor disable token validation.
 func TestKeysOfAnIdentityProvider(t *testing.T) {
 	t.Parallel()
 	own, other, web := newIdentityProvider(t), newIdentityProvider(t), freeAddr(t)
@@ -117,8 +119,8 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 		t.Errorf("got %d requests to the other provider and %d warnings about the unknown key, want 0 and 1", asked, warned)
 	}
 
-	// A wrong address for the whole cluster must not take all brokers from those who could correct
-	// it.
+	// A wrong JWKS URL in the cluster-wide settings must not make the brokers unready. Otherwise
+	// administrators could not reach any broker to correct it.
 	if err := b.alter(prefix + "sasl.oauthbearer.jwks.endpoint.url=" + own.url + "/moved"); err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"gregor/test/kit"
 )
 
-// revocationList signs a list with the certificates in it.
+// revocationList returns a CRL, signed by i, that revokes the given certificates.
 func (i *identity) revocationList(t *testing.T, revoked ...*identity) string {
 	t.Helper()
 	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
@@ -34,7 +34,8 @@ func (i *identity) revocationList(t *testing.T, revoked ...*identity) string {
 
 func TestJavasOptionsFetchTheListThroughAProxy(t *testing.T) {
 	t.Parallel()
-	point := "http://" + freeAddr(t) + "/ca.crl" // only the proxy answers for it
+	// Nothing listens on this address, so the CRL can be fetched only through the proxy.
+	point := "http://" + freeAddr(t) + "/ca.crl"
 	listed := func(c *x509.Certificate) { c.CRLDistributionPoints = []string{point} }
 	ca := issue(t, nil, "ca")
 	good, stolen := issue(t, ca, "good", listed), issue(t, ca, "stolen", listed)
@@ -111,8 +112,9 @@ func TestAListIsGivenToARunningListenerAndToATool(t *testing.T) {
 	}
 }
 
-// TestRevocationAtZooKeeper: the server and its clients check certificates under ZooKeeper's and
-// Kafka's names of the settings.
+// TestRevocationAtZooKeeper checks that the ZooKeeper server and its clients reject revoked
+// certificates. The server is configured with ZooKeeper's setting names, and the clients with
+// Kafka's.
 func TestRevocationAtZooKeeper(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewUnstartedServer(nil)

@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit/corpus"
 )
 
-// Stores work in a whole broker with the settings as people write them. Package keystore has all
-// forms of files.
+// A real broker loads keystores and truststores from settings as people write them, for example
+// with a trailing space or an umlaut in the password. The file formats themselves are tested in
+// package keystore.
 func TestStoresInProperties(t *testing.T) {
 	t.Parallel()
 	at := func(name string) string { return filepath.Join(corpus.Dir(), name) }

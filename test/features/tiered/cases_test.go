@@ -23,11 +23,12 @@ var (
 	firstTwo  = []int32{1, 2}
 )
 
-// aivenKey matches the key of an object below the prefix.
+// aivenKey matches the object keys of the topic "copy" in the layout of Aiven's tiered storage
+// plugin.
 var aivenKey = regexp.MustCompile(`/copy-[\w-]{22}/0/\d{20}-[\w-]{22}\.(log|indexes|rsm-manifest)$`)
 
-// copyAndRead: segments are copied and leave the disks of the leader and of the follower, and both
-// still serve them.
+// copyAndRead checks that segments are uploaded, and then deleted from the disks of the leader and
+// the follower. Both brokers must still serve their records.
 func copyAndRead(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "copy", firstTwo)
 	p.offload()
@@ -65,8 +66,8 @@ func offsetsAndTools(t *testing.T, c *cluster) {
 	}
 }
 
-// localRetentionByTime: an active segment that is overdue is rolled and copied, so nothing stays on
-// the disk.
+// localRetentionByTime checks that an active segment older than local.retention.ms is rolled and
+// uploaded, so that no record stays on the local disk.
 func localRetentionByTime(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "idle", firstTwo, "local.retention.bytes=-2", "local.retention.ms=1000")
 	p.fill(3)
@@ -84,8 +85,8 @@ func (p *topic) wantExpiredBelow(start int64) {
 	p.wantRecordsFrom(start)
 }
 
-// retentionBySize: remote and local bytes count together, and a segment goes only if
-// retention.bytes are left without it.
+// retentionBySize checks that retention.bytes applies to the sum of remote and local bytes. A
+// segment is deleted only if at least retention.bytes remain afterwards.
 func retentionBySize(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "sized", firstTwo)
 	p.offload()
@@ -93,7 +94,8 @@ func retentionBySize(t *testing.T, c *cluster) {
 	p.wantExpiredBelow(2 * perSegment)
 }
 
-// retentionByTime: a segment goes when its newest record is too old.
+// retentionByTime checks that a segment is deleted when its newest record is older than
+// retention.ms.
 func retentionByTime(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "aged", firstTwo)
 	p.began = p.began.Add(-48 * time.Hour)
@@ -137,7 +139,8 @@ func deleteRecords(t *testing.T, c *cluster) {
 	p.awaitObjects("only the first segment is deleted", func(first int64) bool { return first == perSegment })
 }
 
-// switchOff: the two steps of KIP-950, and the way back.
+// switchOff disables tiered storage in the two steps of KIP-950: it first stops the uploads, and
+// then deletes the remote segments. Finally it enables tiered storage again.
 func switchOff(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "off", firstTwo)
 	localStart := p.offload()
@@ -156,7 +159,8 @@ func switchOff(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(localStart)
 }
 
-// switchOnLater: the segments from before are copied too.
+// switchOnLater enables tiered storage on a topic that already has segments. Those segments must be
+// uploaded too.
 func switchOnLater(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "later", onlyFirst, "remote.storage.enable=false")
 	p.fill(someSegments)
@@ -183,7 +187,8 @@ func invalidSettings(t *testing.T, c *cluster) {
 	}
 }
 
-// deleteTopic: the objects go, and a new topic of the same name has nothing of the old one.
+// deleteTopic checks that deleting a topic removes its remote objects, and that a new topic with
+// the same name contains none of the old records.
 func deleteTopic(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "deleted", firstTwo)
 	p.offload()
@@ -195,8 +200,9 @@ func deleteTopic(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// readCommitted has an aborted transaction in one remote segment, one across several, and one whose
-// marker is local.
+// readCommitted checks that a read_committed consumer skips aborted transactions in remote
+// segments. One transaction lies within a segment, one spans several, and one has its abort marker
+// in the local log.
 func readCommitted(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "transactions", firstTwo)
 	producer := c.client(t, append(smallBatches(p.name), kgo.TransactionalID("tiered"))...)
@@ -236,8 +242,9 @@ func shareGroup(t *testing.T, c *cluster) {
 	kit.SameRecords(t, p.records, got)
 }
 
-// newReplica: a reassignment copies only the local part. The new replica then leads alone, with the
-// old epochs and producers.
+// newReplica reassigns a tiered partition to another broker, which must copy only the local
+// segments. As the only replica, it must still know the leader epochs and producers of the remote
+// records.
 func newReplica(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "reassigned", onlyFirst)
 	p.fill(2)

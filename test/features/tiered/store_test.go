@@ -20,14 +20,15 @@ import (
 	"gregor/test/kit/seaweed"
 )
 
-// store is the part of the bucket that one cluster uses, or a directory.
+// store is a cluster's remote store: either a prefix in an S3 bucket, or a local directory.
 type store struct {
 	s3     *seaweed.Server
 	prefix string // without a slash
 	dir    string // if there is no s3
 }
 
-// url returns the one setting that a broker needs, with env.
+// url returns the remote.log.storage.url setting for this store. Apart from it, a broker only needs
+// the environment variables from the env method.
 func (s store) url() string {
 	if s.s3 == nil {
 		return "remote.log.storage.url=file://" + s.dir
@@ -42,7 +43,8 @@ func (s store) env() []string {
 	return s.s3.Env()
 }
 
-// pluginSettings names the store as Apache Kafka with Aiven's plugin does.
+// pluginSettings returns the settings that configure this store for Apache Kafka with Aiven's
+// tiered storage plugin.
 func (s store) pluginSettings() []string {
 	return []string{
 		"remote.log.storage.system.enable=true",
@@ -91,7 +93,7 @@ const (
 type proxy struct {
 	endpoint string
 	mode     atomic.Int32
-	stopped  atomic.Int64 // requests that did not pass
+	stopped  atomic.Int64 // the number of requests that the proxy has blocked
 	resume   chan struct{}
 }
 

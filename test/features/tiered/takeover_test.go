@@ -15,8 +15,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestClaim: a cluster that is given the prefix of another one copies nothing until it has taken it
-// over, and deletes nothing of the other.
+// TestClaim configures a cluster with a remote store prefix that another cluster owns. It must
+// upload nothing until `gregor tiered claim` transfers the ownership. Even then, it must not delete
+// the former owner's objects.
 func TestClaim(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -42,8 +43,9 @@ func TestClaim(t *testing.T) {
 	}
 }
 
-// TestRestoreAfterADrill: what a drill has left must not pass for the restored topic when the old
-// cluster is really lost.
+// A cluster restores a topic read-only as a recovery drill. The original cluster then writes more
+// segments, and is really lost. The outdated topic from the drill must not count as restored: the
+// user has to delete it and restore it again.
 func TestRestoreAfterADrill(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -66,8 +68,9 @@ func TestRestoreAfterADrill(t *testing.T) {
 	old.in(c, 2*copiedEnd).wantRecordsFrom(0)
 }
 
-// TestDeletionsOfADrillNeverReachTheStore: they are harmless only while the cluster does not own
-// the prefix.
+// A cluster restores a topic read-only as a recovery drill, and then deletes records from it. That
+// is harmless only while the cluster does not own the remote store's prefix. So an attempt to take
+// ownership must be refused.
 func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -100,8 +103,10 @@ func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	old.in(c, copiedEnd).wantRecordsFrom(0)
 }
 
-// TestRecordedDeletionOfADrillsTopicPreventsATakeover uses a prefix without a claim, as Apache
-// Kafka leaves it.
+// A cluster restores a topic read-only from the remote store, as in a recovery drill, and then
+// deletes the topic. It must not be allowed to take ownership of the store's prefix afterwards. In
+// this test no object in the store names an owning cluster, as with a store written by Apache
+// Kafka.
 func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -113,7 +118,8 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	c := startSingle(t, s)
 	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
 
-	// A broker that cannot tell who the owner is records the deletion.
+	// Damage the object that names the store's owner. The broker then cannot tell whether its
+	// cluster owns the store, so it records the topic's deletion.
 	kit.Must(t, c.broker(1).Stop())
 	claim := putObject(t, filepath.Join(s.dir, owner.ClaimName), 0)
 	c.broker(1).Restart(t)
@@ -131,14 +137,17 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	c.tiered(t, 1, "claim --execute --own-topics", "has deleted topic events")
 }
 
-// TestOwnerReplacesItsDamagedClaim: the store cannot tell its topics from those of a drill, so the
-// user must.
+// The object that names the remote store's owning cluster is damaged. The store then cannot show
+// whether the cluster wrote its topics itself or only restored them for a recovery drill. So the
+// user must pass --own-topics to claim the store again.
 func TestOwnerReplacesItsDamagedClaim(t *testing.T) {
 	onlyOurs(t)
 	c := startSingle(t, store{dir: t.TempDir()})
 	p := c.newTopic(t, "events", onlyFirst)
 	p.offload()
-	kit.Must(t, c.broker(1).Stop()) // or a move of the token may overwrite the damage
+	// Stop the broker first. It regularly rewrites the ownership object, which would undo the
+	// damage.
+	kit.Must(t, c.broker(1).Stop())
 	putObject(t, filepath.Join(c.store.dir, owner.ClaimName), 0)
 	c.broker(1).Restart(t)
 

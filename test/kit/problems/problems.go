@@ -11,9 +11,11 @@ import (
 	"gregor/internal/base/health"
 )
 
-// Want fails the test unless look reports exactly these problems, sorted by kind and subject. Each
-// is given as "KIND SUBJECT", or as "KIND SUBJECT: TEXT" with a text that its detail must contain.
-// Problems that are still within their grace period are ignored.
+// Want calls a component's health check, and fails the test unless it reports exactly the expected
+// problems. Problems that are still within their grace period are ignored.
+//
+// List the expected problems sorted by kind and subject. Write each as "KIND SUBJECT", or as "KIND
+// SUBJECT: TEXT" if the problem's detail must contain TEXT.
 func Want(t testing.TB, look func(health.Report), want ...string) {
 	t.Helper()
 	patience := map[health.Kind]time.Duration{}

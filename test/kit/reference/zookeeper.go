@@ -19,7 +19,7 @@ type ZooKeeperOptions struct {
 	DataDir  string   // dataDir; empty: DIR/data
 	Port     int      // clientPort
 	Extra    []string // further key=value lines; a key given here replaces the default
-	Existing string   // a configuration file to run as it is; Dir is then only for the log
+	Existing string   // an existing config file to use unchanged; Dir then holds only the log
 
 	Properties []string // Java system properties, key=value
 	Heap       string   // the JVM heap size, such as 256m; defaults to $HEAP
@@ -54,8 +54,8 @@ func ZooKeeperDefaults(extra []string) []string {
 		})
 }
 
-// StartZooKeeper starts a standalone Apache ZooKeeper, and returns when its port answers. The
-// release is one that has ZooKeeper's jars: VersionZooKeeper.
+// StartZooKeeper starts a standalone Apache ZooKeeper, and returns when it serves requests. k must
+// be a Kafka release that includes ZooKeeper's jars, such as VersionZooKeeper.
 func (k *Kafka) StartZooKeeper(ctx context.Context, o ZooKeeperOptions) (*Node, error) {
 	file := o.Existing
 	if file == "" {
@@ -101,7 +101,8 @@ func (n *Node) serves(ctx context.Context) error {
 	}
 }
 
-// FourLetterWord asks a ZooKeeper server one of its four-letter words.
+// FourLetterWord sends a four-letter command, such as "ruok", to a ZooKeeper server, and returns
+// the response.
 func FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -146,9 +147,9 @@ type Ensemble struct {
 	Nodes   []*Node // Nodes[0] is server 1; a killed one stays here until Restart replaces it
 }
 
-// StartEnsemble starts an ensemble of n servers with client ports Port, Port+1, ...; it takes the
-// 2n ports after these for replication and election. It returns when every server answers as a
-// member of the quorum.
+// StartEnsemble starts n ZooKeeper servers, and returns when all have joined the quorum. It uses 3n
+// consecutive ports, starting at o.Port. The first n are the client ports, and the rest are for
+// replication and elections.
 func (k *Kafka) StartEnsemble(ctx context.Context, n int, o ZooKeeperOptions) (*Ensemble, error) {
 	lines := []string{"initLimit=40", "syncLimit=20"}
 	for i := range n {

@@ -67,7 +67,7 @@ const (
 	WatchPersistentRecur int32 = 1
 )
 
-// Xids that stand for a kind of message.
+// These reserved xids (request ids) identify special kinds of message.
 const (
 	XidEvent      int32 = -1
 	XidPing       int32 = -2
@@ -75,13 +75,13 @@ const (
 	XidSetWatches int32 = -8
 )
 
-// ACL is one entry of a node's list.
+// ACL is one entry in a znode's access control list.
 type ACL struct {
 	Perms      int32
 	Scheme, ID string
 }
 
-// Perms is every permission. Open lets everybody do everything.
+// These are the permission bits of a ZooKeeper ACL. PermAll combines all of them.
 const (
 	PermRead, PermWrite, PermCreate, PermDelete, PermAdmin int32 = 1, 2, 4, 8, 16
 	PermAll                                                int32 = 31
@@ -100,7 +100,7 @@ func request(op int32, body []byte, format string, args ...any) Request {
 	return Request{op, body, opNames[op] + " " + fmt.Sprintf(format, args...)}
 }
 
-// Builder appends jute's encoding.
+// Builder builds a message in jute, ZooKeeper's binary encoding.
 type Builder []byte
 
 func (b *Builder) Int(v int32) *Builder  { *b = binary.BigEndian.AppendUint32(*b, uint32(v)); return b }
@@ -160,7 +160,7 @@ func Read(op int32, path string, watch bool) Request {
 	return request(op, *new(Builder).Str(path).Bool(watch), "%q watch=%v", path, watch)
 }
 
-// Named is an operation that takes a path and nothing else: getACL, sync, getEphemerals,
+// Named builds a request whose only argument is a path: getACL, sync, getEphemerals or
 // getAllChildrenNumber.
 func Named(op int32, path string) Request {
 	return request(op, *new(Builder).Str(path), "%q", path)
@@ -175,8 +175,8 @@ func Check(path string, version int32) Request {
 	return request(OpCheck, *new(Builder).Str(path).Int(version), "%q version=%d", path, version)
 }
 
-// Numbered is an operation that takes a path and a number: checkWatches, removeWatches (a type),
-// addWatch (a mode).
+// Numbered builds a request that consists of a path and a number. The number is the watcher type
+// for checkWatches and removeWatches, and the mode for addWatch.
 func Numbered(op int32, path string, n int32) Request {
 	return request(op, *new(Builder).Str(path).Int(n), "%q %d", path, n)
 }

@@ -6,7 +6,8 @@ import (
 	"gregor/internal/coordinator/sharestate"
 )
 
-// groupQuestions has the APIs of consumer, share and streams groups.
+// groupQuestions returns the authorization test cases for the APIs of consumer, share and streams
+// groups.
 func groupQuestions(s *script) []question {
 	const g = "pm-new"
 	id, t := s.idOf("pm-t"), []string{"pm-t"}

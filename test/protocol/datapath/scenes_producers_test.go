@@ -27,7 +27,8 @@ func (s *script) newProducer(txn string) producer {
 		req.TransactionalID = &txn
 	}
 	var r *kmsg.InitProducerIDResponse
-	kit.Until(s.t, "there is a producer id", func() bool { // while a transaction ends there is none
+	// Retry, because InitProducerId fails while an earlier transaction is still being completed.
+	kit.Until(s.t, "there is a producer id", func() bool {
 		r = s.Ask(4, req).(*kmsg.InitProducerIDResponse)
 		return r.ErrorCode == 0
 	})
@@ -35,7 +36,7 @@ func (s *script) newProducer(txn string) producer {
 	return producer{r.ProducerID, r.ProducerEpoch, req.TransactionalID}
 }
 
-// batch is n records of the producer from a sequence number on.
+// batch returns a batch of n records from this producer, with the given base sequence.
 func (p producer) batch(n int, sequence int32) record.Batch {
 	return records(n, record.BuilderOptions{
 		Transactional: p.txn != nil, Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: sequence},
@@ -54,7 +55,8 @@ func (s *script) produceBy(v int16, p producer, topic string, b record.Batch) st
 	return s.produceAs(v, req)
 }
 
-// idempotence repeats, skips and fences batches.
+// idempotence sends an idempotent producer's batches with duplicate sequence numbers, with gaps,
+// and with stale epochs.
 func idempotence(s *script) {
 	s.everyPlay(produceFrom, produceTo, func(v int16) {
 		topic := s.topic(fmt.Sprint("t.", v), 1)
@@ -99,7 +101,8 @@ func (s *script) addToTxn(p producer, topic string) {
 	})
 }
 
-// endTxn ends a transaction and waits until its marker is in the log, which ends at end then.
+// endTxn commits or aborts a transaction, and waits until its marker is written. The end argument
+// is the expected log end offset after the marker.
 func (s *script) endTxn(p producer, commit bool, topic string, end int64) {
 	s.t.Helper()
 	req := kmsg.NewPtrEndTxnRequest()
@@ -117,7 +120,8 @@ func (s *script) endTxn(p producer, commit bool, topic string, end int64) {
 	})
 }
 
-// isolation reads beside transactions that are open, aborted and committed.
+// isolation sends Fetch and ListOffsets at both isolation levels to a partition with open, aborted
+// and committed transactions.
 func isolation(s *script) {
 	topic := s.topic("t", 1)
 	look := func(when string) {

@@ -23,7 +23,8 @@ import (
 var kafka = flag.String("kafka", "",
 	"address of an Apache Kafka 4.4.0 broker with the settings of epochSettings; rewrites testdata with its answers")
 
-// epochSettings make assignments follow at once, so that the answers do not depend on the time.
+// epochSettings are broker settings that make the coordinator compute assignments without delay, so
+// that responses do not depend on timing.
 var epochSettings = []string{
 	"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 	"group.consumer.assignment.interval.ms=0", "group.share.assignment.interval.ms=0", "group.streams.assignment.interval.ms=0",
@@ -55,9 +56,11 @@ func TestRecordedAnswers(t *testing.T) {
 	playRecorded(t, kit.Start(t, kit.Options{Ours: true, Extra: epochSettings}).Addr, 1)
 }
 
-// TestRecordings checks that testdata is what Apache Kafka answers. On a busy machine Kafka
-// sometimes answers otherwise: it finishes work in the background, and no request shows when. So it
-// may play a scene again, and only the soak runs it. A wrong recording differs each time.
+// TestRecordings checks that the responses recorded in testdata match a real Apache Kafka.
+//
+// On a busy machine, Kafka sometimes responds differently, because it does background work that the
+// test cannot wait for. So each scenario gets three attempts, and only the soak test runs this
+// check. A wrong recording fails all three.
 func TestRecordings(t *testing.T) {
 	kit.SoakOnly(t)
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -68,8 +71,8 @@ func TestRecordings(t *testing.T) {
 
 func playRecorded(t *testing.T, addr string, tries int) {
 	admin := kadm.NewClient(kit.Client(t, addr))
-	// Kafka's coordinator hears of a topic later than its broker. This one is there before the
-	// coordinator is loaded.
+	// In Apache Kafka, the group coordinator learns of a new topic later than the rest of the
+	// broker. Avoid that race by creating the topic before the coordinator is loaded.
 	kit.Retry(t, func() error {
 		if _, err := admin.CreateTopic(kit.Context(t), 4, 1, nil, "group-scenes"); !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
@@ -106,10 +109,10 @@ func playRecorded(t *testing.T, addr string, tries int) {
 	}
 }
 
-// zeroField matches the fields that a recording leaves out, to be readable.
+// zeroField matches JSON fields with zero values. Recorded responses omit them for readability.
 var zeroField = regexp.MustCompile(`"\w+":(null|false|0|\[0(,0){15}\]|\{"LeaderID":0,"LeaderEpoch":0\}),?`)
 
-// quietly asks without writing down.
+// quietly sends a request and returns the response, without adding either to the transcript.
 func quietly[R kmsg.Response](s *script, version int16, req kmsg.Request) R {
 	return s.as("quiet").send(version, req).reply().(R)
 }
@@ -125,7 +128,8 @@ func (s *script) until(what string, done func() bool) {
 	})
 }
 
-// ownTopic replaces the topic that all scenes share.
+// ownTopic creates a topic for this scenario alone, and uses it instead of the topic that all
+// scenarios share.
 func (s *script) ownTopic(partitions int) {
 	s.topic = s.group + "-t"
 	kit.CreateTopic(s.t, s.addr, s.topic, partitions)
@@ -134,16 +138,18 @@ func (s *script) ownTopic(partitions int) {
 	s.settle()
 }
 
-// otherTopic makes a topic of one partition beside the scene's own.
+// otherTopic creates an additional topic with one partition for the scenario.
 func (s *script) otherTopic(name string, config ...string) {
 	kit.CreateTopic(s.t, s.addr, name, 1, config...)
 	prepare(s.t, s, name)
 	s.settle()
 }
 
-// settle waits until all parts of the broker know what its Metadata answers show now. Kafka gives
-// each change to its metadata cache first, then to partitions, settings and coordinators. When the
-// cache has a later change, they all have the earlier ones.
+// settle waits until all components of the broker have applied the metadata changes made so far.
+//
+// Kafka applies each change to its metadata cache first, and then to partitions, settings and
+// coordinators. So settle creates one more topic. Once that topic appears in Metadata responses,
+// all earlier changes have been applied everywhere.
 func (s *script) settle() {
 	s.settled++
 	prepare(s.t, s, fmt.Sprintf("later-%d-%s", s.settled, s.group))
@@ -157,7 +163,8 @@ func (s *script) setting(pair string) *kmsg.IncrementalAlterConfigsRequest {
 	}}}
 }
 
-// configure changes settings of the group. The broker has them after the next ownTopic.
+// configure changes settings of the group. It does not wait for the broker to apply them; the next
+// call of ownTopic does.
 func (s *script) configure(pairs ...string) {
 	for _, pair := range pairs {
 		if r := quietly[*kmsg.IncrementalAlterConfigsResponse](s, 1, s.setting(pair)).Resources[0]; r.ErrorCode != 0 {

@@ -1,6 +1,6 @@
-// Package groups asks our broker and Apache Kafka the same questions about consumer groups, request
-// by request in every version, and compares what they answer. For consumer, share and streams
-// groups Kafka's answers are in testdata. To record them again:
+// Package groups sends the same group requests to gregor and to Apache Kafka, in every API version,
+// and compares the responses. For consumer, share and streams groups, Kafka's responses are
+// recorded in testdata. To record them again:
 //
 //	go test ./test/protocol/groups -run RecordedAnswers -kafka ADDRESS
 package groups
@@ -19,7 +19,9 @@ import (
 	"gregor/test/kit"
 )
 
-// Brokers that run already. Without them make interop starts both; else the comparison is skipped.
+// referenceEnv and oursEnv name the environment variables with the addresses of a running Apache
+// Kafka broker and a running gregor broker. If they are not set, `make interop` starts the brokers,
+// and other test runs skip the comparison.
 const (
 	referenceEnv = "KAFKA_REFERENCE_BOOTSTRAP"
 	oursEnv      = "GREGOR_BOOTSTRAP"
@@ -35,7 +37,9 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	case reference != "":
 	case os.Getenv("GREGOR_INTEROP") != "":
 		reference = kit.Start(t, kit.Options{Apache: true, Extra: []string{"offsets.topic.num.partitions=1"}}).Addr
-		admin := kadm.NewClient(kit.Client(t, reference)) // its coordinator comes to life with the first question
+		// Apache Kafka initializes its group coordinator on the first request, so retry until the
+		// coordinator answers.
+		admin := kadm.NewClient(kit.Client(t, reference))
 		kit.Retry(t, func() error {
 			_, err := admin.FetchOffsets(kit.Context(t), "first")
 			return err
@@ -51,11 +55,11 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	run := fmt.Sprint(time.Now().UnixNano())
 	for _, sc := range append(scenes(), slowScenes()...) {
 		t.Run(sc.name, func(t *testing.T) {
-			t.Parallel() // most of a scene is waiting for what does not come
+			t.Parallel() // a scenario mostly waits to confirm that no response arrives
 			theirs, mine := performBoth(t, reference, ours, sc, run, quick)
 			if theirs != mine && strings.HasPrefix(sc.name, "random ") {
-				// A real difference comes again. One that a stalled machine made, whose late reply
-				// was taken for none, does not come with ten times the time.
+				// On a stalled machine, a late response can be mistaken for a missing one. So retry
+				// with timeouts that are ten times as long. A real difference shows up again.
 				theirs, mine = performBoth(t, reference, ours, sc, run+"again", slow)
 			}
 			compare(t, theirs, mine)
@@ -63,8 +67,8 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	}
 }
 
-// TestScenesPlay plays the scenes against our broker alone, so that they are tried where there is
-// no reference.
+// TestScenesPlay runs the scenarios against gregor alone, so that they are exercised even when no
+// Apache Kafka is available for comparison.
 func TestScenesPlay(t *testing.T) {
 	addr := kit.Start(t, kit.Options{Ours: true}).Addr
 	for _, sc := range scenes() {

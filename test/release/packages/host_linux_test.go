@@ -14,7 +14,7 @@ import (
 
 const platform = "-linux-" + runtime.GOARCH
 
-// scratch has what several tests use.
+// scratch is a temporary directory for files that several tests share.
 var scratch string
 
 func TestMain(m *testing.M) {
@@ -64,8 +64,9 @@ func host(t *testing.T, dir, script string, args ...string) string {
 	return out
 }
 
-// shared runs a script in scratch for the first test that asks, and returns a path there. $1 is the
-// repository, $2 a cache.
+// shared returns a function that builds a fixture shared by all tests. The first call runs the
+// script in the scratch directory, and every call returns the given path within that directory. The
+// script gets the repository root as $1 and a cache directory as $2.
 func shared(path, script string) func(*testing.T) string {
 	run := sync.OnceValue(func() error {
 		cache, err := os.UserCacheDir()
@@ -89,7 +90,8 @@ var debian = shared("debian.tar", `root=$2/debian-bookworm.tar
 	fi
 	ln -s "$root" debian.tar`)
 
-// kubernetesValidate has the schemas of Kubernetes, and a reader of YAML.
+// kubernetesValidate installs the Python tool kubernetes-validate, which provides the Kubernetes
+// schemas and a YAML parser.
 var kubernetesValidate = shared("python/bin", `dir=$2/kubernetes-validate-1.37.0
 	if [ ! -x "$dir/bin/kubernetes-validate" ]; then
 		python3 -m venv "$dir"

@@ -16,14 +16,16 @@ import (
 	"gregor/test/kit"
 )
 
-// patience is for whole scripts, such as the tutorial.
+// patience is the timeout for a whole script, such as the tutorial.
 const patience = 3 * kit.Patience
 
-// The main thread never ends, so it must not become that of a machine.
+// Each simulated machine moves one OS thread into new namespaces, which last until that thread
+// exits. The main thread never exits, so lock it here to keep machines from using it.
 func init() { runtime.LockOSThread() }
 
-// machine is a root directory with mounts, a network and a host name of its own. These belong to
-// one thread, which starts all its processes. So the test itself sees no mounts.
+// machine is a lightweight container: a root directory with its own mount, network and host name
+// namespaces. One OS thread enters these namespaces and starts all of the machine's processes, so
+// the rest of the test does not see the mounts.
 type machine struct {
 	t        *testing.T
 	root     string
@@ -68,7 +70,8 @@ func (m *machine) do(call func() error) {
 	check(m.t, <-done)
 }
 
-// setUp runs the host's programs in the machine's namespaces. $1 is its root.
+// setUp runs a shell script in the machine's namespaces, using the host's programs. The script gets
+// the machine's root directory as $1.
 func (m *machine) setUp(script string) {
 	m.t.Helper()
 	m.do(func() error {
@@ -94,13 +97,13 @@ func connect(machines []*machine, names []string) {
 	}
 }
 
-// write makes a file appear at once. Another process writes it: a script that this one has open
-// could not be run.
+// write creates an executable file atomically. It uses a child process, because a script cannot be
+// executed while the test process has it open for writing (ETXTBSY).
 func (m *machine) write(name, text string) {
 	host(m.t, "", `mkdir -p "${1%/*}"; printf %s "$2" >"$1.new"; chmod 755 "$1.new"; mv "$1.new" "$1"`, m.root+name, text)
 }
 
-// as is the same machine for another user.
+// as returns a copy of m that runs commands as the given user.
 func (m *machine) as(user string) *machine {
 	other := *m
 	_, err := fmt.Sscan(m.sh("id -u "+user+"; id -g "+user), &other.uid, &other.gid)
@@ -163,7 +166,9 @@ func (p *process) await(pattern string) *process {
 	return p
 }
 
-// produce and consume take the address of a broker, and more options after it.
+// produce creates the topic "t" if necessary, and writes one record with the console producer. Here
+// and in consume, the broker argument is an address, optionally followed by more command-line
+// options.
 func (m *machine) produce(broker, record string) {
 	m.t.Helper()
 	m.sh(fmt.Sprintf(`kafka-topics.sh --create --if-not-exists --topic t --bootstrap-server %s

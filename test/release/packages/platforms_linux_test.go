@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Older versions of Wine cannot run programs of current Go, so the tests have their own, in a root
-// directory of Debian 13.
+// debianWithWine builds a Debian 13 root file system that includes Wine. The host's Wine may be too
+// old to run programs built with the current Go.
 var debianWithWine = shared("wine.tar", `root=$2/debian-trixie-wine.tar
 	if [ ! -f "$root" ]; then
 		mkdir -p "$2"
@@ -27,7 +27,7 @@ func beginPlatform(t *testing.T) {
 	}
 }
 
-// The archive for arm64 plays the tutorial under qemu.
+// The test runs `gregor tutorial` from the arm64 archive under qemu.
 func TestPlatformARM64(t *testing.T) {
 	beginPlatform(t)
 	dir := t.TempDir()

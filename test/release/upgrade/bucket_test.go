@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// archive is a topic whose records are only in a bucket. A release has claimed that bucket, and has
-// saved its backup there.
+// archive is a test cluster with a topic whose records exist only in the remote store. The cluster
+// starts on an old release, which takes ownership of the bucket and saves a metadata backup there.
 type archive struct {
 	*site
 	bucket  string
@@ -38,8 +38,8 @@ func startArchive(t *testing.T, start func(extra ...string) *site) *archive {
 	return a
 }
 
-// extend writes a record, waits until it has left the disk, and reads all. So the leader must own
-// the bucket.
+// extend writes a record, waits until it exists only in the remote store, and reads all records
+// back. This proves that the leader is allowed to upload to the bucket.
 func (a *archive) extend(when string) {
 	a.t.Helper()
 	a.t.Log("writing a record:", when)
@@ -52,8 +52,8 @@ func (a *archive) extend(when string) {
 	kit.SameRecords(a.t, a.records, kit.ReadPartition(a.t, a.nodes[0].Addr, archiveTopic, 0, -1))
 }
 
-// saveBackup commits the end of the topic for a group, and waits until each broker has saved a
-// backup since.
+// saveBackup commits the topic's end offset for a group. Then it waits until each broker has saved
+// a newer metadata backup to the bucket.
 func (a *archive) saveBackup() {
 	admin := kadm.NewClient(a.connect())
 	defer admin.Close()
@@ -76,8 +76,8 @@ func (a *archive) saveBackup() {
 	})
 }
 
-// restoreWith gives up the node, and restores the topic and its group on an empty one. That runs a
-// version, and so does the tool.
+// restoreWith kills the node and starts an empty one. It then restores the topic and the group's
+// offsets from the bucket. Both the new node and the restore tool run the given binary.
 func (a *archive) restoreWith(binary string) {
 	a.nodes[0].Kill()
 	a.site = startNode(a.t, release{binary: binary}, tieringSettings(a.bucket)...)
@@ -90,8 +90,9 @@ func (a *archive) restoreWith(binary string) {
 	a.extend("after a restore")
 }
 
-// TestBucketOfAReleaseIsRestored restores from a bucket that only a release has written to, and
-// then has that release restore from it.
+// TestBucketOfAReleaseIsRestored checks restores across versions. First the current version
+// restores from a bucket that an old release wrote. It then writes to the bucket, and the old
+// release must be able to restore from it.
 func TestBucketOfAReleaseIsRestored(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
@@ -101,8 +102,8 @@ func TestBucketOfAReleaseIsRestored(t *testing.T) {
 	})
 }
 
-// TestOneNodeKeepsItsBucket changes the version in place. Each version must go on copying, without
-// a step of the operator.
+// TestOneNodeKeepsItsBucket upgrades and downgrades a single node in place. Each version must
+// continue to upload segments without any action by the operator.
 func TestOneNodeKeepsItsBucket(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
@@ -119,8 +120,8 @@ func TestOneNodeKeepsItsBucket(t *testing.T) {
 	})
 }
 
-// TestRollingUpgradeKeepsTheBucket lets each node copy right after its upgrade and its rollback,
-// beside nodes of the other version.
+// TestRollingUpgradeKeepsTheBucket does a rolling upgrade and a rolling rollback. Right after its
+// restart, each node must be able to upload segments, even while other nodes run the other version.
 func TestRollingUpgradeKeepsTheBucket(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestOldRecordsMoveToTieredStorage turns tiered storage on for the topics of a release, and has
-// all their records served from the store. Then the operator goes back to that release by mistake,
-// which must cost no remote record.
+// TestOldRecordsMoveToTieredStorage upgrades from a release without tiered storage, and enables
+// tiering on the existing topics. All their records must then be served from the remote store. A
+// mistaken rollback to the old release must not lose any remote record.
 func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
@@ -47,7 +47,8 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 // moveToStore turns tiered storage on for the topics that allow it, and waits until their records
 // have left the disk.
 func (d *data) moveToStore() {
-	d.carryOn() // an open transaction would keep its segment from being copied
+	// Finish the open transactions, which would keep their segments from being uploaded.
+	d.carryOn()
 	for _, topic := range []string{"plain", "stamped", "transactions"} {
 		d.tool("configs", "--alter --topic "+topic+" --add-config remote.storage.enable=true")
 		d.seen = append(d.seen, "config "+topic+" remote.storage.enable=true DYNAMIC_TOPIC_CONFIG")
@@ -56,8 +57,8 @@ func (d *data) moveToStore() {
 	slices.Sort(d.seen)
 }
 
-// TestRemoteRecordsOfAReleaseAreServed reads what a release has copied to the store, and then goes
-// back to that release.
+// TestRemoteRecordsOfAReleaseAreServed lets an old release upload records to the remote store. They
+// must be readable after an upgrade, and again after a rollback.
 func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		d := fill(startNode(t, old))
@@ -74,9 +75,11 @@ func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 	})
 }
 
-// TestRollbackCostsNoRemoteRecords lets a release lead a tiered partition by mistake. It says that
-// the log starts with its local records. A follower of this version must not believe that, nor one
-// of that release when it is upgraded again.
+// TestRollbackCostsNoRemoteRecords rolls the leader of a tiered partition back to an old release
+// without tiered storage. That leader reports its first local offset as the log start offset. The
+// remote records must survive:
+//   - A follower that runs the current version must not adopt that start offset.
+//   - A follower that runs the old release must correct its start offset when it is upgraded again.
 func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
@@ -86,7 +89,8 @@ func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 		for _, n := range s.nodes {
 			n.Set(tiering...)
 		}
-		s.nodes[1].Set("log.local.retention.bytes=-2") // so its local part begins below the leader's
+		// This follower keeps its local segments, so its local log starts before the leader's.
+		s.nodes[1].Set("log.local.retention.bytes=-2")
 		s.start(current)
 		s.tool("topics", "--create --topic events --replica-assignment 1:2:3 --config remote.storage.enable=true")
 		producer := s.connect(kgo.DefaultProduceTopic("events"))
@@ -100,7 +104,9 @@ func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 		s.replace(s.nodes[1], old.binary)
 		s.elect("events", 1, 2, 3)
 		s.awaitStart("events", "1")
-		kit.Produce(t, producer, kgo.StringRecord("local")) // the followers get the start with it
+		// When the followers fetch this record, they also receive the leader's wrong log start
+		// offset.
+		kit.Produce(t, producer, kgo.StringRecord("local"))
 		s.replace(s.nodes[1], current)
 		s.replace(s.nodes[0], current)
 
@@ -114,8 +120,9 @@ func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 	})
 }
 
-// TestReplicaOfAReleaseLearnsOfTheRemoteRecords moves the only replica of a tiered partition
-// between two brokers that were rolled back.
+// TestReplicaOfAReleaseLearnsOfTheRemoteRecords rolls two brokers back to a release without tiered
+// storage, and moves the only replica of a tiered partition from one to the other. After an
+// upgrade, the new replica must find the records in the remote store.
 func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
 	kit.SoakOnly(t)
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
@@ -162,7 +169,7 @@ func (s *site) elect(topic string, replicas ...int32) {
 	})
 }
 
-// tieringSettings move all records to the store at once.
+// tieringSettings returns broker settings that move all records to the remote store without delay.
 func tieringSettings(bucket string) []string {
 	return []string{"remote.log.storage.url=" + bucket, "log.local.retention.bytes=0", "log.retention.check.interval.ms=100",
 		"remote.log.manager.task.interval.ms=100", "rlmm.config.remote.log.metadata.topic.num.partitions=1"}

@@ -41,9 +41,9 @@ func oneNode(t *testing.T, old release) {
 	}
 }
 
-// rollBackLate starts the old version on a stopped node after the features were raised, and leaves
-// the node stopped. A version of the old format must refuse to start. Any other must serve the
-// data.
+// rollBackLate starts the old release on a stopped node after the feature levels have been raised.
+// A release that knows only the old metadata format must refuse to start. Any other release must
+// serve the data. The node is stopped again afterwards.
 func (d *data) rollBackLate(n *kit.Server) {
 	d.t.Helper()
 	err := n.RestartAs(d.t, d.old.binary)
@@ -59,8 +59,9 @@ func (d *data) rollBackLate(n *kit.Server) {
 	}
 }
 
-// onClusters runs a test for each release on a filled cluster with controllers, and on one with
-// ZooKeeper. The gate runs only the pairs of release and cluster that it names.
+// onClusters runs a test twice for each old release: on a KRaft cluster and on a ZooKeeper cluster,
+// both filled with data. The gate argument lists the combinations that always run, as
+// "<release>/controllers" or "<release>/zookeeper". The others run only in the soak test.
 func onClusters(t *testing.T, gate []string, test func(t *testing.T, d *data, current string)) {
 	fromReleases(t, func(t *testing.T, old release) {
 		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
@@ -85,7 +86,8 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			for i, n := range d.nodes {
 				d.replace(n, binary)
-				// The node leads again, so that each version follows the other.
+				// Give the restarted node its leaderships back, so that each version has to
+				// replicate from the other.
 				d.tool("leader-election", "--election-type preferred --all-topic-partitions")
 				l.awaitProgress()
 				d.verify(fmt.Sprintf("%s of node %d", step, i+1))

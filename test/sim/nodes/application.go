@@ -23,7 +23,8 @@ const (
 	transactionalID  = "application-1"
 )
 
-// coordinatorTopics have one partition each in a world with an application.
+// coordinatorTopics are the internal topics of the coordinators. In simulations that run
+// transactions, each has one partition.
 var coordinatorTopics = []string{"__consumer_offsets", "__transaction_state"}
 
 // outcome is what the application knows about the end of a transaction.
@@ -40,7 +41,7 @@ const (
 // any error the application reinitializes, which aborts the open transaction.
 type application struct {
 	world   *world
-	topic   *topic // the output topic, which the ledger does not track
+	topic   *topic // the output topic; it is checked separately from other topics
 	client  *groupClient
 	commits atomic.Int64
 	lastErr atomic.Pointer[error]
@@ -54,7 +55,8 @@ type application struct {
 	outcomes    []outcome        // by the number of the transaction
 }
 
-// applicationSettings give the topics of the coordinators a replica on each broker.
+// applicationSettings returns settings that replicate __consumer_offsets and __transaction_state to
+// every broker.
 func (w *world) applicationSettings() map[string]string {
 	replicas := strconv.Itoa(len(w.brokers()))
 	return map[string]string{
@@ -98,7 +100,9 @@ func (a *application) run(ctx context.Context) {
 			a.world.logf("the application begins anew: %v", err)
 			a.lastErr.Store(&err)
 			a.producer = nil
-			clear(a.client.coordinators) // as in Kafka, a coordinator that is cut off does not know that it has a successor
+			// Look the coordinators up again. As in Kafka, a coordinator that is cut off from the
+			// cluster does not know that it has been replaced.
+			clear(a.client.coordinators)
 		}
 	}
 }

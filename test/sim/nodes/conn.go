@@ -232,7 +232,8 @@ func newAlarm() alarm {
 	return alarm{timer: timer}
 }
 
-// wait releases mu until the time has come, or for ever if it is zero.
+// wait unlocks mu, blocks until the deadline, and locks mu again. With a zero deadline, it blocks
+// until another goroutine sets a deadline and that one passes.
 func (a *alarm) wait(mu *sync.Mutex, until time.Time) {
 	a.waiting = true
 	a.due = time.Time{}
@@ -247,7 +248,7 @@ func (a *alarm) wait(mu *sync.Mutex, until time.Time) {
 
 func (a *alarm) ring() { a.ringAt(time.Now()) }
 
-// ringAt ends a wait at t, unless it ends earlier.
+// ringAt moves the deadline of the waiting goroutine to t, unless its deadline is already earlier.
 func (a *alarm) ringAt(t time.Time) {
 	if a.waiting && (a.due.IsZero() || t.Before(a.due)) {
 		a.due = t

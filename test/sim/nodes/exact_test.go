@@ -15,16 +15,20 @@ var exact = flag.Bool("nodes.exact", false,
 // runtimeChange replaces a text in a file of Go's standard library.
 type runtimeChange struct {
 	file     string // below GOROOT/src
-	old, new string // old is replaced wherever it is
+	old, new string // a text, and the replacement for all of its occurrences
 }
 
-// runtimeChanges take out of Go's runtime what makes two runs of a seed differ. The program under
-// test stays as it is, and each order that the changed runtime chooses is one that the real one
-// could choose too.
+// runtimeChanges are patches that make Go's runtime deterministic, so that two runs of a seed are
+// identical. The program under test is not changed. The patched runtime only chooses orders of
+// execution that the standard runtime could choose too.
 var runtimeChanges = []runtimeChange{
-	// Among the ready cases of a select, among timers of the same instant, and in math/rand/v2, the
-	// choice comes from one sequence that begins anew with each bubble. The simulated time is mixed
-	// in, so that it differs between worlds.
+	// This patch makes three random choices deterministic:
+	//   - which ready case a select statement takes
+	//   - the order of timers that fire at the same instant
+	//   - the numbers from math/rand/v2
+	//
+	// All of them draw from one sequence, which restarts with each synctest bubble. The simulated
+	// time is mixed in, so that the sequence differs between seeds.
 	{"runtime/synctest.go", "func synctestRun(f func()) {", `
 var bubbleDraws uint64
 
@@ -50,8 +54,9 @@ func synctestRun(f func()) {
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(bubbleRand())"},
 	{"math/rand/v2/rand.go", "//go:linkname runtime_rand runtime.rand", "//go:linkname runtime_rand runtime.bubbleRand"},
 
-	// The order of a map depends only on the simulated time. It takes nothing from the sequence,
-	// because some maps are made once in a process, and so only in its first world.
+	// This patch derives the iteration order of maps from the simulated time alone. It must not
+	// draw from the simulation's random sequence: some maps are created only once per process, so
+	// the first simulation in a process would draw more numbers than later ones.
 	{"runtime/rand.go", "func rand() uint64 {", `func rand() uint64 {
 	if bubble := getg().bubble; bubble != nil {
 		return scramble(uint64(bubble.now))
@@ -59,10 +64,12 @@ func synctestRun(f func()) {
 	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(scramble(uint64(i + 1)))"},
 	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = scramble(uint64(i + 1))"},
 
-	// Addresses differ between runs, so all keys that hold one get the same hash. The order of such
-	// a map then depends only on what was added and removed. The program could not avoid these
-	// maps: a context keeps its children in one. Equal hashes cannot be split over two tables, so a
-	// table may grow larger.
+	// These patches make the iteration order deterministic for maps whose keys contain pointers.
+	// Such maps cannot be avoided: a context keeps its children in one.
+	//
+	// Addresses differ between runs, so all such keys get the same hash. The order then depends
+	// only on the sequence of insertions and deletions. A hash table cannot be split if all its
+	// hashes are equal, so the maximum table size is raised too.
 	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/runtime_fast32.go", "typ.Hasher(", "hashKey(typ, "},
@@ -99,8 +106,8 @@ func holdsAddress(t *abi.Type) bool {
 		fatal("a map has more addresses as keys than the runtime of -nodes.exact allows")
 	}`},
 
-	// A select goes through its channels in the order of their addresses, and so starts their
-	// timers. Their age takes that place.
+	// A select statement visits its channels, and starts their timers, in address order. Addresses
+	// differ between runs, so this patch uses the channels' creation order instead.
 	{"runtime/chan.go", "type hchan struct {", `var channelCount atomic.Uintptr
 
 type hchan struct {`},
@@ -108,15 +115,15 @@ type hchan struct {`},
 	{"runtime/chan.go", "c.dataqsiz = uint(size)", "c.dataqsiz, c.number = uint(size), channelCount.Add(1)"},
 	{"runtime/select.go", "return uintptr(unsafe.Pointer(c))", "return c.number"},
 
-	// A mutex changes its order when a goroutine has waited for a millisecond. That must be
-	// simulated time.
+	// A sync.Mutex enters starvation mode when a goroutine has waited for a millisecond. This patch
+	// measures that wait in simulated time.
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", `func internal_sync_nanotime() int64 {
 	if bubble := getg().bubble; bubble != nil {
 		return bubble.now
 	}`},
 
-	// A goroutine outside the world, such as the one that runs finalizers, does not push aside the
-	// one that would run next.
+	// A goroutine outside the simulation, such as the finalizer goroutine, must not displace the
+	// goroutine that is scheduled to run next.
 	{"runtime/proc.go", "if !haveSysmon && next {", "if gp.bubble == nil {"},
 
 	// A goroutine runs until it blocks, however slow the machine is. Only after many seconds is it
@@ -158,9 +165,9 @@ func changedRuntime(t *testing.T) map[string]string {
 
 var runtimeIsExact = flag.Bool("nodes.runtime-is-exact", false, "set by -nodes.exact for the program that it has built")
 
-// TestSameSeedSameHistory simulates worlds twice. On the changed runtime, each line of the history
-// must be the same. On the usual one, the operator must at least build the same cluster and make
-// the same first mistake.
+// TestSameSeedSameHistory runs each seed twice. With the deterministic runtime of -nodes.exact,
+// both runs must log exactly the same lines. With the standard runtime, they must at least build
+// the same cluster and simulate the same first mistake.
 func TestSameSeedSameHistory(t *testing.T) {
 	if ranRebuilt(t) {
 		return

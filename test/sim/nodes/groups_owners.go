@@ -17,11 +17,15 @@ type owners struct {
 	claims map[*member]claim
 }
 
-// claim records the tasks that a member owns, and until when that ownership is certain. A
-// coordinator removes no member within a session timeout of its heartbeat, a new coordinator
-// restarts that timeout, and the rebalance timeout is longer. But as in Kafka, a coordinator that
-// was deposed without knowing it still answers heartbeats. So a response from a disturbed broker
-// does not extend a claim.
+// claim records the tasks that a group member owns, and until when that ownership is certain.
+//
+// Ownership is certain for one session timeout after a heartbeat, because the member cannot be
+// removed earlier: a new coordinator restarts the session timeout, and the rebalance timeout is
+// longer.
+//
+// There is one exception. As in Kafka, a coordinator that has been replaced answers heartbeats
+// until it notices. So a response does not extend a claim if the simulation has disrupted the
+// broker that sent it.
 type claim struct {
 	tasks []task // sorted
 	until time.Time
@@ -90,8 +94,8 @@ func (o *owners) claimOf(m *member) claim {
 	return o.claims[m]
 }
 
-// checkAssignment returns an error unless all members are in the group, and together they have
-// exactly what they subscribe to.
+// checkAssignment checks that all members have joined the group, that each member is assigned only
+// what it subscribes to, and that no subscribed partition or task is unassigned.
 func (w *groupWorld) checkAssignment(g *group) error {
 	assigned := map[task]bool{}
 	for _, m := range g.members {

@@ -31,9 +31,9 @@ var layouts = []layout{
 	{name: "zookeeper-and-brokers", roles: []string{"broker", "broker", "broker"}, zooKeeper: true},
 }
 
-// commonSettings are in the file of every node. Timeouts are short, because each simulated second
-// costs processor time. The default retention would delete every record within seconds, so a log
-// must never be treated without the settings of its topic.
+// commonSettings are in every node's properties file. Timeouts are short, because each simulated
+// second costs CPU time. The default retention is only one second on purpose: if a broker ever
+// applies it instead of the topic's own retention, records are lost and the test fails.
 var commonSettings = map[string]string{
 	"auto.create.topics.enable":          "false",
 	"broker.heartbeat.interval.ms":       "500",
@@ -49,7 +49,8 @@ var commonSettings = map[string]string{
 	"log.message.timestamp.after.max.ms": "9223372036854775807",
 }
 
-// variations are settings that some clusters have. They make a young cluster look like an old one.
+// variations are groups of settings, each of which is applied to a random third of the clusters.
+// They make segment rolls, metadata snapshots and checkpoints happen within a short simulation.
 var variations = []map[string]string{
 	{"log.roll.ms": "300"},
 	{"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.max.retention.bytes": "1", "metadata.max.retention.ms": "1"},
@@ -59,8 +60,9 @@ var variations = []map[string]string{
 // sessionTimeout is broker.session.timeout.ms and zookeeper.session.timeout.ms.
 const sessionTimeout = 2 * time.Second
 
-// electionTimeoutMs is for the worlds that measure a failover in sessions. It is a quarter of a
-// session, and by default a ninth.
+// electionTimeoutMs is controller.quorum.election.timeout.ms in the simulations that require a
+// failover within a few broker session timeouts. It is a quarter of the session timeout. With the
+// default settings, the ratio is a ninth.
 const electionTimeoutMs = "500"
 
 // build makes the machines and their files. It starts nothing.
@@ -87,8 +89,8 @@ func (w *world) build(l layout) {
 			m.setQuorum(w.dynamic, w.controllers())
 		}
 	}
-	// Some static quorums are upgraded to kraft.version 1 after their first start, and keep their
-	// files.
+	// Some static quorums are upgraded to kraft.version 1 after their first start. Their properties
+	// files still list the static voters.
 	w.dynamic = w.dynamic || !l.zooKeeper && w.oneIn(4)
 }
 

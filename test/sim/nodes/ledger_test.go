@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The ledger decides what the cluster is blamed for, so it must excuse neither too much nor too
-// little.
+// The ledger tracks acknowledged records, and decides whether the loss of one fails the simulation.
+// It must tolerate a loss only if the simulation itself has destroyed the record's last copy.
 func TestOnlyDestroyingTheLastCopyExcusesARecord(t *testing.T) {
 	const dir = dataRoot + "/a/t-0"
 	writeLog := func(m *machine, values ...string) {

@@ -17,8 +17,8 @@ func (w *world) tryFile(m *machine, change func()) {
 	w.undo(putBack, m)
 }
 
-// droppedLogDir takes the second entry out of log.dirs. The operator puts it back, or gives its
-// partitions up.
+// droppedLogDir removes the second directory from a broker's log.dirs. The operator then either
+// restores the setting, or accepts the loss of the partitions in that directory.
 func droppedLogDir(w *world) {
 	m := pick(w, w.brokersWithTwoDisks())
 	dropped := m.logDirs()[1]
@@ -33,7 +33,9 @@ func droppedLogDir(w *world) {
 		w.erase(m, dropped)
 	}
 	lost := w.partitionsWithoutLog()
-	for _, name := range lost { // the directory of the metadata stays, so the operator discards only the logs that will be given up
+	// If the dropped directory holds the metadata log, it was not erased above. Erase only the logs
+	// of the partitions whose loss the operator accepts.
+	for _, name := range lost {
 		if dir := path.Join(dropped, name.String()); exists(m.disk, dir) {
 			w.erase(m, dir)
 		}
@@ -42,8 +44,8 @@ func droppedLogDir(w *world) {
 	w.giveUp(lost)
 }
 
-// reorderedLogDirs reverses log.dirs, or puts a new disk at its front. The operator puts the old
-// file back, or follows the advice.
+// reorderedLogDirs reverses a broker's log.dirs, or inserts a new disk at the front. The operator
+// then either restores the old setting, or sets metadata.log.dir if the node advises that.
 func reorderedLogDirs(w *world) {
 	m := pick(w, w.brokers())
 	dirs := m.logDirs()
@@ -76,8 +78,9 @@ func changedNodeID(w *world) {
 	w.tryFile(m, func() { m.settings["node.id"] = strconv.Itoa(int(id)) })
 }
 
-// changedRoles takes a role from a node or gives it one. A controller that becomes a mere broker is
-// pointed at the other controllers, or at a new one of another cluster if there are none.
+// changedRoles restarts a node with a different process.roles. If a controller becomes broker-only,
+// it is configured to use the remaining controllers. If there are none, it uses a new controller
+// that belongs to another cluster.
 func changedRoles(w *world) {
 	m := pick(w, w.nodes())
 	roles := pick(w, slices.DeleteFunc([]string{"broker", "controller", combined}, func(roles string) bool { return roles == m.roles() }))
@@ -98,7 +101,9 @@ func changedRoles(w *world) {
 	w.logf("edit the file of %v: %s", m, describeSettings(m.settings, before))
 	w.startInAnyOrder()
 	w.liveWithFault() // no new topic, because it could get a replica on a broker that is about to vanish
-	w.stop(m)         // no power failure: the ledger would not find the logs of a non-broker
+	// Stop cleanly. After a power failure, the simulation checks which records have survived, but
+	// it would not find the logs on a node that is not a broker.
+	w.stop(m)
 	m.settings = before
 	w.logf("put the old file of %v back", m)
 	w.forgive()
@@ -125,8 +130,8 @@ func movedBroker(w *world) {
 	w.startInAnyOrder()
 }
 
-// wrongChroot starts a broker with another path in zookeeper.connect, with or without cluster.id in
-// its file.
+// wrongChroot restarts a broker with the wrong chroot path in zookeeper.connect. In half of the
+// runs, its properties file also sets cluster.id.
 func wrongChroot(w *world) {
 	m := pick(w, w.brokers())
 	w.tryFile(m, func() {

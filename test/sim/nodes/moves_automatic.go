@@ -25,8 +25,8 @@ const (
 	deleteDelay = 13 * autoInterval
 )
 
-// automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing
-// happen.
+// automaticBalancing enables the automatic balancer and adds a broker. Then it simulates one random
+// event, such as a rolling restart, a dead broker or a full disk.
 func automaticBalancing(world *world) {
 	w := world.beginMoves()
 	w.unregisterFormerBrokers()
@@ -45,8 +45,9 @@ func automaticBalancing(world *world) {
 	w.endMoves()
 }
 
-// unregisterFormerBrokers does what the automatic mode advises. A controller that has been a broker
-// by mistake counts as a broker that is down.
+// unregisterFormerBrokers removes the broker registration of each controller that once ran as a
+// broker by mistake. The automatic balancer treats such a node as a dead broker, and advises
+// unregistering it.
 func (w *moveWorld) unregisterFormerBrokers() {
 	for _, m := range without(w.controllers(), w.brokers()...) {
 		w.await("a former broker cannot be unregistered", func() error {
@@ -84,7 +85,9 @@ func (w *moveWorld) addBrokerToFill() *machine {
 	w.awaitShare(m)
 	w.checkDecision(from, "fill", fmt.Sprintf("broker %d had no replicas", m.id))
 	if by, _ := w.history.find(from, regexp.MustCompile(`automatic balancing begins .*action=replace`)); by != nil {
-		w.pause(deadAfter + 4*autoInterval) // the fault has lasted so long that its broker is rightly filled again
+		// The injected fault kept a broker down for so long that the balancer replaced its
+		// replicas. Wait until the balancer has given that broker replicas again.
+		w.pause(deadAfter + 4*autoInterval)
 		w.awaitRest()
 	}
 	return m
@@ -154,11 +157,14 @@ func (w *moveWorld) deadBroker(*machine) {
 	if left == 0 {
 		w.awaitShare(m)
 	} else {
-		w.pause(4 * autoInterval) // the broker gets replicas again if it has lost enough
+		// The broker has kept some replicas, so the balancer may or may not give it more. Allow
+		// time for that.
+		w.pause(4 * autoInterval)
 	}
 }
 
-// isReplaced returns an error if a dead broker has a replica of a topic that others have too.
+// isReplaced returns an error if the dead broker is still assigned a partition. It ignores
+// partitions with a single replica, which cannot be copied elsewhere.
 func (w *moveWorld) isReplaced(m *machine) error {
 	for _, name := range w.ledger.partitions() {
 		p := w.image().Partition(name.topic, name.index)
@@ -169,7 +175,8 @@ func (w *moveWorld) isReplaced(m *machine) error {
 	return nil
 }
 
-// twoDeadBrokers ends two brokers for long, while others could take their replicas.
+// twoDeadBrokers keeps two brokers down for longer than balance.auto.dead.broker.ms. The automatic
+// balancer must move nothing, although other brokers could take their replicas.
 func (w *moveWorld) twoDeadBrokers(first *machine) {
 	second := w.addBrokerToFill()
 	w.withoutMoves("while two brokers are down", func() {
@@ -183,8 +190,8 @@ func (w *moveWorld) twoDeadBrokers(first *machine) {
 	w.pause(2 * autoInterval)
 }
 
-// emptiedBroker moves all replicas off a broker by hand. It must stay empty, also when no process
-// remembers why it is.
+// emptiedBroker manually reassigns all replicas away from a broker. The automatic balancer must
+// leave that broker empty, even after all brokers have restarted.
 func (w *moveWorld) emptiedBroker(m *machine) {
 	for _, name := range w.ledger.partitions() {
 		replicas := slices.Clone(w.image().Partition(name.topic, name.index).Replicas)

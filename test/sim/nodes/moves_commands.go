@@ -93,8 +93,8 @@ func (w *world) startTool(name string, do func(context.Context, run.Client, func
 	return t
 }
 
-// client returns a requestor that opens a new connection for each request. Requests for any broker
-// rotate through all brokers, so that the command sees metadata of different ages.
+// client returns a requestor that opens a new connection for each request. Requests that need no
+// particular broker go to all brokers in turn, so that the command sees metadata of different ages.
 func (t *tool) client(broker int32) kmsg.Requestor { return toolRequestor{t, broker} }
 
 type toolRequestor struct {
@@ -146,8 +146,8 @@ func (w *world) runTool(name string, do func(context.Context, run.Client, func(s
 	w.await(name+" fails", func() error { return w.awaitTool(w.startTool(name, do)) })
 }
 
-// runDisturbed runs a command, and mostly disturbs it. It reports whether the command may have left
-// work.
+// runDisturbed runs a command, and usually disrupts it with a random fault. It reports whether the
+// command's work may be unfinished.
 func (w *moveWorld) runDisturbed(c command) (disturbed bool) {
 	before := w.watch.begun()
 	t := w.startCommand(c)
@@ -179,15 +179,15 @@ func (w *moveWorld) runDisturbed(c command) (disturbed bool) {
 		return false
 	}
 	if mayFail {
-		_ = w.awaitTool(t) // the next run must complete whatever this one has left
+		_ = w.awaitTool(t) // it may fail; running the command again must finish the work
 	} else {
 		w.mustSucceed(c, t)
 	}
 	return true
 }
 
-// cancelCommand runs the command with --cancel, beside the running one or after its death. That
-// must leave nothing behind.
+// cancelCommand runs the command a second time with --cancel. In half of the calls, it kills the
+// original run first. No reassignment or throttle may remain afterwards.
 func (w *moveWorld) cancelCommand(c command, running *tool) {
 	if w.oneIn(2) {
 		running.port.close(false)

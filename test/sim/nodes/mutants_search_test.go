@@ -15,13 +15,15 @@ var mutantWorlds = flag.Int("nodes.mutants", 0, "in how many worlds each mutatio
 
 const moduleRoot = "../../.."
 
-// search says in which worlds a mutant must be found.
+// search describes how the simulation must detect a deliberate bug: the flags to run it with, and
+// the expected failures.
 type search struct {
 	flags    []string
 	findings []string // the failure has one of these texts; nil: any check may fail
 }
 
-// allMutants returns the mutants of all kinds of worlds, and the search for each by its name.
+// allMutants returns the deliberate bugs for all simulations. The map says, for each bug's name,
+// how to run the simulation and which failure to expect.
 func allMutants() (all []mutants.Mutant, searches map[string]search) {
 	searches = map[string]search{}
 	add := func(name string, changes []mutants.Change, findings []string, flags ...string) {
@@ -50,14 +52,14 @@ func TestMutationsFitTheSource(t *testing.T) {
 	}
 }
 
-// failedCheck matches a world that has failed. A panic does not count: it shows that the mutation
-// is wrong.
+// failedCheck matches the output line of a seed that has failed a check. It deliberately does not
+// match a panic, which means that the mutation itself is badly written.
 var failedCheck = regexp.MustCompile(`seed \d+: .*`)
 
 var failedBeforeMistake = regexp.MustCompile(`\([a-z-]+: ; \w+\)$`)
 
-// TestMutants runs the simulation with one mutation at a time, and looks whether the right check
-// fails. It takes minutes.
+// TestMutants injects one deliberate bug at a time, runs the simulation, and verifies that the
+// expected check fails. It takes minutes.
 func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
 		t.Skip("needs -nodes.mutants=N")

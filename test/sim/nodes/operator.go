@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// start starts the servers that do not run, at once. Now and then a start is killed halfway, and
-// repeated.
+// start starts those of the given servers that are not running, without pauses between them.
+// Occasionally it kills a server during startup and starts it again.
 func (w *world) start(machines ...*machine) {
 	for _, m := range machines {
 		if !m.isRunning() {
@@ -121,8 +121,8 @@ func (w *world) halt(machines ...*machine) {
 	}
 }
 
-// haltOneByOne ends the brokers in this order and then the others, mostly cleanly. Clients write
-// between two of them.
+// haltOneByOne stops the given machines in order, brokers first. Most shut down cleanly, and some
+// are killed. Sometimes a client writes between the shutdowns of two brokers.
 func (w *world) haltOneByOne(machines []*machine) {
 	brokers := slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return !m.isBroker() })
 	for i, m := range slices.Concat(brokers, without(machines, brokers...)) {
@@ -137,7 +137,8 @@ func (w *world) haltOneByOne(machines []*machine) {
 	}
 }
 
-// haltWithOthers ends a server, and half of the time also all brokers or all servers.
+// haltWithOthers stops or kills a server. In half of the calls, it does the same to all brokers or
+// to all servers.
 func (w *world) haltWithOthers(m *machine) {
 	others := pick(w, [][]*machine{nil, nil, w.brokers(), w.machines})
 	if len(others) > 0 && w.oneIn(2) {
@@ -147,22 +148,23 @@ func (w *world) haltWithOthers(m *machine) {
 	}
 }
 
-// blame allows nodes to refuse to start, or to exit, until forgive is called.
+// blame marks nodes as affected by an operator's mistake. Until forgive is called, the test does
+// not fail if they exit or refuse to start.
 func (w *world) blame(machines ...*machine) {
 	for _, m := range machines {
 		m.suspect.Store(true)
 	}
 }
 
-// forgive undoes blame once no mistake is in effect. From now on, no node may refuse to start or
-// exit.
+// forgive is called once all of the operator's mistakes are undone. From then on, the test fails if
+// any node exits or refuses to start. It reverses the effect of blame.
 func (w *world) forgive() {
 	for _, m := range w.machines {
 		m.suspect.Store(false)
 	}
 }
 
-// edit changes the file of a node, and returns a function that puts the old file back.
+// edit changes a node's properties file, and returns a function that restores the old file.
 func (w *world) edit(m *machine, change func()) (undo func()) {
 	before := maps.Clone(m.settings)
 	w.destroy(change)
@@ -176,8 +178,8 @@ func (w *world) edit(m *machine, change func()) (undo func()) {
 	}
 }
 
-// liveWithMistake starts all servers while a mistake is in effect, and lets clients use whatever
-// serves.
+// liveWithMistake starts all servers while an operator's mistake is still in effect, and lets
+// clients use the nodes that come up.
 func (w *world) liveWithMistake() {
 	w.startInAnyOrder()
 	w.perhapsCheckAvailability()
@@ -188,9 +190,12 @@ func (w *world) liveWithMistake() {
 	w.tryToWrite()
 }
 
-// undo ends the servers that a mistake concerns, takes the mistake back, and starts all servers. A
-// power failure may have taken the directory of a new partition meanwhile, which its broker then
-// could not tell from one on a missing disk.
+// undo stops the given servers, calls takeBack to revert the operator's mistake, and starts all
+// servers.
+//
+// A power failure may meanwhile have erased the directory of a new partition. Its broker cannot
+// distinguish that from a missing disk, so undo has the operator accept the loss of such
+// partitions.
 func (w *world) undo(takeBack func(), machines ...*machine) {
 	w.halt(machines...)
 	takeBack()
@@ -215,8 +220,8 @@ func (w *world) awaitStart(m *machine) {
 	})
 }
 
-// waitForRefusals gives the nodes time to act on answers that are under way, before they are
-// forgiven.
+// waitForRefusals waits for responses in flight that may still make a node exit. Call it before
+// forgive, after which an exit fails the test.
 func (w *world) waitForRefusals() { w.pause(time.Second) }
 
 // anyView returns the metadata of the first broker that answers.
@@ -244,7 +249,7 @@ func (w *world) write() {
 // tryToWrite writes a record to each partition that accepts one.
 func (w *world) tryToWrite() {
 	if v, err := w.anyView(); err == nil {
-		_ = w.producer.writeToAll(v) // only what is acknowledged counts
+		_ = w.producer.writeToAll(v) // a failure is fine: only acknowledged records are checked
 	}
 }
 
@@ -273,19 +278,23 @@ func (w *world) createTopic(t *topic) {
 func (w *world) awaitCreation(t *topic, via *machine) {
 	w.await("the cluster creates no topic", func() error {
 		err := w.createTopicAt(via.brokerAddress(), t)
-		if errors.Is(err, kerr.TopicAlreadyExists) { // an earlier attempt has succeeded without an answer
+		// An earlier attempt may have created the topic, although its response was lost. Then retry
+		// with a new name.
+		if errors.Is(err, kerr.TopicAlreadyExists) {
 			t.name += "x"
 		}
 		return err
 	})
 }
 
-// tryToCreateTopic asks any broker that serves for a new topic.
+// tryToCreateTopic sends a CreateTopics request to a random available broker, and ignores a
+// failure.
 func (w *world) tryToCreateTopic() {
 	t := w.newTopic()
 	choice := w.random.Uint32()
 	if servers := w.bootstrap.list(); len(servers) > 0 {
-		_ = w.createTopicAt(servers[choice%uint32(len(servers))], t) // only what is acknowledged counts
+		// A failure is fine, because the checks cover only topics whose creation was acknowledged.
+		_ = w.createTopicAt(servers[choice%uint32(len(servers))], t)
 	}
 }
 
@@ -298,7 +307,7 @@ func (w *world) createTopicAt(addr string, t *topic) (err error) {
 	return nil
 }
 
-// deleteTopic deletes a topic.
+// deleteTopic deletes a topic through a random broker.
 func (w *world) deleteTopic(t *topic) { w.deleteTopicVia(t, pick(w, w.brokers())) }
 
 func (w *world) deleteTopicVia(t *topic, via *machine) {
@@ -306,7 +315,8 @@ func (w *world) deleteTopicVia(t *topic, via *machine) {
 	w.ledger.removeTopic(t)
 	w.await("the cluster deletes no topic", func() error {
 		err := w.client.deleteTopic(via.brokerAddress(), t.name)
-		if errors.Is(err, kerr.UnknownTopicOrPartition) { // an earlier attempt has succeeded without an answer
+		// An earlier attempt may have deleted the topic, although its response was lost.
+		if errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return nil
 		}
 		return err

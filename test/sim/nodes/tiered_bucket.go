@@ -13,7 +13,7 @@ import (
 	objects "gregor/internal/tiered/layout"
 )
 
-// bucket is the store of a world with tiered storage.
+// bucket is the simulated remote store for tiered storage.
 type bucket struct {
 	objects *storetest.Memory // the objects, which the checks access without faults
 	other   *storetest.Memory // the bucket that a misconfigured broker reaches
@@ -27,19 +27,21 @@ type bucket struct {
 	deletedAt map[string]time.Time    // when the first deletion of each key reaches the store
 	reads     map[string][]objectRead // by key
 
-	segments map[string]tiered.Segment // by the key of the manifest; only the operator uses it
+	segments map[string]tiered.Segment // by manifest key; used only by the main goroutine
 }
 
-// objectRead is a request for the content of an object that has reached the store, or will.
+// objectRead records a GET request for an object: which process sent it, and when it reaches the
+// remote store. That time may be in the future.
 type objectRead struct {
 	by      *process
 	arrives time.Time
 }
 
-// faultSource draws the fault of a request. It is called with the lock of the bucket.
+// faultSource chooses a random fault for a remote store request. It is called with bucket.mu held.
 type faultSource func(*rand.Rand, storetest.Request) storetest.Fault
 
-// trap intercepts the next store request of a given kind, and reports its sender to the operator.
+// trap intercepts the next remote store request of a given kind. It sends the requesting process to
+// the caught channel, so that the simulation can inject a fault at that moment.
 type trap struct {
 	op     storetest.Op
 	kind   objects.Kind
@@ -62,7 +64,8 @@ func newBucket(seed uint64) *bucket {
 	return b
 }
 
-// clientOf returns the store as a process sees it; nil in a world without one.
+// clientOf returns a process's client for the remote store, with fault injection. It returns nil if
+// the simulation has no remote store.
 func (b *bucket) clientOf(p *process) objstore.Store {
 	if b == nil {
 		return nil
@@ -154,8 +157,9 @@ func (b *bucket) prefixOf(t *topic) string {
 	return b.layout.TopicPrefix(cmp.Or(t.firstName, t.name), t.id)
 }
 
-// keysOf returns the keys of a topic's objects. It leaves out those whose write has arrived after
-// their deletion: no broker can prevent that, and `gregor tiered check` is there to find them.
+// keysOf returns the keys of a topic's remote objects. It omits an object if a delayed write
+// reached the store after the object's deletion. No broker can prevent such orphans, and `gregor
+// tiered check` exists to find them.
 func (b *bucket) keysOf(t *topic) (keys []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -189,8 +193,8 @@ func cutBodies(random *rand.Rand, _ storetest.Request) storetest.Fault {
 }
 
 func wrongBytes(random *rand.Rand, _ storetest.Request) storetest.Fault {
-	// The first bytes of a batch have its offset, its length and its epoch, which its checksum does
-	// not cover.
+	// Often corrupt the first 16 bytes. They hold a batch's base offset, length and leader epoch,
+	// which the batch's CRC does not cover.
 	return storetest.Fault{Corrupt: random.IntN(2) == 0, CorruptAt: random.IntN([]int{16, 4096}[random.IntN(2)])}
 }
 

@@ -14,7 +14,8 @@ import (
 func (w *world) runRecover(m *machine, exports []string) {
 	if w.oneIn(4) {
 		w.logf("run gregor recover on %v, to be killed soon", m)
-		_ = w.tryToRecover(m, exports, 1+w.random.Int64N(20)) // the next run must cope with whatever this one has left
+		// This run is killed partway. The next run must cope with the half-finished state.
+		_ = w.tryToRecover(m, exports, 1+w.random.Int64N(20))
 	}
 	w.logf("run gregor recover on %v", m)
 	w.await("gregor recover does not get to work", func() error {
@@ -52,7 +53,8 @@ func (w *world) export(from, to *machine) string {
 	return path
 }
 
-// tryToRecover runs the tool once. It is killed before its nth change of the disk, unless n is 0.
+// tryToRecover runs `gregor recover` once. If n is not 0, the tool is killed before its nth
+// modification of the disk.
 func (w *world) tryToRecover(m *machine, exports []string, n int64) error {
 	tool := w.newProcess(m)
 	defer tool.end(false)
@@ -78,7 +80,8 @@ func (p *process) recoveryOptions() recovery.Options {
 	return recovery.Options{Config: values, FS: p.disk, Dial: p.port.dial, Now: p.machine.now}
 }
 
-// removeSetAside runs gregor recover --remove-set-aside --execute beside each running node.
+// removeSetAside deletes the safety copies of data that the nodes have kept. It runs `gregor
+// recover --remove-set-aside --execute` on each machine while the node is running.
 func (w *world) removeSetAside() {
 	for _, m := range w.nodes() {
 		w.removeSetAsideOf(m)
@@ -90,7 +93,7 @@ func (w *world) removeSetAsideOf(m *machine) (hasRemoved bool) {
 	defer tool.end(false)
 	plan, err := recovery.PrepareRemoval(tool.recoveryOptions())
 	if err != nil {
-		return false // there is nothing, or only what the cluster may still need
+		return false // there is no data that can be removed safely
 	}
 	w.logf("remove what %v has set aside", m)
 	plan.Print(tool)

@@ -16,9 +16,9 @@ const root = "../../.."
 // mutation is a mistake that somebody could make, and the test that must notice it.
 type mutation struct {
 	name     string
-	file     string // below internal
-	old, new string // old is there exactly once
-	pkg      string // of the test, below the module
+	file     string // the source file, relative to internal/
+	old, new string // the text to replace, which must occur exactly once, and its replacement
+	pkg      string // the test's package, relative to the module root
 	test     string
 }
 
@@ -32,7 +32,8 @@ func allMutants() (all []Mutant) {
 	return all
 }
 
-// Each mutation has a name of its own, still fits the source, and names a test that exists.
+// Each mutation must have a unique name, apply to the current source code, and name a test that
+// exists.
 func TestMutationsFit(t *testing.T) {
 	if _, err := WithSwitches(root, allMutants()); err != nil {
 		t.Error(err)

@@ -1,6 +1,7 @@
 package mutants
 
-// permissions has mistakes that let a client in, or let it do or see more than it may.
+// permissions lists deliberate bugs in authentication and authorization. Each gives a client more
+// access than it should have.
 var permissions = []mutation{
 	{"let an exact ACL that allows win over a prefix that denies", "auth/acl/decide.go",
 		"ok && d.addPattern(same, c, op) {", "ok && (d.addPattern(same, c, op) || d.Allows()) {",

@@ -1,6 +1,7 @@
 package mutants
 
-// resumption has mistakes with which a leader would lose records that the remote store has.
+// resumption lists deliberate bugs that would make a leader lose records that are in the remote
+// store.
 var resumption = []mutation{{
 	name: "an unclean leader does not wait for the store",
 	file: "storage/replica/tier_resume.go",

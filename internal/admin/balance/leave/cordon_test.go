@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describe returns the settings of a broker with three directories, from the cordon in its file and
-// its dynamic settings.
+// describe fakes the DescribeConfigs result of a broker with three log directories. inFile is the
+// list of cordoned directories in the broker's properties file.
 func describe(inFile string, dynamic map[string]string) settings {
 	synonyms := []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Value: &inFile, Source: kmsg.ConfigSourceStaticBrokerConfig}}
 	s := settings{"log.dirs": {Value: new("/a, /b,/c")}, config.CordonKey: {Value: &inFile, ConfigSynonyms: synonyms}}
@@ -69,8 +69,9 @@ func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
 	}
 }
 
-// Apache Kafka shows such a cordon only as a synonym, and applies no other dynamic setting of the
-// broker until it is gone.
+// A broker's list of cordoned log directories names a directory that it no longer has. Apache Kafka
+// then shows the list only as a config synonym, and ignores the broker's other dynamic settings.
+// The stale entry must still be found and removed.
 func TestCordonThatIsNotInForceIsRemoved(t *testing.T) {
 	dynamic := map[string]string{config.CordonKey: "/b,/gone", markOf("/gone"): "true"}
 	stored := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Value: new("/b,/gone"), Source: kmsg.ConfigSourceDynamicBrokerConfig}

@@ -23,7 +23,7 @@ func (c *Cluster) withShortRetention(short ...int32) *Cluster {
 }
 
 func TestBrokerThatDiffersGetsOnlyTheTopicsThatItKeepsAlike(t *testing.T) {
-	for _, n := range []int{2, 40} { // with and without the complete search
+	for _, n := range []int{2, 40} { // the planner searches 2 partitions exhaustively, but not 40
 		c := withoutRacks(3).withTopic("inherits", mib, times(n, "1 2")...).withTopic("own", mib, times(n, "1 2")...).withShortRetention(3)
 		for _, g := range []Goal{{Even: true}, {Fill: []int32{3}}} {
 			p := mustMake(t, c, g)
@@ -124,7 +124,9 @@ func TestNoPlanGivesRecordsToABrokerThatKeepsThemWorse(t *testing.T) {
 			before := c.partition(move)
 			checkMove(t, c, g, move, after.partition(move))
 			standards := slices.Clone(move.From)
-			// in a repair the followers that stay do not count
+			// A destination broker's settings are compared with those of the brokers that have the
+			// partition now. If a replica is out of sync, followers that keep their replicas are
+			// left out of that comparison.
 			if slices.ContainsFunc(before.Replicas, func(r Replica) bool { return !r.InSync }) {
 				standards = slices.DeleteFunc(standards, func(from Place) bool {
 					return from.Broker != before.Leader && indexOfBroker(after.partition(move).Replicas, from.Broker) >= 0

@@ -10,11 +10,11 @@ import (
 	"gregor/test/kit"
 )
 
-// The tests of this file judge plans as an operator would: by the cluster that the moves leave,
-// with nothing of the planner's model.
+// The tests in this file judge a plan as an operator would: they examine the cluster after the
+// moves. They do not use the planner's internal model.
 
-// skews returns ways to give the partitions of a cluster sizes. Each returns the bytes of one
-// partition of a topic.
+// skews returns several distributions of partition sizes. Each is a function that takes a topic's
+// index and returns the size of one of its partitions, in bytes.
 func skews(random *rand.Rand, topics int) []func(topic int) int64 {
 	largest := random.IntN(topics)
 	anyOrder := sizesBetween(random, kib, gib)
@@ -32,8 +32,9 @@ func skews(random *rand.Rand, topics int) []func(topic int) int64 {
 	}
 }
 
-// usersCluster places 80 partitions as a controller would, half of the time with 50 of them in one
-// topic, and gives them sizes.
+// usersCluster fills a cluster with 80 partitions, placed as a controller would place them. In half
+// of the calls, one topic has 50 of them, like __consumer_offsets. The skew argument selects the
+// distribution of their sizes.
 func usersCluster(random *rand.Rand, c *Cluster, factor, skew int) *Cluster {
 	empty := func() int64 { return 0 }
 	internal := 50 * random.IntN(2)
@@ -57,8 +58,9 @@ func (c *Cluster) withDirs(n int) *Cluster {
 	return c
 }
 
-// brokenRules returns what is uneven in a sound cluster whose racks are equally large. Bytes and
-// topics may be, if a note says so.
+// brokenRules lists the ways in which a cluster is unbalanced. It assumes a healthy cluster with
+// racks of equal size. An uneven spread of bytes, or of one topic's replicas, is tolerated if the
+// plan's notes mention it.
 func brokenRules(c *Cluster, notes []string) []string {
 	var broken []string
 	replicas := make([]int, len(c.Brokers))
@@ -138,8 +140,9 @@ func TestAFourthBrokerGetsSixtyReplicasHoweverSkewedTheSizesAre(t *testing.T) {
 	}
 }
 
-// If sizes differ by orders of magnitude, a few replicas must sometimes change the directory within
-// an old broker as well.
+// A fourth broker joins a cluster with two log directories per broker. If partition sizes differ by
+// orders of magnitude, some replicas must also move between the directories of an old broker. The
+// plan must add only a few such moves.
 func TestAFourthBrokerWithTwoDirectoriesCostsFewCopiesMore(t *testing.T) {
 	plans := kit.Size(6, 100)
 	copies := 0
@@ -170,7 +173,8 @@ func TestUnevenLeadersOfAnEvenClusterCostNoCopy(t *testing.T) {
 	}
 }
 
-// While partitions hold a few MiB, a few more are a real imbalance. That ends as they grow.
+// While partitions are small, writing a few MiB really unbalances the cluster, so moves are
+// expected. As the partitions grow, the same writes must stop causing moves.
 func TestSteadyWritesStopCausingMoves(t *testing.T) {
 	for seed := range uint64(kit.Size(2, 30)) {
 		random := rand.New(rand.NewPCG(seed, 11))
@@ -204,8 +208,8 @@ func TestNewDisksWithAFewReplicasAreNotTakenForOneFileSystem(t *testing.T) {
 	}
 }
 
-// The new broker needs one large partition. The others then have two, two and one, whatever happens
-// to the small ones.
+// Six large partitions cannot be spread evenly over four brokers: the best result is 2, 2, 1 and 1.
+// Moving small partitions cannot make up for that, so the small topics must stay evenly spread.
 func TestTinyTopicsStaySpreadWhenBytesCannotBeEven(t *testing.T) {
 	c := withoutRacks(4).withTopic("large", gib, times(2, "1", "2", "3")...)
 	c.withTopic("small", 900*kib, times(20, "1", "2", "3")...).withTopic("empty", 0, times(20, "1", "2", "3")...)

@@ -12,8 +12,9 @@ import (
 
 func rarely(t *rapid.T, label string) bool { return rapid.IntRange(0, 9).Draw(t, label) == 7 }
 
-// drawTroubledCluster returns a cluster with anything that can be in the way: brokers that are
-// down, cordons, full and offline disks, missing racks, replicas that are out of sync or move.
+// drawTroubledCluster draws a cluster with obstacles for the planner. Brokers may be down or have
+// no rack. Log directories may be cordoned, full or offline. Replicas may be out of sync or already
+// moving.
 func drawTroubledCluster(t *rapid.T) *Cluster {
 	c := &Cluster{}
 	racks := rapid.SampledFrom([][]string{{""}, {"a", "b"}, {"a", "b", "c", ""}}).Draw(t, "racks")
@@ -41,7 +42,8 @@ func drawTroubledCluster(t *rapid.T) *Cluster {
 	if rapid.Bool().Draw(t, "sizes of disks are known") {
 		for i, load := range Loads(c) {
 			for j, dir := range load.Dirs {
-				// No two sizes are the same, so that no file system counts as shared.
+				// Make each size unique, because directories with equal sizes are assumed to share
+				// a file system.
 				free := rapid.Int64Range(10, 1000).Draw(t, "free MiB")*mib + int64(3*i+j)
 				c.Brokers[i].Dirs[j].Free = free
 				c.Brokers[i].Dirs[j].Total = free + dir.Bytes
@@ -114,8 +116,10 @@ func TestEveryPlanIsSafeAndFinal(t *testing.T) {
 		}
 		checkDemands(t, after, g)
 		isRoomy := checkSpace(t, c, g, plan)
-		// Only the next plan uses the space that old copies give back, or a broker that has lost a
-		// replica that was out of sync.
+		// Planning again must normally yield no moves. There are two exceptions, because the first
+		// plan cannot use what its own moves free up:
+		//   - disk space that is freed when old replicas are deleted
+		//   - a broker from which an out-of-sync replica is removed
 		again := mustMake(t, after, g)
 		dropsOutOfSync := g.ReplicationFactor > 0 || emptiesOfflineDir(c, g)
 		if len(again.Moves) > 0 && isRoomy && !(g.Even && dropsOutOfSync) {
@@ -207,8 +211,8 @@ func checkDemands(t *rapid.T, after *Cluster, g Goal) {
 	}
 }
 
-// checkSpace checks that all copies fit before anything is deleted. It reports whether that limit
-// is far away.
+// checkSpace checks that all new replicas of a plan fit on their disks even before any old replica
+// is deleted. It reports whether every disk has plenty of space to spare.
 func checkSpace(t *rapid.T, c *Cluster, g Goal, plan *Plan) bool {
 	incoming := map[Place]int64{}
 	for _, move := range plan.Moves {

@@ -16,14 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// emptyThird has one solution with four brokers, so the tests do not depend on the planner's
-// choices.
+// emptyThird is the goal of moving all replicas off broker 3. With four brokers there is only one
+// way to do that, so the tests do not depend on the planner's choices.
 var emptyThird = plan.Goal{Empty: []int32{3}}
 
-// slow makes a partition of 100 MiB take 10 s alone.
+// slow returns options with a throttle at which copying one partition of 100 MiB takes 10 seconds.
 func slow() Options { return Options{Throttle: 10 * mib, Parallel: 2} }
 
-// job is a run in a background goroutine.
+// job is a call of Execute that runs in a background goroutine.
 type job struct {
 	interrupt context.CancelFunc
 	done      chan struct{}
@@ -46,7 +46,7 @@ func begin(client Client, goal plan.Goal, o Options) *job {
 	return j
 }
 
-// end waits for the run, and checks its error.
+// end waits for the background Execute call to return, and checks its error.
 func (j *job) end(t *testing.T, want error) *job {
 	t.Helper()
 	<-j.done
@@ -190,7 +190,8 @@ func TestDirectoryIsEmptiedThrottledAndThatCanBeCancelled(t *testing.T) {
 	})
 }
 
-// operatorsSettings gives the cluster throttles of its own, and returns them.
+// operatorsSettings sets replication throttles as if an operator had configured them beforehand,
+// and returns them.
 func operatorsSettings(f *fake) []string {
 	f.prepare(func() {
 		f.brokers[allBrokers][leaderRate.setting()] = "900000000"
@@ -219,8 +220,9 @@ func TestOperatorsThrottlesAreNeverRaisedAndComeBack(t *testing.T) {
 }
 
 func TestRateOfAPropertiesFileIsNotRaised(t *testing.T) {
-	// A rate for all brokers that the operator has set overrides the file, so then the file's rate
-	// does not count.
+	// Normally the lower throttle rate in a broker's properties file must be kept. But a
+	// cluster-wide dynamic rate overrides the file, so if the operator has set one, the file's rate
+	// is ignored.
 	for shared, want := range map[string]int64{"": 5000000, "900000000": 10 * mib} {
 		kit.Bubble(t, func(t *testing.T) {
 			f := newFake(t, 4, 2, 100*mib)
@@ -259,7 +261,8 @@ func TestListsForAllReplicasStay(t *testing.T) {
 
 func containsLines(all, some []string) bool { return len(without(some, all)) == 0 }
 
-// failing returns a client that loses the write requests, or their responses, that fail selects.
+// failing returns a client that drops some write requests or their responses. The fail function
+// gets the number of each write request, starting at 1, and says what to drop.
 func failing(f *fake, fail func(write int) (request, response bool)) Client {
 	writes := 0
 	return func(broker int32) kmsg.Requestor {
@@ -281,8 +284,9 @@ func failing(f *fake, fail func(write int) (request, response bool)) Client {
 	}
 }
 
-// forEachWrite runs a test for each write that a run makes, on a cluster with the operator's own
-// throttles.
+// forEachWrite counts the write requests of an undisturbed Execute call, and then runs the test
+// function once for each request number. Each run gets a new cluster on which an operator has
+// already set throttles.
 func forEachWrite(t *testing.T, test func(t *testing.T, f *fake, before []string, write int)) {
 	writes := 1
 	for write := 0; write <= writes; write++ {
@@ -305,7 +309,8 @@ func forEachWrite(t *testing.T, test func(t *testing.T, f *fake, before []string
 	}
 }
 
-// crash runs until a write, and makes no more.
+// crash runs Execute and simulates a crash at the write request with the given number. That request
+// and all later ones fail.
 func crash(f *fake, write int) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -370,8 +375,9 @@ func TestInterruptedMovesGoOnThrottledAndTheZeroGoalFinishesThem(t *testing.T) {
 	})
 }
 
-// foreignMove starts a very slow reassignment of the topic other, as kafka-reassign-partitions
-// does, and returns what it has set.
+// foreignMove simulates an operator who runs kafka-reassign-partitions: it starts a heavily
+// throttled reassignment of the topic "other". It returns the resulting settings and running
+// reassignments.
 func foreignMove(f *fake, to ...int32) []string {
 	f.prepare(func() {
 		f.createTopic("other", 1, 1000*mib)

@@ -27,20 +27,22 @@ const (
 	fakeSpeed = 1000 * mib // bytes per second of an unthrottled copy
 )
 
-// fake is a cluster on the clock of a bubble. It follows Kafka's rules for reassignments and
-// throttles, and its brokers answer from metadata that is lag old. It fails the test if a request
-// shrinks an ISR below what it was before the move.
+// fake is a simulated cluster that runs on the testing/synctest clock. It follows Kafka's rules for
+// reassignments and throttles. Its brokers answer from stale metadata, whose age is set by the lag
+// field. It fails the test if a request makes an ISR smaller than it was before the reassignment.
 type fake struct {
 	t *testing.T
 
 	mu sync.Mutex
 	fakeState
 	history []fakeState
-	now     time.Time // up to which the copies have been simulated
+	now     time.Time // replication has been simulated up to this time
 
-	lag     time.Duration
-	dirs    []string // of each broker
-	old     bool     // like Apache Kafka 3.6: it ignores the rate of all brokers, and waits for all replicas that stay
+	lag  time.Duration
+	dirs []string // the log directories, which are the same on every broker
+	// old makes the cluster behave like Apache Kafka 3.6. Brokers ignore the cluster-wide default
+	// throttle rate, and a reassignment completes only when all target replicas are in sync.
+	old     bool
 	denied  map[Denied]bool
 	cordons map[string]bool    // by broker and path, as in "1/a"
 	files   map[int32]settings // the brokers' properties files
@@ -51,12 +53,12 @@ type fake struct {
 	mostAtOnce  int
 }
 
-// fakeState is the metadata.
+// fakeState is the fake cluster's metadata at one point in time.
 type fakeState struct {
 	at      time.Time
-	up      map[int32]bool // of all registered brokers
+	up      map[int32]bool // whether each registered broker is running
 	topics  map[string]*fakeTopic
-	brokers map[int32]settings // also allBrokers
+	brokers map[int32]settings // by broker id; the key allBrokers has the cluster-wide defaults
 }
 
 type fakeTopic struct {
@@ -70,9 +72,9 @@ type fakePartition struct {
 	leader                          int32
 	inSyncBefore                    int
 
-	stuck            string // why its new replicas copy nothing
+	stuck            string // if set, new replicas copy nothing, for this reason
 	bytes, writeRate int64
-	copied           map[int32]int64 // by new replicas
+	copied           map[int32]int64 // the bytes that each new replica has copied, by broker id
 	dir              map[int32]int
 	futures          map[int32]*fakeFuture
 }
@@ -82,8 +84,8 @@ type fakeFuture struct {
 	bytes int64
 }
 
-// newFake returns brokers 1 to n, and the topic t with three replicas of each partition on the
-// first three.
+// newFake returns a fake cluster whose broker ids start at 1. It has one topic, "t", and each
+// partition has replicas on brokers 1, 2 and 3.
 func newFake(t *testing.T, brokers int32, partitions int, bytes int64) *fake {
 	f := &fake{
 		t: t, now: time.Now(), lag: 30 * time.Millisecond, dirs: []string{"/a"}, denied: map[Denied]bool{}, cordons: map[string]bool{},
@@ -120,7 +122,8 @@ func (f *fake) change(do func()) {
 	f.remember()
 }
 
-// prepare is like change, but all brokers see the result immediately.
+// prepare applies a change to the fake cluster, and makes it visible on all brokers immediately,
+// without the usual metadata lag.
 func (f *fake) prepare(do func()) {
 	f.change(func() {
 		do()
@@ -128,8 +131,8 @@ func (f *fake) prepare(do func()) {
 	})
 }
 
-// remember keeps the metadata for the brokers that lag. The slices of a partition are never changed
-// in place.
+// remember saves a snapshot of the metadata, from which lagging brokers answer. A shallow copy of
+// each partition is enough, because its slices are never modified in place.
 func (f *fake) remember() {
 	s := fakeState{at: f.now, up: maps.Clone(f.up), topics: map[string]*fakeTopic{}, brokers: map[int32]settings{}}
 	for id, own := range f.brokers {
@@ -193,7 +196,8 @@ func (f *fake) limit(name ident.TopicPartition, broker int32, list string, kind 
 	return f.rate(broker, kind)
 }
 
-// catchUp lets producers write and replicas copy until now. The copies to a broker share its rate.
+// catchUp simulates producer writes and replication up to the current time. All replicas that are
+// being copied to a broker share that broker's replication rate.
 func (f *fake) catchUp() {
 	const stepsPerSecond = int64(time.Second / fakeStep)
 	for ; time.Since(f.now) >= fakeStep; f.now = f.now.Add(fakeStep) {
@@ -699,8 +703,8 @@ func (f *fake) wantReplicas(broker int32, want int) {
 	}
 }
 
-// wantDone checks that broker 3 is empty, that all leaders are the preferred ones, and that only
-// these settings are left.
+// wantDone checks that broker 3 has no replicas, and that each partition is led by its preferred
+// leader. The remains argument lists the only settings that may still be set.
 func (f *fake) wantDone(remains ...string) {
 	f.t.Helper()
 	f.wantReplicas(3, 0)

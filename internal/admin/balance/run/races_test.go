@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// changingBefore returns a client that lets somebody else change the cluster right before the
-// request with a key and a count.
+// changingBefore returns a client that simulates a concurrent change to the cluster. It calls
+// change just before the nth request with the given API key, where n is the count argument.
 func changingBefore(f *fake, key kmsg.Key, count int, change func()) Client {
 	return func(broker int32) kmsg.Requestor {
 		return requestor(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -93,8 +93,9 @@ func TestThrottleThatArrivesAfterItsMoveIsRemoved(t *testing.T) {
 	})
 }
 
-// A broker that is behind shows entries that are gone. The run then subtracts the last entries, and
-// does not delete the list.
+// A lagging broker can show entries in a throttled-replicas list that were already removed. Execute
+// then subtracts its own entries instead of deleting the setting, which leaves an empty list. That
+// empty setting must be deleted in the end.
 func TestListThatASubtractionHasEmptiedIsRemoved(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100*mib)

@@ -11,8 +11,9 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// Inspect tells a formatted directory from a used one, and finds the end of the log and the batch
-// of a mark.
+// Inspect distinguishes a freshly formatted metadata directory from one that has been used. It also
+// finds the log end offset, and looks up a batch by its offset, epoch and timestamp (a
+// journal.Mark).
 func TestInspectDistinguishesFormattedUsedAndDamagedLogs(t *testing.T) {
 	disk := vfstest.NewMem(time.Now)
 	inspect := func(mark journal.Mark) metalog.Summary {

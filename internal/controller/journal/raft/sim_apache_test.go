@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// migration lets voters change their program at each start. One that stands for Apache Kafka is an
-// engine that uses only Kafka's requests, and has a snapshot without a Raft index. test/interop has
-// the real one.
+// migration lets each simulated voter switch between gregor and Apache Kafka when it restarts.
+// Apache Kafka is imitated by gregor's Raft engine, restricted to Kafka's requests and to snapshots
+// without a Raft index. The tests in test/interop use the real Apache Kafka.
 type migration struct {
 	events []event
-	seen   map[string]int // what has happened
+	seen   map[string]int // how many times each kind of response or event has occurred
 }
 
 type event struct {
@@ -57,8 +57,8 @@ func (n *simNode) chooseProgram() {
 	n.w.note("node %d stands for Apache Kafka: %v", n.id, n.apache)
 }
 
-// meet tells a started node and its peers which program the other side runs, as new connections
-// would.
+// meet tells a newly started node and each of its peers whether they must use Apache Kafka's
+// protocol with each other. Real nodes find that out when they connect.
 func (n *simNode) meet() {
 	for _, other := range n.w.nodes {
 		if n.w.migration != nil && other != n && other.e != nil {
@@ -68,7 +68,8 @@ func (n *simNode) meet() {
 	}
 }
 
-// carry does something after the delay of the network, or never.
+// carry simulates sending a message: it schedules the do function after a random network delay. If
+// the link is cut or the message is lost, the function never runs.
 func (w *world) carry(from, to int32, do func()) {
 	if !w.cut[[2]int32{from, to}] && w.rnd.Float64() >= w.loss/3 {
 		w.migration.events = append(w.migration.events, event{w.now + 1 + w.rnd.IntN(w.delay) + w.rnd.IntN(100)/99*w.rnd.IntN(200), do})
@@ -110,9 +111,10 @@ func (n *simNode) postCalls() {
 func TestSimulationOfMigration(t *testing.T) {
 	seen, list := map[string]int{}, seeds(80)
 	if !kit.Race {
-		list = append(list, 154, 245, 765, 1465) // rare histories of voters with new disks
+		// These seeds produce rare scenarios in which voters get new disks.
+		list = append(list, 154, 245, 765, 1465)
 	}
-	played := 0 // -run may choose among the worlds
+	played := 0 // the number of seeds that ran; -run may skip some
 	for _, seed := range list {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			played++

@@ -26,8 +26,8 @@ func credential(password string) string {
 	return zkdata.ScramText([]byte("salt"), []byte(password), []byte("key"), 4096)
 }
 
-// changes is a cluster in which the user ann has a credential of SCRAM-SHA-256. Its mirror ignores
-// announcements, as those of older releases do, until applyAll replaces it.
+// changes is a test cluster in which the user ann has a SCRAM-SHA-256 credential. Until applyAll is
+// called, its controller ignores config change notifications in ZooKeeper, as older releases do.
 type changes struct {
 	*cluster
 	tool *Tool
@@ -43,7 +43,7 @@ func newChanges(t *testing.T) changes {
 	return c
 }
 
-// inLog sets a password as a request to a broker does.
+// inLog sets ann's password through the metadata log, as an AlterUserScramCredentials request does.
 func (c changes) inLog(mechanism int8, password string) {
 	r, err := zkdata.ParseScramCredential("ann", mechanism, credential(password))
 	c.succeeds(err)
@@ -59,8 +59,8 @@ func (c changes) byOurTool(set map[string]string, remove ...string) {
 	}))
 }
 
-// byApachesTool does what AdminZkClient.changeEntityConfig does, and returns the full path of the
-// announcement.
+// byApachesTool changes ann's config in ZooKeeper as Kafka's AdminZkClient.changeEntityConfig does.
+// It returns the full path of the change notification znode.
 func (c changes) byApachesTool(values map[string]string) string {
 	c.writeUnannounced(values)
 	return c.announce("users/ann")
@@ -81,7 +81,8 @@ func (c changes) announce(entity string) string {
 	return p
 }
 
-// applyAll waits until a new controller has applied the announcements.
+// applyAll starts a new controller, and waits until it has applied the config change notifications
+// in ZooKeeper.
 func (c changes) applyAll() {
 	c.replaceMirror(promptBroker)
 	kit.Until(c.t, "the announcements are applied", func() bool {
@@ -94,7 +95,8 @@ func (c changes) applyAll() {
 	})
 }
 
-// A new controller applies the changes that wait, unless something newer has replaced them.
+// A new controller applies the config changes that are pending in ZooKeeper, unless a newer change
+// has superseded them.
 func TestNewControllerAppliesPendingChanges(t *testing.T) {
 	t.Parallel()
 	first, second, third := credential("first"), credential("second"), credential("third")
@@ -127,7 +129,7 @@ func TestNewControllerAppliesPendingChanges(t *testing.T) {
 			c.byApachesTool(map[string]string{sha256Name: second})
 			_, err := c.plain.Set(c.path(annsPath), zkdata.ConfigJSON(map[string]string{sha256Name: third}), -1)
 			c.succeeds(err)
-		}, map[string]string{sha256Name: third}}, // Apache Kafka's brokers also take what the znode has by then
+		}, map[string]string{sha256Name: third}}, // as in Kafka, the znode's latest data wins
 		"an announcement that cannot be deleted, and would count again and again": {func(c changes) {
 			_, err := c.plain.Create(c.byApachesTool(map[string]string{sha256Name: second})+"/child", nil, 0, openACL)
 			c.succeeds(err)
@@ -165,8 +167,9 @@ func TestAnnouncementThatCannotBeEmptiedIsDeleted(t *testing.T) {
 	c.awaitAnnouncements(0)
 }
 
-// TestChangesBesideAHungBroker: all changes and the copy are written, no change is confirmed, and
-// the next controller repeats none.
+// A broker hangs while a tool changes passwords through ZooKeeper. The controller must still apply
+// all changes and update the znodes, but must not confirm the changes by removing their
+// notifications. The next controller must not apply them a second time.
 func TestChangesBesideAHungBroker(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -203,7 +206,8 @@ func TestAnnouncementThatIsWrittenAgainIsConfirmed(t *testing.T) {
 	c.awaitAnnouncements(0)
 }
 
-// A change counts although the controller overwrites its znode before it sees the announcement.
+// A tool changes a password in ZooKeeper. The user's znode is overwritten before the controller
+// sees the change notification. The new password must still take effect.
 func TestChangeSurvivesAnOverwrittenZnode(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -216,8 +220,9 @@ func TestChangeSurvivesAnOverwrittenZnode(t *testing.T) {
 	c.awaitPassword("second")
 }
 
-// The controller applies what Apache Kafka's tool writes while it compares the copy, and does not
-// correct it.
+// The controller compares the znodes with its metadata in order to correct them. Meanwhile Apache
+// Kafka's tool changes a password in ZooKeeper. The controller must apply that change, not revert
+// it.
 func TestChangeDuringAComparisonIsApplied(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -230,7 +235,9 @@ func TestChangeDuringAComparisonIsApplied(t *testing.T) {
 	c.awaitPassword("second")
 }
 
-// The same holds if the tool writes after the comparison, while the correction is on its way.
+// The controller finds an invalid credential in ZooKeeper, and writes the previous one back. While
+// that write is in flight, Apache Kafka's tool sets a new password. The new password must take
+// effect.
 func TestChangeBeforeACorrectionIsApplied(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -251,8 +258,9 @@ func (c changes) awaitPassword(password string) {
 	})
 }
 
-// FuzzConfigChange: whatever an announcement has, its records fit the image, and a second time
-// there are none.
+// FuzzConfigChange converts arbitrary config change notifications to metadata records. The records
+// must apply to the metadata image without error. Converting the same notification again must then
+// yield no records.
 func FuzzConfigChange(f *testing.F) {
 	f.Add(
 		`{"entity_path":"users/a%20b","set":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=4096"},"delete":["SCRAM-SHA-512"]}`)

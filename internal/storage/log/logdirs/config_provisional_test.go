@@ -9,8 +9,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A log that is loaded from disk loses no record and no producer to the broker's defaults. The same
-// settings take effect when they come from SetConfig.
+// A log that is loaded from disk does not know its topic's settings yet. Meanwhile the broker's
+// default retention and compaction settings must not remove any record or producer state. The same
+// values do take effect once they are passed to SetConfig.
 func TestLoadedLogWaitsForItsSettings(t *testing.T) {
 	for name, set := range map[string]func(c *log.Config){
 		"retention by time": func(c *log.Config) { c.RetentionMs = 1 },
@@ -25,7 +26,9 @@ func TestLoadedLogWaitsForItsSettings(t *testing.T) {
 			d := f.open()
 			l := f.create(d, "t", 0)
 			small := log.DefaultConfig()
-			small.SegmentBytes = 100 // one batch; the records have no keys, so compaction removes them
+			// Each segment holds one batch. The records have no keys, so compaction would remove
+			// them.
+			small.SegmentBytes = 100
 			l.SetConfig(small)
 			for i := range int32(5) {
 				if _, err := appendLeader(l, logtest.ProducerBatch(7, 0, i, fmt.Sprint("value ", i)), 0, log.Client); err != nil {
@@ -58,8 +61,9 @@ func TestLoadedLogWaitsForItsSettings(t *testing.T) {
 	}
 }
 
-// The copy of a log in another directory waits for the topic's settings like the log: when it is
-// created, loaded and promoted.
+// A future log, the copy made for a move to another directory, must not act on the broker's
+// defaults before the topic's settings are known. The test checks this after the future log is
+// created, after it is reloaded, and after it replaces the current log.
 func TestFutureLogWaitsForItsSettings(t *testing.T) {
 	f := newDirsFixture(t)
 	d := f.open()

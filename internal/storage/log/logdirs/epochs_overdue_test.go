@@ -32,7 +32,7 @@ func TestRetentionOnAFullDiskLeavesNoFalseHole(t *testing.T) {
 		}
 		full = false
 		var want log.Hole
-		if spaceReturns { // then a real hole is noticed again
+		if spaceReturns { // once there is space, a really missing segment must be detected
 			_, err := l.DeleteOldSegments(context.Background())
 			f.must(err)
 			f.moveSegments("/a/t-0", "/away", 2)

@@ -28,7 +28,7 @@ func (f *dirsFixture) wantAllOnline(d *Dirs) {
 	}
 }
 
-// A real file system, which limits the length of names.
+// This test uses the real file system, because that limits the length of file names.
 func TestLogWithTheLongestTopicNameCanMove(t *testing.T) {
 	f := newSteppedFixture(t)
 	a, b := t.TempDir(), t.TempDir()
@@ -52,7 +52,8 @@ func TestLogWithTheLongestTopicNameCanMove(t *testing.T) {
 	_, err := d.Promote(long, 0)
 	f.must(err)
 
-	move(a) // and a crash between the two renames
+	// Move the log back, and simulate a crash between the two renames that complete the move.
+	move(a)
 	from, future := d.Get(long, 0).Dir(), filepath.Base(d.Future(long, 0).Dir())
 	f.close(d)
 	f.must(f.o.FS.Rename(from, filepath.Join(b, strings.TrimSuffix(future, logfile.FutureDirSuffix)+logfile.DeleteDirSuffix)))

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// startKilledAfter lets a start make so many changes of the disk, and reports whether it wanted
-// more.
+// startKilledAfter opens the log directories, and simulates a kill after the given number of disk
+// modifications. It reports whether the kill came before the startup had finished.
 func (f *dirsFixture) startKilledAfter(changes int) (wasCutShort bool) {
 	o := f.o
 	o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, _ string) error {
@@ -29,8 +29,8 @@ func (f *dirsFixture) startKilledAfter(changes int) (wasCutShort bool) {
 	return changes < 0
 }
 
-// A start that is killed at any step neither hides removed segments from the next one, nor invents
-// any.
+// Segment files are removed while the broker is down, and its startup is then killed at each step
+// in turn. The next startup must report exactly the removed offsets as missing.
 func TestKilledStartKeepsAHoleKnown(t *testing.T) {
 	for want, removed := range map[log.Hole][]int64{{}: nil, {From: 1, To: 2}: {0}, {From: 2, To: 4}: {2}} {
 		for changes, more := 0, true; more; changes++ {
@@ -42,7 +42,8 @@ func TestKilledStartKeepsAHoleKnown(t *testing.T) {
 	}
 }
 
-// After a start that is killed at any step, the logs count as intact if they are, and only then.
+// A startup is killed at each step in turn. The next startup must report the logs as intact if and
+// only if they have lost no data.
 func TestKilledStartKeepsLogsIntact(t *testing.T) {
 	first := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
 	for name, loss := range map[string]func(f *dirsFixture){

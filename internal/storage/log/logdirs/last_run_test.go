@@ -16,14 +16,15 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Whatever the operator does to the files after a stop, the stop is not clean and the logs are not
-// intact.
+// An operator removes, truncates or rolls back files while the broker is stopped. The next startup
+// must treat the shutdown as unclean, and must assume that the logs may have lost records. Harmless
+// changes, such as reordering log.dirs, must not have that effect.
 func TestChangedFilesMakeTheLastRunUnclean(t *testing.T) {
 	first := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
 	for name, c := range map[string]struct {
 		mistake func(f *dirsFixture)
 		open    OpenOptions
-		clean   bool // after a clean stop
+		clean   bool // whether a clean shutdown must still count as clean after the mistake
 		intact  bool
 	}{
 		"none":               {mistake: func(*dirsFixture) {}, clean: true, intact: true},
@@ -97,7 +98,7 @@ func TestSecondRestartDoesNotHideALoss(t *testing.T) {
 	f.disk.Kill()
 	f.must(logio.CutFile(f.disk, logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix), 20))
 
-	// This start cuts the torn write, and can do no more.
+	// This startup truncates the torn write, and crashes immediately afterwards.
 	fault := &vfs.Fault{FS: f.disk}
 	dead := false
 	fault.Hook = func(op vfs.Op, _ string) error {
@@ -111,7 +112,7 @@ func TestSecondRestartDoesNotHideALoss(t *testing.T) {
 	o.FS, o.Paths = fault, []string{"/b", "/a"}
 	_, _ = Open(o) // whether it fails does not matter
 	f.disk.Kill()
-	for _, epoch := range []int64{-1, 8} { // the first one ends before it has registered
+	for _, epoch := range []int64{-1, 8} { // -1: the broker is killed before it has registered
 		d = f.open()
 		if d.IntactSince() != -1 {
 			t.Fatalf("intact since %d after a torn write, want -1", d.IntactSince())
@@ -124,7 +125,8 @@ func TestSecondRestartDoesNotHideALoss(t *testing.T) {
 	}
 }
 
-// The checkpoints are too old to show it.
+// After a kill, a partition's directory is replaced with an older copy. The next startup must
+// notice the possible loss, even though the checkpoints are too old to reveal it.
 func TestOlderPartitionAfterAKillIsNotIntact(t *testing.T) {
 	f := newSteppedFixture(t)
 	d := f.open()
@@ -200,7 +202,7 @@ func TestCopyOnARealDiskIsNotIntact(t *testing.T) {
 	d.SetBrokerEpoch(3)
 	put(t, f.create(d, "t", 0), "a")
 	f.close(d)
-	want := int64(-1) // other systems cannot tell
+	want := int64(-1) // only on Linux can the broker prove that its logs are intact
 	if runtime.GOOS == "linux" {
 		want = 3
 	}
@@ -218,8 +220,8 @@ func TestCopyOnARealDiskIsNotIntact(t *testing.T) {
 	}
 }
 
-// A power failure may take the topic id of a log. The file that replaces it does not make the log
-// look like a copy.
+// A power failure can lose a log's partition.metadata file, which the broker then writes again. The
+// new file must not make the next startup conclude that the log was restored from a backup.
 func TestLogThatGetsItsTopicIDAgainStaysIntact(t *testing.T) {
 	f := newSteppedFixture(t)
 	d := f.open()

@@ -16,8 +16,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A directory that is nearly full refuses records of clients and of leaders, and takes what the
-// broker itself writes. Reads, retention and deletion go on, and with them comes the room to go on.
+// A nearly full log directory refuses produced and replicated records, but accepts the broker's own
+// writes, such as those of coordinators. Reads, retention and topic deletion still work. Once space
+// is freed, all writes are accepted again.
 func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
@@ -27,7 +28,7 @@ func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 		f.o.Paths, f.o.Logger = []string{"/a"}, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo}))
 		f.o.Reserve = reserve.Load
 		d := f.open()
-		synctest.Wait() // for the first look at the disk, which must not come after the limit is set
+		synctest.Wait() // let the first free-space check finish before the disk limit is set
 		l, own, followed := f.create(d, "t", 0), f.create(d, "__consumer_offsets", 0), f.create(d, "f", 0)
 		gone := f.create(d, "gone", 0)
 		add := func(l *log.Log) error {
@@ -64,14 +65,14 @@ func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 		if err := d.Delete(ident.TopicPartition{Topic: "gone"}); err != nil {
 			t.Fatal("topics can be deleted:", err)
 		}
-		time.Sleep(time.Hour) // the files too
+		time.Sleep(time.Hour) // wait until the deleted topic's files are removed
 		if err := add(l); err != nil {
 			t.Fatal("there is room again:", err)
 		}
 		if n := strings.Count(out.String(), "nearly full"); n != 1 || strings.Count(out.String(), "has space again") != 1 {
 			t.Errorf("said %d times:\n%s", n, out.String())
 		}
-		reserve.Store(-1) // by itself: a hundredth of the disk
+		reserve.Store(-1) // -1 chooses the reserve automatically: 1% of the disk
 		time.Sleep(2 * spaceInterval)
 		if err := add(l); err != nil {
 			t.Fatal(err)
@@ -80,8 +81,9 @@ func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 	})
 }
 
-// The ballast is made where there is room, given up when somebody else has filled the disk, while
-// the node runs and at its start, and made again.
+// The ballast is a file that reserves disk space for emergencies. It is created only if there is
+// enough room. If another program fills the disk, the ballast is deleted, both at run time and at
+// startup. It is recreated when there is room again.
 func TestBallastIsFreedOnAFullDiskAndRecreated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)

@@ -26,8 +26,8 @@ import (
 // mock is a small S3 whose connections are in memory, so that it runs on a simulated clock and no
 // request can leave the test.
 type mock struct {
-	// intercept sees each request first, and returns true if it has answered. serve is what the
-	// mock would do.
+	// intercept is called first for each request. It returns true if it has written the response.
+	// It can call the serve method to get the mock's normal behavior.
 	intercept func(w http.ResponseWriter, r *http.Request, number int) bool
 	pageSize  int
 
@@ -43,8 +43,8 @@ type mockUpload struct {
 	parts map[int][]byte
 }
 
-// startMock returns a store and its server, which end with the test. The store has static keys
-// unless the options have a file.
+// startMock returns a store that is connected to a mock S3 server. Both are closed when the test
+// ends. The store uses fixed credentials unless the options name a credentials file.
 func startMock(t *testing.T, o Options) (*store, *mock) {
 	t.Helper()
 	m := &mock{pageSize: keysPerRequest, objects: map[string][]byte{}, uploads: map[string]*mockUpload{}}
@@ -213,7 +213,7 @@ func (m *mock) serveUpload(w http.ResponseWriter, r *http.Request, answer io.Wri
 		id = fmt.Sprintf("%04d", len(m.requests))
 		m.uploads[id] = &mockUpload{key: key, began: time.Now(), parts: map[int][]byte{}}
 		fmt.Fprintf(answer, "<InitiateMultipartUploadResult><UploadId>%s</UploadId></InitiateMultipartUploadResult>", id)
-	case id == "": // one upload on each page, whatever its prefix
+	case id == "": // ListMultipartUploads: return one upload per page, and ignore the prefix
 		fmt.Fprint(answer, "<ListMultipartUploadsResult>")
 		for _, id := range slices.Sorted(maps.Keys(m.uploads)) {
 			if id > query.Get("upload-id-marker") {
