@@ -13,7 +13,7 @@ var toControllers = []mutation{
 		"\t\tif votes && !slices.Contains(move.Seeded, n.id) {", "\t\tif votes && s.stored.Move == nil {",
 		"test/failures/operators", "TestMoveToControllersKilledAtEachStep"},
 	{"move to a listener that asks for no certificate", "node/tocontrollers/settings.go",
-		"prefixOf(model.Name)); ok {", `prefixOf(model.Name)); ok && rest != "ssl.client.auth" {`,
+		"config.ListenerPrefix(model.Name)); ok {", `config.ListenerPrefix(model.Name)); ok && rest != "ssl.client.auth" {`,
 		"test/failures/operators", "TestMoveOfSecuredCluster"},
 	{"move back with the log of one voter", "node/tocontrollers/rollback.go",
 		"case 2*len(notReturned(quorum)) < len(quorum):", "case len(notReturned(quorum)) < len(quorum):",
