@@ -50,6 +50,11 @@ func TestEachKindOfRuleRefusesAnImport(t *testing.T) {
 		{"internal/cli", "gregor/test/kit", false},
 		{"internal/cli", "gregor", false},
 		{"", "gregor/internal/cli/tool", false},
+		{"other", "gregor/internal/cli", false},
+		{"cmd/gregor", "gregor/internal/cli", true},
+		{"cmd/gregor", "gregor/internal/broker", false},
+		{"internal/cli/topics", "gregor/internal/storage/replica", false},
+		{"internal/coordinator/group", "gregor/internal/network/server", false},
 		{"test/kit", "gregor/test/sim", false},
 	} {
 		if reason := objection(c.from, c.imported); (reason == "") != c.allowed {
@@ -99,7 +104,7 @@ func againstOrder(from, imported string) string {
 	case below(from, "test", "bench"):
 	case toTop != "internal":
 		return "the product consists only of the packages in internal/"
-	case from == "" && toFolder == "cli":
+	case fromTop != "cmd" && toFolder == "cli":
 		return "a program that embeds brokers does not link the tools"
 	}
 	return ""

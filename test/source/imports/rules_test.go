@@ -43,6 +43,11 @@ var bans = []ban{{
 	never:  []string{"broker", "controller", "storage"},
 	reason: "balancing, the doctor and the console are clients, and never reach into a broker",
 }, {
+	from:   []string{"cli", "controller", "coordinator"},
+	except: []string{"coordinator/share"},
+	never:  []string{"storage/replica", "network/server"},
+	reason: "tools and state machines never reach into the replicas or connections of a running broker",
+}, {
 	from:   []string{"tiered"},
 	except: []string{"tiered/backup/source"},
 	never:  []string{"storage/replica"},
@@ -61,6 +66,7 @@ var keep = []struct {
 }{
 	{"gregor/internal/node", []string{"", "internal/cli/server", "internal/cli/up", "test", "bench"},
 		"only the commands that run a server, and the package for embedding, start a node"},
+	{"gregor/internal/broker", []string{"internal/node", "test", "bench"}, "only a node runs a broker"},
 	{"gregor/internal/controller/journal/raft", []string{
 		"internal/node/tocontrollers", "internal/node/controlplane", "internal/node/format",
 		"internal/node/membership", "internal/node/recovery", "internal/controller/journal",
