@@ -59,8 +59,8 @@ type Quorum interface {
 	Status() journal.Status
 }
 
-// ControllerListener serves controller listeners: brokers, other controllers, and tools with
-// --bootstrap-controller.
+// ControllerListener serves a node's controller listeners. Its clients are brokers, other
+// controllers, and tools that are run with --bootstrap-controller.
 type ControllerListener struct {
 	controlPlane
 	quorum   Quorum

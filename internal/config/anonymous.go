@@ -20,8 +20,7 @@ func IsLoopback(host string) bool {
 
 // OpenListeners returns the listeners on which any client from the network is a super user. That is
 // the case if User:ANONYMOUS is a super user, and the listener requires neither a login nor a
-// certificate. setting returns the value of a broker setting, or "", so callers can also pass the
-// result of DescribeConfigs.
+// certificate. The argument is a function that returns the value of a broker setting, or "".
 func OpenListeners(setting func(key string) string) (open []Listener) {
 	if setting(authorizerKey) == "" || !slices.Contains(splitPrincipals(setting(superUsersKey)), "User:ANONYMOUS") {
 		return nil

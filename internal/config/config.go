@@ -171,8 +171,8 @@ type Error struct {
 	long  bool // long means that the message also lists the valid values.
 }
 
-// Error returns the message of Apache Kafka's broker and tools. [ParseBroker] adds the valid
-// values.
+// Error returns the same message as Apache Kafka's broker and tools. If the error comes from
+// [ParseBroker], the message also lists the valid values.
 func (e *Error) Error() string {
 	value := "null"
 	if e.Value != nil {

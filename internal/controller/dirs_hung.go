@@ -95,10 +95,10 @@ func (m *machine) handleDiskFaults(e env, broker int32) (records []metadata.Reco
 		}
 		r := m.withoutReplica(e, at, broker).record()
 		if r.Leader == metadata.NoLeaderChange {
-			// The removed replica is a follower. Name the same leader again, which starts a new
-			// leader epoch and makes the leader forget that the follower had caught up. A leader
-			// waits for a caught-up follower on an unfenced broker even outside the ISR, which
-			// would stall commits for replica.lag.time.max.ms.
+			// The replica that leaves the ISR is a follower. Its leader would still wait for it,
+			// because the follower has recently caught up and its broker is unfenced. That would
+			// stall commits for replica.lag.time.max.ms. So elect the same leader again: in the new
+			// leader epoch, it forgets the follower's progress.
 			r.Leader = at.p.Leader
 		}
 		records = append(records, r)

@@ -177,8 +177,9 @@ type session struct {
 	renewedMs int64 // time of the last heartbeat
 	// offset is the metadata offset that the broker has reached.
 	offset int64
-	// shutdownOffset is the end of the metadata log when leaderships were last moved away from a
-	// broker in controlled shutdown. The broker may stop when all others have reached this offset.
+	// shutdownOffset is used during the broker's controlled shutdown. It is the end offset of the
+	// metadata log after the broker's leaderships were last moved to other brokers. The broker may
+	// stop once all other brokers have reached this offset.
 	shutdownOffset int64
 	// unreached are the leaders to which the broker cannot connect. See unreached.go.
 	unreached []int32

@@ -150,18 +150,17 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 			ids = append(ids, id)
 		}
 	}
-	// If ids is empty, no broker with a surviving log is missing. The partition still has no
-	// leader, so all surviving logs must be outdated or incomplete. It therefore waits for the
-	// brokers that have lost their logs, because their disks may return.
+	// If ids is empty, the election is not waiting for any broker that still has its log. Yet none
+	// of these brokers was elected, so their logs must be outdated or incomplete. The election is
+	// then waiting for the brokers that have lost their logs, whose disks may return.
 	if len(ids) == 0 && len(lost) < len(at.p.Replicas) {
 		return lost
 	}
 	return ids
 }
 
-// electionWarnings returns warnings about the elections in records whose new leader was not known
-// to have all committed records. It omits partitions with a single replica, where there was no
-// choice.
+// electionWarnings searches the given metadata records for elections, and warns if a new leader may
+// lack committed data. It omits partitions with a single replica, where there was no choice.
 func (m *machine) electionWarnings(records []metadata.Record) []warning {
 	var elected partitionSample
 	for _, record := range records {

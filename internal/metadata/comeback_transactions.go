@@ -3,10 +3,11 @@ package metadata
 import "slices"
 
 // A deleted topic stays restorable in the trash, but its logs accept no transaction markers. So if
-// a transaction was open in such a log, its commit or abort is stored in the metadata instead. The
-// code calls this result an "end". The protocol does not depend on clocks:
+// a transaction was open in one of these logs, its result (commit or abort) is stored in the
+// metadata instead. The code calls a stored result an "end". The protocol does not depend on
+// clocks:
 //
-//  1. When a log has stopped accepting records, its broker reports the open transactions in it.
+//  1. When a log has stopped accepting records, its broker reports the log's open transactions.
 //  2. Before a coordinator completes a transaction that includes the partition, it stores the
 //     result. It may skip this if all brokers have reported that the producer has nothing open. A
 //     producer runs one transaction at a time, so its first stored result is the one needed.
@@ -16,14 +17,14 @@ import "slices"
 // But the coordinator knows only the old topic name. So a partition that is restored under another
 // name gets no leader until all results are stored.
 //
-// A leader that has not yet seen the deletion may append the producer's next transaction, which
-// then looks like part of the open one. From transaction version 2 on, the producer epoch that the
-// broker reports reveals this. For older producers, the coordinator marks the stored result as
+// A leader that has not yet seen the deletion may append the producer's next transaction. With no
+// marker between them, the two transactions look like one. From transaction version 2 on, their
+// producer epochs tell them apart. For older producers, the coordinator marks the stored result as
 // uncertain before the next transaction begins.
 //
-// If a result is unknown, the first leader asks the coordinator. It aborts the transaction unless
-// it is running or was committed. That abort may hide committed records, so the partition gets no
-// leader until the operator accepts the risk.
+// If a result is unknown, the first leader asks the coordinator. Unless the coordinator knows the
+// transaction as running or committed, the leader aborts it. That abort may hide committed records,
+// so the partition gets no leader until the operator accepts the risk.
 
 // EpochInDoubt is a placeholder for the producer epoch in a list of a deleted partition's open
 // transactions. It marks a transaction that has no marker in the log, but may have ended before the
@@ -68,8 +69,8 @@ func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	return TxnAborted
 }
 
-// TxnEnd returns the stored result of the producer's first transaction that ended after the
-// deletion.
+// TxnEnd returns the commit or abort that the metadata stores for a producer. It belongs to the
+// producer's first transaction that ended after the topic was deleted.
 func (c *PartitionComeback) TxnEnd(producerID int64) (end TxnEnd, stored bool) {
 	i := slices.IndexFunc(c.TxnEnds, func(e TxnEnd) bool { return e.ProducerID == producerID })
 	if i < 0 {
@@ -102,9 +103,10 @@ func (c *PartitionComeback) Lists(producerID int64) bool {
 	})
 }
 
-// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata. The
-// log of a deleted partition accepts no transaction markers. If the partition is restored, its
-// leader learns the outcome from the metadata instead.
+// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata of
+// this deleted partition. The partition's log cannot store the outcome, because it accepts no
+// transaction markers. If the partition is restored, its leader reads the outcome from the
+// metadata.
 func (c *PartitionComeback) NeedsEnd(producerID int64) bool {
 	_, stored := c.TxnEnd(producerID)
 	return !stored && !c.EndsLost && (len(c.Unlisted) > 0 || c.Lists(producerID))
@@ -127,9 +129,9 @@ func (c *PartitionComeback) AwaitsTransactions(topic string, broker int32) bool 
 func (c *PartitionComeback) addList(list TxnList) {
 	for _, open := range list.Open {
 		_, stored := c.TxnEnd(open.ProducerID)
-		// A broker reports an open transaction of a producer whose commits and aborts were not
-		// being stored in the metadata. The transaction may already have ended without a trace, so
-		// mark its outcome as uncertain.
+		// A broker reports this transaction as open in its log. If the metadata has not been
+		// storing this producer's commits and aborts, the transaction might already have ended
+		// unnoticed. In that case, mark its outcome as uncertain.
 		if !stored && !c.NeedsEnd(open.ProducerID) {
 			c.TxnEnds = append(slices.Clip(c.TxnEnds), TxnEnd{ProducerID: open.ProducerID, InDoubt: true})
 		}
@@ -165,9 +167,9 @@ func (c *PartitionComeback) LoseEnds() {
 }
 
 // DoubtEnds marks the commits and aborts that the metadata stores for this deleted partition as
-// unreliable. Each may belong to a different transaction than the one that its producer has open in
-// the log. Commits under transaction version 2 stay valid, because the producer epoch identifies
-// their transaction.
+// unreliable. An unreliable outcome might not belong to the transaction that is open in the log,
+// but to another one of the same producer. Commits of transaction version 2 are not marked, because
+// the producer epoch identifies their transaction.
 func (c *PartitionComeback) DoubtEnds() {
 	c.EndsLost = true
 	c.doubt(func(e TxnEnd) bool { return e.TransactionVersion < 2 || !e.Commit })

@@ -140,9 +140,9 @@ func compareDrops(a, b dropKey) int {
 func (q *queue) peek(node int32, bytes int) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	// Queue new notices about dropped events only if no notice about the audit log itself is still
-	// queued. Notices are exempt from the queue's size limit, so they would otherwise pile up while
-	// the destination cannot be written.
+	// Add the notices that say how many events were dropped, but only if no earlier notice is still
+	// queued. Notices are exempt from the queue's size limit. Without this condition, they would
+	// pile up while the audit log cannot be written.
 	if q.used[notes] == 0 {
 		q.noteDropsLocked(node)
 	}
@@ -176,8 +176,8 @@ func (q *queue) remove(n int) {
 func (q *queue) reject(e entry) {
 	q.mu.Lock()
 	q.dropped++
-	// Do not count a rejected event that is about the audit log itself. That would produce another
-	// Dropped event, which would be rejected too.
+	// Counting the event leads to a notice in the audit log that events were dropped. Do not count
+	// an event that is itself a notice, because the next notice would be rejected too.
 	if e.account.lane != notes {
 		q.countLocked(dropKey{e.account.source, laneNames[e.account.lane], tooLarge}, 1)
 	}

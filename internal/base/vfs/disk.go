@@ -9,8 +9,9 @@ type Disk interface {
 	// disk was opened.
 	Sync() error
 
-	// Reliable reports whether Sync is certain to return write errors. If not, the files must also
-	// be synced one by one, which is then fast.
+	// Reliable reports whether Sync is certain to return write errors. If not, the caller must sync
+	// each file afterwards to learn of errors. That is fast, because Sync has already written the
+	// data.
 	Reliable() bool
 
 	Close() error

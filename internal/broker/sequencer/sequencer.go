@@ -34,8 +34,8 @@ type Sequencer struct {
 	turns turns
 }
 
-// New returns a Sequencer that appends only to the topic of this name. find returns partition 0 of
-// a topic.
+// New returns a Sequencer that appends only to the named topic. The find function looks up
+// partition 0 of a topic by the topic's id.
 func New(topic string, find func(topicID metadata.UUID) (Partition, error)) *Sequencer {
 	return &Sequencer{topic: topic, find: find}
 }
@@ -61,8 +61,8 @@ func (s *Sequencer) append(ctx context.Context, req *Request) *Response {
 	}
 	appended, err := partition.AppendAt(req.Batch, req.LeaderEpoch, req.Offset)
 	if err != nil {
-		// The batch may be in the log despite the error: only the flush may have failed, or the
-		// disk failed at an unknown point of the append.
+		// The batch might be in the log despite the error. For example, the append succeeded but
+		// the flush failed, or the disk failed at an unknown point of the append.
 		return answer(err, appended.Batches > 0 || errors.Is(err, log.ErrDirOffline) || errors.Is(err, replica.ErrLeftBehind))
 	}
 	committed := make(chan error, 1)

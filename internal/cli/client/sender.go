@@ -142,8 +142,8 @@ func (s *Sender) Wait(call func(context.Context) error) error {
 	return context.Cause(s.sending)
 }
 
-// Flush waits for the results of all records. It fails if any of them was neither stored nor
-// refused.
+// Flush waits for the results of all records. It fails if the fate of a record is unknown, because
+// no broker has acknowledged or refused it.
 func (s *Sender) Flush() error {
 	err := s.Wait(s.client.Flush)
 	missing := s.sent - s.answered.Load()

@@ -61,12 +61,12 @@ func (s *Settings) deriveListeners() {
 	}
 }
 
-// requireCertificates tolerates a misspelled environment variable that sets a listener's
-// ssl.client.auth to "required". In a variable, a _ in the listener's name must be written as __,
-// and a - as ___. Here a single _ is accepted.
+// requireCertificates applies a listener's ssl.client.auth=required even if the environment
+// variable misspells the listener's name. The mistake is to write a single _ for a _ or - in the
+// name. The correct spellings are __ and ___.
 //
-// For other settings this mistake only causes a warning. Kafka's container images ignore such
-// variables, and applying them could override a stricter setting.
+// In any other variable, this mistake only causes a warning. The variable is ignored, as in Kafka's
+// container images, because applying it could weaken security.
 func (s *Settings) requireCertificates() {
 	const key = "ssl.client.auth"
 	for _, l := range s.listeners() {

@@ -54,7 +54,7 @@ func (v zooKeeperVariable) setIn(env map[string]string) string {
 }
 
 // refuseZooKeeperImage returns an error if the container is configured as a ZooKeeper server.
-// Otherwise it would start an unsecured broker by mistake.
+// Without this check, a user who wanted ZooKeeper would get an unsecured broker.
 func refuseZooKeeperImage(env map[string]string) error {
 	for _, v := range zooKeeperVariables {
 		if name := v.setIn(env); name != "" {

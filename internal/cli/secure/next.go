@@ -41,8 +41,9 @@ func (c *Cluster) adminCommand(script string, args ...string) string {
 	return script + " " + words.Command(append(login, args...)...)
 }
 
-// printStart prints the commands that start a node. If format.args has been deleted, the cluster
-// already exists, so a new broker needs no formatting: it gets the cluster id from the controllers.
+// printStart prints the commands that format and start a node. It omits the format command if the
+// file format.args is missing. The operator deletes that file after formatting the first nodes, and
+// later brokers get the cluster id from the controllers.
 func (c *Cluster) printStart(n *clusterdir.Node, io tool.IO) {
 	path := tool.FromHere
 	if isRemote(n) { // Relative paths would be wrong on another machine.

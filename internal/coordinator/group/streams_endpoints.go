@@ -36,8 +36,9 @@ func (g *epochGroup) noteEndpoint(mb *epochMember, before *records.Endpoint, mov
 	}
 }
 
-// forgetEndpoints invalidates the whole endpoint list after the topics have changed. A task can
-// gain an input partition even if no task moves.
+// forgetEndpoints clears the cached list of which member's endpoint serves which partitions. It is
+// called when topics have changed. Any entry may then be outdated, because a task can gain an input
+// partition without moving to another member.
 func (g *epochGroup) forgetEndpoints() {
 	if len(g.soft.endpoints.entries) > 0 {
 		g.soft.endpointsEpoch++

@@ -67,8 +67,9 @@ func (all positions) decode() (decoded []Position) {
 	return decoded
 }
 
-// updatedBy merges two lists of log positions. The result starts with the newer list, followed by
-// the receiver's positions for all other partitions. It is cut off after limit entries.
+// updatedBy merges two lists that each have a log position per partition. If a partition is in both
+// lists, the position from the newer argument wins. The newer positions come first, and the result
+// has at most limit entries.
 func (all positions) updatedBy(newer []Position, limit int) (updated positions) {
 	if len(newer) == 0 {
 		return all
@@ -82,9 +83,9 @@ func (all positions) updatedBy(newer []Position, limit int) (updated positions) 
 	return updated
 }
 
-// ReportPosition tells the transaction coordinator where in the log a marker was written, in a
-// tagged field of the WriteTxnMarkers response. It does nothing for transaction version 2, where
-// the producer epoch already tells transactions apart.
+// ReportPosition adds the log position of a written marker to a WriteTxnMarkers response, as a
+// tagged field. The coordinator uses the position to tell a producer's transactions apart. In
+// transaction version 2 the producer epoch serves that purpose, so nothing is added.
 func ReportPosition(m *kmsg.WriteTxnMarkersRequestMarker, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition, at Position) {
 	if m.TransactionVersion < epochBump {
 		answer.UnknownTags.Set(positionTag, make(positions, 0, positionBytes).with(at))

@@ -180,8 +180,10 @@ func (s *sender) route(p marker) {
 	present, wait := s.trash.StoreEnd(p.delivery.key.partition, p.delivery.markers, p.to)
 	p.topicID = present
 	switch {
-	// Retry if StoreEnd asks to wait. Also retry if StoreEnd found the topic but Leader did not:
-	// the deleted topic may have been restored from the trash between the two calls.
+	// Retry in two cases:
+	//   - The topic is in the trash, and the commit or abort is not yet stored in the metadata.
+	//   - Leader did not find the topic, but StoreEnd did. The topic may have been restored from
+	//     the trash between the two calls.
 	case wait, !exists && present != [16]byte{}:
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:

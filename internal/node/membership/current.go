@@ -26,9 +26,9 @@ type endQuestions struct {
 
 func (q *endQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
 
-// answer stores the end of the metadata log from a heartbeat response. The first argument counts
-// the callers that had asked for the end before that heartbeat began. The response is recent enough
-// only for those callers.
+// answer stores the end of the metadata log, as reported in a heartbeat response. The first
+// argument is the number of callers that had asked for the end when the heartbeat began. Later
+// callers need a newer value, and wait for the next heartbeat.
 func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	if asked > q.answered.Load() {
 		q.end.Store(end)
@@ -78,9 +78,10 @@ func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, e
 	return g.questions.end.Load(), nil
 }
 
-// awaitBarrier forces a write to the metadata log, and waits until the broker has applied all
-// records before it. It is the fallback if heartbeats do not report the end of the log: on
-// ZooKeeper, and with controllers of Apache Kafka or of older releases.
+// awaitBarrier makes the controller write to the metadata log, and waits until this broker has
+// applied all records before that write. It is the fallback if heartbeat responses do not say where
+// the log ends. That is so in ZooKeeper mode, and if the controller runs Apache Kafka or an older
+// gregor release.
 func (g *Registration) awaitBarrier(ctx context.Context) error {
 	isPassed, err := g.barriers.next(ctx, g.Epoch())
 	if err != nil {

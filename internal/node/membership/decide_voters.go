@@ -61,10 +61,11 @@ func (s *situation) votersChanged() bool {
 // needsConfirmation reports whether a change of controller.quorum.voters could produce two leaders:
 // one elected with the old list, and one with the new list.
 //
-// That is impossible if the two majorities always have a voter in common, as when one voter is
-// added or removed. They do if their sizes add up to more than the number of distinct voters.
+// The change is safe if an old majority and a new majority always have a voter in common, as when
+// one voter is added or removed. The test is that the sizes of the two majorities add up to more
+// than the number of distinct voters.
 //
-// A new list with only this node always counts as unsafe. In a quorum of two, each node might have
+// A new list with only this node is never safe. The other node of a two-node quorum might also have
 // been configured as the only voter.
 func (s *situation) needsConfirmation() bool {
 	if s.Joined != "" || !s.votersChanged() {
@@ -149,9 +150,9 @@ func votersNotConfirmed(s *situation) *Finding {
 // newcomers returns the voters that were just added to controller.quorum.voters. It returns nil if
 // the old voters can elect a leader without them.
 //
-// These voters may vote although their logs are empty, because they have no earlier vote that they
-// could have forgotten. A new voter cannot tell that from its empty disk. So the voters send each
-// other this list in their Hello responses.
+// A voter with an empty log normally must not vote, because it may have lost its disk and forgotten
+// an earlier vote. A new voter may vote, but its empty disk does not tell it that it is new. So the
+// voters send each other this list in their Hello responses.
 func (s *situation) newcomers() []int32 {
 	now := s.configuredVoters()
 	if s.votersChanged() {
@@ -216,12 +217,11 @@ func (s *situation) anybodyHasPast() bool {
 		slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
-// firstElectionIsOpen makes a voter with an empty log delay its start, by returning a Finding,
-// while the result of the cluster's first election is unknown.
+// firstElectionIsOpen delays the start of a voter with an empty log, by returning a Finding, until
+// the result of the cluster's first election is known.
 //
-// The alternative is to start, and not vote until a leader has brought the log up to date. That
-// choice cannot be undone. If the election still needed this node's vote, there would never be a
-// leader.
+// If the voter started now, it would refuse to vote until a leader had brought its log up to date.
+// But the first election may need its vote, and then there would never be a leader.
 func firstElectionIsOpen(s *situation) *Finding {
 	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
 		return nil

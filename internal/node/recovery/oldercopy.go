@@ -52,10 +52,10 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	add(&r.plan.Next, "Start this node: %s", r.startCommand())
 	r.plan.execute = func(context.Context, io.Writer) error {
 		return r.locked("", func() error {
-			// The data directory is an outdated copy, so its tiered logs must be compared with the
-			// remote store before they are served. Flag them for that first, and only then allow
-			// the broker to start. After a crash between the two steps, the broker still refuses to
-			// start.
+			// The log directories are an outdated copy. So the broker must compare each tiered log
+			// with the remote store before serving the log. First mark the logs for this
+			// comparison, and then allow the broker to start. In this order, a crash cannot let the
+			// broker start with unmarked logs.
 			for _, dir := range tiered {
 				// The directory is missing if the log was being moved or deleted. Such a log is not
 				// served.

@@ -100,9 +100,8 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	if err := r.setDefaults(); err != nil {
 		return err
 	}
-	// Before the recovery writes anything, it uses this fingerprint to check that the directories
-	// are unchanged. Take it before reading them, so that the check detects a node that runs during
-	// the read.
+	// The fingerprint of the directories is compared again before the recovery writes anything.
+	// Take it before reading the directories, so that a change during the read is detected too.
 	r.unchanged = r.fingerprint()
 	if r.sources, err = readOwn(r.FS, r.Config); err != nil {
 		return err
@@ -153,11 +152,12 @@ var errNoSource = errors.New(
 
 const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
-// notNeeded returns the error that refuses a recovery whose sources add nothing to the existing
-// metadata.
+// notNeeded returns the error that refuses a recovery because it has found nothing that the
+// existing metadata lacks.
 //
-// Such a recovery could do harm. If the existing metadata is stale, brokers refuse it because they
-// have seen higher offsets. A recovery raises the offsets, so they would accept the stale metadata.
+// Running the recovery anyway could do harm if the existing metadata is stale. Brokers recognize
+// stale metadata by its low offsets, and refuse it. A recovery raises the offsets, so the brokers
+// would no longer notice.
 func notNeeded(where string, result *rebuild.Result) error {
 	unseen := ""
 	if len(result.Unseen) > 0 {

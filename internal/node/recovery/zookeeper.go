@@ -145,8 +145,8 @@ func (r *recovery) writeZooKeeper(ctx context.Context, dir string, stored zk.Sto
 		return err
 	}
 	defer z.Close()
-	// Save the old metadata durably before it is replaced, so that a recovery from the wrong
-	// sources can be repeated with the old metadata as a source.
+	// Save the old metadata durably before replacing it. If this recovery turns out to be wrong,
+	// the operator can run another one from the saved metadata.
 	if !old.IsEmpty() {
 		if err := r.saveAside(dir, old); err != nil {
 			return fmt.Errorf("cannot set the old metadata aside: %w. ZooKeeper is unchanged", err)

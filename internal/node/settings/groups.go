@@ -57,9 +57,9 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	// their resolved regular expressions. If Apache Kafka later loads these groups, it compares the
 	// stored version with offsets of the metadata log.
 	version := max(image.Offset(), view.TopicsVersion+1)
-	// If the delta does not start from the image that was last read here, everything must be read
-	// again. This happens with the first delta. It starts from an empty image, and so does not show
-	// what was deleted since NewGroups was called.
+	// Read everything again unless the delta starts from the previous image. The first delta does
+	// not: it starts from an empty image, so it cannot show what was deleted since NewGroups was
+	// called.
 	skips := delta.Base().Offset() != view.image.Offset()
 	view.image = image
 	if skips || view.broker != c.live.Load() || len(delta.Features()) > 0 {

@@ -28,9 +28,9 @@ type snappyReader struct {
 	block  []byte
 	unread []byte
 
-	// strict refuses the extensions of S2, a superset of snappy, because a Java consumer cannot
-	// read past them. Only produced batches are read strictly, because logs of older releases may
-	// contain S2.
+	// strict refuses the extensions of S2, a superset of snappy, because Java consumers cannot
+	// decode them. It is set only for batches that arrive from producers. Batches in a log must
+	// stay readable, and older releases may have stored S2.
 	strict bool
 }
 

@@ -7,6 +7,6 @@
 // is allocated for it.
 //
 // The caller must Release each frame, and return buffers to the [Pool] from which they came. A
-// borrowed frame points into its reader's buffer, so the caller must finish with it, or call
-// [Frame.Own], before reading on.
+// frame may point into its reader's buffer ([Frame.Borrowed]). Before the next read, the caller
+// must finish with that frame, or copy it with [Frame.Own].
 package wire

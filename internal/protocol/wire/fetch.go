@@ -9,8 +9,8 @@ import (
 // Range is a part of a file in a response, such as a slice of a log. Close is called once.
 type Range interface {
 	Len() int
-	// InMemory reports whether the bytes are in memory rather than in a file, as are records from
-	// the remote store.
+	// InMemory reports whether the bytes are in memory rather than in a file. For example, records
+	// from the remote store are in memory.
 	InMemory() bool
 	io.ReaderAt
 	// WriteTo writes the bytes. If w is a socket (syscall.Conn), it does so without copying them to

@@ -94,9 +94,9 @@ func (c *Client) Named(ctx context.Context, name framing.Name, subject string) (
 	return v, err
 }
 
-// byGUID translates a guid to an id, and fetches the schema by that id. Fetching directly by guid
-// is only the fallback. Its response includes neither the schema's id nor its context, and the
-// context is needed to resolve references.
+// byGUID returns the schema with the given guid. It first looks up the schema's id and context, and
+// fetches the schema by id. Only if that fetch fails does it fetch by guid. A fetch by guid returns
+// neither the id nor the context, and the context is needed to resolve references.
 func (c *Client) byGUID(ctx context.Context, guid string) (Version, error) {
 	type place struct {
 		Context string `json:"context"`

@@ -203,8 +203,9 @@ func sameAttachments(s subjects.Schema, v *subjects.Version) bool {
 	return s.Type == v.Type && sameReferences && reflect.DeepEqual(s.RuleSet, v.RuleSet) && sameMetadata(s.Metadata, v)
 }
 
-// sameMetadata reports whether m matches the metadata of the stored version v. The property that
-// holds the version number is optional on both sides. If only m has it, it must equal v.Number.
+// sameMetadata reports whether m matches the metadata of the stored version v. Either of them may
+// lack the property that holds the version number. If only m has that property, its value must be
+// v.Number.
 func sameMetadata(m *subjects.Metadata, v *subjects.Version) bool {
 	asked, isAsked := m.Property(versionProperty)
 	stored, isStored := v.Metadata.Property(versionProperty)

@@ -127,14 +127,14 @@ func (c *batchCheck) whyRefused(side int) string {
 	return ""
 }
 
-// isBare reports whether a key or value is plain data, although its first bytes look like a schema
-// id prefix. It is called if a record header names the schema, and the apparent prefix has an
-// invalid id.
+// isBare is called if a record header names the schema, and the key or value also seems to start
+// with a schema id prefix, but with an invalid id. It returns true if these bytes are really the
+// start of the data, and not a prefix. A real prefix with an invalid id must be refused, because
+// older consumers use the prefix and ignore the header.
 //
-// A real prefix with an invalid id must be refused, because older consumers ignore the header. JSON
-// and Protobuf data never begins with a prefix's magic byte, 0 or 1. Avro data often does, for
-// example if it begins with a null. So Avro data counts as plain if the header's schema decodes all
-// of its bytes.
+// A prefix starts with the byte 0 or 1. JSON and Protobuf data never does, but Avro data often
+// does, for example if its first value is null. So isBare returns true for Avro data that the
+// header's schema decodes completely.
 func (c *batchCheck) isBare(s *side) bool {
 	if s.header == nil || s.header.Type != schema.Avro {
 		return false

@@ -40,9 +40,9 @@ func (s *segment) syncInPieces(wanted func() bool) error {
 // syncPiece writes vfs.PieceBytes of the segment file, starting at position, from the page cache to
 // the disk.
 //
-// The write uses a separate file descriptor. The segment's regular descriptor is held open during
-// the write, because the kernel reports a write error to every open descriptor. So a concurrent
-// flush, which uses the regular one, cannot miss the error.
+// It uses a file descriptor of its own. A concurrent flush, which uses the segment's regular
+// descriptor, must still learn of a write error. The kernel reports the error to every descriptor
+// that is open at the time, so syncPiece holds the regular descriptor open.
 func (s *segment) syncPiece(position int64) (more bool, err error) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()

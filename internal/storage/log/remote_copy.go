@@ -381,13 +381,15 @@ func (r *checkedRecords) Close() error {
 	return nil
 }
 
-// committedAfter takes the producer snapshot at the end of a segment that is being uploaded. It
-// returns the producers whose transactions were open at that offset, and have committed since.
+// committedAfter returns the producers whose transactions were open at the end of a segment, and
+// have committed since. The arguments are the segment's end offset, and the producer snapshot at
+// that offset.
 //
-// It requires the last stable offset to have reached the segment's end. All these transactions have
-// then ended, so any that is not listed as aborted has committed.
+// The last stable offset must have reached the segment's end. All the transactions have then ended,
+// so any that is not listed as aborted has committed.
 //
-// On any error it returns nil, because damage in a later segment must not block the upload.
+// On any error it returns nil, because damage in a later segment must not block this segment's
+// upload.
 func (l *Log) committedAfter(end int64, snapshot []byte) []int64 {
 	producers, err := producer.ParseStates(l.o.Dir, snapshot)
 	open := slices.DeleteFunc(producers, func(p producer.State) bool { return p.CurrentTxnStartOffset < 0 })

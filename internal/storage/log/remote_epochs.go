@@ -28,9 +28,9 @@ func (l *Log) NextBatchOffset(from int64) (int64, error) {
 	return max(from, record.Batch(batches).BaseOffset()), nil
 }
 
-// AdoptEpochs copies leader epochs from another replica, for offsets at which this log has no local
-// records. These offsets start at the from argument, and end at the next local batch. The other
-// replica's epochs are in theirs, and end at the offset theirEnd.
+// AdoptEpochs copies leader epochs from another replica, for a range of offsets in which this log
+// has no local records. The range starts at the from argument, and ends at the next local batch.
+// The last two arguments are the other replica's epochs, and the offset at which they end.
 //
 // AdoptEpochs does nothing unless both replicas have the same epoch at the next local batch, which
 // proves that their histories agree up to there. It never changes the epoch of a local record.

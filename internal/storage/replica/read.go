@@ -21,8 +21,8 @@ type ReadOptions struct {
 	LastFetchedEpoch int32
 	// Committed selects read_committed, which reads only up to the last stable offset.
 	Committed bool
-	// Replica is set if a follower reads: then it reads up to the end of the log, and the leader
-	// learns its position.
+	// Replica is set if the reader is a follower. A follower may read beyond the high watermark,
+	// and the leader records its fetch offset.
 	Replica *ReplicaRead
 	// Client is set if the client supports fetching from followers (KIP-392, Fetch version 11 and
 	// up). The leader may then redirect it to a follower.
@@ -61,8 +61,9 @@ type ReadResult struct {
 	Aborted []logfile.AbortedTxn
 	// Preferred is set, and Slice is empty, if the client should read from that replica instead.
 	Preferred *int32
-	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The
-	// waiters of the partition are not woken when they arrive.
+	// Pending is set, and Slice is empty, if the records are still being downloaded from the remote
+	// tier. The caller must wait on Pending, because the end of a download does not wake the
+	// fetches that wait on the partition.
 	Pending log.Pending
 	// Remote is set, even with an error, if the offset is below the local log start. Available and
 	// IsReadable cannot predict the result of such a read.

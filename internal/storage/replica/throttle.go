@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Throttled lists the replicas of a topic whose replication is throttled on this broker (KIP-73):
-// the values of leader.replication.throttled.replicas or follower.replication.throttled.replicas
-// for this broker.
+// Throttled lists the partitions of a topic whose replication is throttled on this broker (KIP-73).
+// It is parsed from leader.replication.throttled.replicas or
+// follower.replication.throttled.replicas.
 type Throttled struct {
 	All        bool
 	Partitions []int32 // Partitions is sorted.
@@ -49,8 +49,8 @@ type Rates struct {
 	Leader, Follower int64
 	MoveDirs         int64 // replica.alter.log.dirs.io.max.bytes.per.second
 
-	// Samples is replication.quota.window.num, and DirSamples is the same setting for moves between
-	// log directories.
+	// Samples is replication.quota.window.num, and DirSamples is
+	// alter.log.dirs.replication.quota.window.num.
 	Samples, DirSamples int
 	// SampleWidth is replication.quota.window.size.seconds, and DirSampleWidth is the same setting
 	// for moves between log directories.

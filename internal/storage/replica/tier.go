@@ -65,9 +65,9 @@ type tieredReplicas struct {
 	set map[*Partition]struct{}
 }
 
-// Tiered returns the replicas that involve tiered storage, sorted by name. These are the replicas
-// whose topics enable tiering or delete their remote records, or whose logs have a remote part. A
-// returned replica may have no log.
+// Tiered returns the replicas that involve tiered storage, sorted by name. A replica is included if
+// its topic sets remote.storage.enable or remote.log.delete.on.disable, if it waits for the remote
+// store, or if it has remote records. A returned replica may have no log.
 func (m *Manager) Tiered() []*Partition {
 	m.tiered.mu.Lock()
 	list := slices.Collect(maps.Keys(m.tiered.set))

@@ -97,8 +97,9 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 // remote store, so that the last backup before the loss is kept.
 func (w *Writer) recordLoss(ctx context.Context, observed *Observation) error {
 	led := observed.leaderships()
-	// The first call always compares the broker's state with the backup, because even a broker that
-	// leads no partition can have lost settings.
+	// Skip the comparison with the backup if all partitions that this broker leads were already
+	// compared. Never skip it in the first call, because even a broker that leads no partition can
+	// have lost settings.
 	isCompared := w.compared != nil && !observed.isRebuiltSince(w.last)
 	for l := range led {
 		isCompared = isCompared && w.compared[l]
@@ -142,9 +143,9 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 }
 
 func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error {
-	// The backup files of the other brokers still show the state before the data loss, and must be
-	// preserved. Brokers normally keep numbered copies of their files, but those of older releases
-	// (Generation is 0) do not. Store the copy for them.
+	// The other brokers' latest backup files still show the state before the data loss, so they
+	// must be preserved. Normally each broker keeps a numbered copy of its own file. A broker that
+	// runs an older release does not, and its file has Generation 0. Write the copy on its behalf.
 	for _, f := range others {
 		if f.Generation != 0 {
 			continue
@@ -216,10 +217,9 @@ func (w *Writer) thin(ctx context.Context) error {
 		return err
 	}
 	own := all[w.o.Broker]
-	// Delete nothing unless the store's listing ends with the backup that this broker wrote last.
-	// The registry's schemas are stored in separate objects, which are deleted once no listed
-	// backup refers to them. With a stale listing, the schemas of the newest backup could be
-	// deleted.
+	// The code below also deletes the saved registry schemas to which no listed backup refers. If
+	// the store's listing lacked the newest backup, that backup could lose its schemas. So delete
+	// nothing unless the listing ends with the backup that this broker wrote last.
 	if own.lastNumber() != w.number {
 		w.number = max(w.number, own.lastNumber())
 		w.fingerprint = ""

@@ -7,6 +7,6 @@
 // serialize all calls on a State, but may share views between goroutines.
 //
 // Segments may overlap, and after an unclean election they may contain different records at the
-// same offset. So a caller that reads or deletes records must select segments by the log's
-// [Lineage], and never by offset alone.
+// same offset. So a caller that reads or deletes records must select segments by the log's history
+// of leader epochs ([Lineage]), and never by offset alone.
 package catalog

@@ -30,13 +30,13 @@ var (
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )
 
-// Challenge helps a tool find out which cluster owns a prefix of the remote store. The difficulty
-// is that a clone, started from copies of the owner's disks, has the same ownership token as the
-// owner.
+// Challenge helps a tool find out which cluster owns a prefix of the remote store. The owner is
+// identified by a token, which is both in the store and in the owner's __remote_log_metadata. But a
+// clone, started from copies of the owner's disks, has the same token.
 //
-// Challenge requests write access for a made-up process. The owner's running brokers suspect a
-// clone, and react by writing a new token. Afterwards only the owner has the current token in its
-// __remote_log_metadata.
+// So Challenge asks for write access in the name of a made-up process. The owner's running brokers
+// take that process for a clone, and replace the token. Afterwards only the owner has the current
+// token.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
 	self := Process{Broker: -1, Incarnation: ident.NewUUID()}
 	before, err := Read(ctx, store, prefix)

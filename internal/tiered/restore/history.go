@@ -132,13 +132,13 @@ type schemasSource struct {
 	isLater bool // saved after Options.At; may add schemas, but must not delete any
 }
 
-// chooseSource selects which backup of the schemas topic to restore. The backups come from
-// successive clusters, oldest first. The first belongs to the oldest cluster from which a topic is
-// restored.
+// chooseSource selects which backup of the schemas topic to restore. Several clusters may have used
+// the remote store one after another, and sources has their backups, oldest first. The list begins
+// with the oldest cluster that has a topic to be restored.
 //
-// A later cluster's backup is chosen only if its schemas topic continues that of the earlier
-// cluster. This is not so if the later cluster was restored only partly, or started again from
-// schema id 1. Its backup could then lack schemas that the earlier cluster's records use.
+// A later cluster's backup is chosen only if that cluster took over the earlier cluster's whole
+// schemas topic. A cluster that took over only a part, or started again from schema id 1, could
+// lack schemas that the earlier cluster's records use.
 func chooseSource(sources []schemasSource) (schemasSource, error) {
 	chosen := sources[0]
 	for _, later := range sources[1:] {

@@ -33,11 +33,12 @@ type leftovers struct {
 	deleted  []string // topics whose deletion this cluster has recorded
 }
 
-// findLeftovers finds the topics whose remote segments would be in danger if this cluster became
-// the owner of the remote store. It must be called while the cluster is not the owner.
+// findLeftovers finds the topics that this cluster has used or deleted while it had read-only
+// access to the remote store. They could lose their remote segments if the cluster became the
+// store's owner. It must be called while the cluster is not the owner.
 func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
-	// DescribeAll silently omits topics that the user may not see. So first request the topics with
-	// remote segments by name, which fails if the user may not see one of them.
+	// Check that the user may see every topic that has remote segments, because DescribeAll below
+	// silently omits hidden topics. Describe takes topic names, and fails if one of them is hidden.
 	var recorded []string
 	for _, p := range r.catalog.Partitions() {
 		if r.catalog.View(p).Len() > 0 {
@@ -85,11 +86,12 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 }
 
 // wouldDelete reports whether the brokers would delete a topic's remote objects once this cluster
-// owns the remote store. They would if they have recorded the topic as deleted. Even a cluster with
-// read-only access records a deletion, if it cannot find out at that moment who owns the store.
+// owns the remote store. They would if __remote_log_metadata marks the topic as deleted. Even a
+// cluster with read-only access writes that mark, if it cannot find out at the time who owns the
+// store.
 //
-// It does not matter whether the backup lists the topic as deleted. A topic that vanished through a
-// loss of metadata is listed in the same way, and its objects may still be needed.
+// The result is the same if the backup also lists the topic as deleted. The objects may still be
+// needed, because a backup cannot tell a deleted topic from one whose metadata was lost.
 func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }

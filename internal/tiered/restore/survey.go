@@ -192,8 +192,8 @@ func savedAt(topics []*candidate) time.Time {
 	return slices.MinFunc(times, time.Time.Compare)
 }
 
-// wasDeletedHere reports whether this cluster's catalog marks the topic as deleted. If so, the
-// brokers would also delete its restored segments.
+// wasDeletedHere reports whether this cluster's __remote_log_metadata marks the topic as deleted.
+// If such a topic were restored, the brokers would delete its remote segments.
 func (r *restorer) wasDeletedHere(c *candidate) bool {
 	for index := range c.partitions() {
 		if r.catalog.View(c.inStore(index)).PartitionDeleted() {

@@ -134,9 +134,9 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	if err != nil {
 		return o, err
 	}
-	// Find the newest backup of the cluster that owns the remote store. The object that names that
-	// cluster may be damaged or missing. But only an owner writes backups, so take the newest
-	// backup of any other cluster.
+	// Find the newest backup of the cluster that owns the remote store. Do not rely on owner.json
+	// to identify that cluster, because the object may be damaged or missing. Only an owner writes
+	// backups, so take the newest backup that this cluster has not written.
 	o.LastSign = o.Claim.Since
 	var interval time.Duration
 	for _, c := range clusters {
@@ -159,13 +159,13 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	return o, nil
 }
 
-// awaitStop returns nil if the cluster that owns the bucket prefix has stopped. It first checks
-// that the owner writes no more backups. That is no proof, because the backups of a running cluster
-// may be failing.
+// awaitStop returns nil if the cluster that owns the bucket prefix has stopped. Normally it checks
+// only that the owner writes no more backups. That is no proof, because the backups of a running
+// cluster may be failing.
 //
-// This cluster may be a clone, started from copies of the owner's disks. Operators easily mistake a
-// clone for the original, so a clone makes a stronger check. It writes a request into the store,
-// which any running broker of the owner would answer ([owner.Challenge]).
+// If this cluster was started from copies of the owner's disks, an operator can easily confuse the
+// two clusters. In that case awaitStop also writes a request into the store, and fails if a broker
+// of the owner answers it ([owner.Challenge]).
 func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	err := p.awaitSilence(ctx, o)
 	if err != nil || !o.Behind {
@@ -225,9 +225,9 @@ func (p place) takeOver(ctx context.Context, force bool) (changed bool, err erro
 	// the store. Wait that long, because until then they could delete a segment that the restore
 	// needs.
 	//
-	// This cluster may already be the owner, because an earlier restore was interrupted during the
-	// wait. Claim.Lease then still has the former owner's value, and only the rest of the time is
-	// needed.
+	// If this cluster is already the owner, an earlier restore may have been interrupted during
+	// this wait. Wait only for the remaining time. Claim.Lease is then still the former owner's
+	// interval.
 	wait := min(o.Claim.Lease-time.Since(o.Claim.Since), o.Claim.Lease)
 	if !o.Ours {
 		wait = o.Claim.Lease
@@ -250,9 +250,9 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 			return err
 		}
 	}
-	// Mark this cluster as restored before making it the owner of the remote store. Once it is the
-	// owner, its brokers write backups, which lack the topics that are not restored yet. The marker
-	// object tells a later restore that this cluster's backups may not list all topics.
+	// Write a marker object which says that this cluster's backups may not list all topics. A later
+	// restore needs to know that. The marker must exist before this cluster owns the remote store.
+	// From then on its brokers write backups, even while some topics are not restored yet.
 	err := p.mark(ctx, owner.RestoredName, "This cluster has taken the prefix over from another one.\n")
 	if err != nil {
 		return err
@@ -264,10 +264,11 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 // argument is that object as last read. writeClaim fails if another cluster has taken over since.
 func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	token, err := p.newToken(ctx)
-	// The token is a record in __remote_log_metadata. It distinguishes this cluster from clones
-	// that were started from copies of the same disks, and so have the same ids. The user may lack
-	// the permission to write to that topic. Continue without a token then, unless the store's old
-	// owner has this cluster's ids.
+	// The token is a record in __remote_log_metadata. It tells this cluster apart from a clone,
+	// which runs on copies of the same disks and has the same ids.
+	//
+	// If the user is not allowed to write to that topic, continue without a token. But fail if the
+	// store's old owner has this cluster's ids, because only a token can tell the two apart.
 	mayLackToken := errors.Is(err, kerr.TopicAuthorizationFailed) && old.Cluster != p.cluster
 	if err != nil && !mayLackToken {
 		return err
@@ -279,8 +280,8 @@ func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 			return nil // this attempt or an earlier attempt has succeeded
 		}
 		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == old.Cluster && now.Since.Equal(old.Since) {
-			// The owner is unchanged, but has rewritten the ownership object. Retry with its new
-			// version.
+			// The same cluster still owns the store, but has rewritten owner.json since it was
+			// read. Retry with the new version of owner.json.
 			old = now
 			return err
 		}

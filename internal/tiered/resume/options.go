@@ -40,8 +40,8 @@ type Question struct {
 	Log     *log.Log
 	About   Subject
 	// CatalogLoss is the last leader epoch in which __remote_log_metadata may have lost records
-	// about this partition. It is set only if About == Gaps. Each new loss changes this field, and
-	// a changed Question restarts the comparison with the remote store.
+	// about this partition. It is set only if About == Gaps. Its purpose is to make the Question
+	// differ after each new loss, so that the log is compared with the remote store again.
 	CatalogLoss int32
 
 	// The remaining fields are set only for a new leader that waits to learn whether the remote

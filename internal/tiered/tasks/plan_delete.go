@@ -261,14 +261,15 @@ func hasRecordsOfLog(f facts, s tiered.Segment) bool {
 	return f.lineage.ValidEnd(s) > max(s.First, f.lineage.Start)
 }
 
-// isLeftBehind reports whether a remote segment whose leader epochs do not match the log can be
-// deleted. Three conditions must hold:
+// isLeftBehind decides about a remote segment whose leader epochs do not match the log. It returns
+// true if the segment can be deleted, which requires three conditions:
 //   - All epochs of the segment precede the log's first epoch.
 //   - The log lacks earlier epochs because its start offset was raised.
 //   - The log's high watermark is past the end of the segment.
 //
-// Kafka checks only the first. But that also holds on an empty replica after an unclean election,
-// and on a replica that has lost its epochs. There the segment is the only copy of its records.
+// Kafka checks only the first condition. That is unsafe if an unclean election has chosen an empty
+// replica, or if the replica has lost its epochs. The first condition then holds, although the
+// segment is the only copy of its records.
 func isLeftBehind(f facts, s tiered.Segment) bool {
 	l := f.lineage
 	if len(l.Epochs) == 0 || l.Start == 0 || l.Epochs[0].Start > l.Start {

@@ -97,8 +97,8 @@ func NewToolDialer(file map[string]string, options jvm.Options) (*Dialer, error)
 }
 
 func (d *Dialer) readTLS(p clientProperties, log *slog.Logger) error {
-	// If Kafka's setting is false, ZooKeeper's client still reads its own property. So either of
-	// them turns TLS on.
+	// Either Kafka's setting or ZooKeeper's system property turns TLS on. This matches the Java
+	// client, which obeys the property even if Kafka's setting is false.
 	byKafka, kafkaErr := p.flag(enableKey, false)
 	byJava, javaErr := p.flag("zookeeper.client.secure", false)
 	if err := errors.Join(kafkaErr, javaErr); err != nil {

@@ -1,21 +1,25 @@
-// Package run reads the state of a cluster and executes a balancing goal. It uses only Kafka's
-// APIs, so it also works on Apache Kafka. The commands, the console, gregor migrate and package
-// auto differ only in their goal and their Client. Start reading at Execute and runner.step.
+// Package run reads the state of a cluster and moves replicas to reach a goal, such as an even
+// load. It uses only Kafka's APIs, so it also works on Apache Kafka. Its callers are the command
+// line tools, the console and automatic balancing. They differ only in their goal and their Client.
+// Start reading at Execute and runner.step.
 //
 // A run is one call of Execute. It has these phases:
 //
 //   - Survey the partitions and disks of all brokers, and let package plan compute the moves.
 //   - Start a few moves at a time, each after checking it against the current state of the cluster,
 //     and poll them until they end.
-//   - Survey the cluster again, and make a new plan if anything else has changed.
-//   - Elect the preferred leaders, and remove the throttles and marks.
+//   - Survey the cluster again, and make a new plan if it has changed other than by these moves.
+//   - Elect the preferred leaders, and remove the throttles and the run's stored state.
 //
 // # State in the cluster
 //
-// A run stores its state as marks: cluster-wide dynamic settings whose names carry the data (see
-// markPrefix, and decision 31). So any process can adopt the moves of a crashed run, or cancel
-// them. A claim is the mark that makes a run the only active run. A stamp is a mark that shows
-// whether a broker has applied the run's latest write. To take a move back means to cancel it.
+// A run stores its state in cluster-wide dynamic settings, which are called marks. The data is in
+// each setting's name (see markPrefix, and decision 31 in docs/decisions). So any process can adopt
+// the moves of a crashed run, or cancel them. The code uses three more terms:
+//
+//   - A claim is a mark that serves as a lock, so that only one run is active.
+//   - A stamp is a mark that shows whether a broker has applied the run's latest write.
+//   - To take a move back means to cancel it.
 //
 // # Invariants
 //

@@ -209,9 +209,9 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 		}
 		r.retire(m)
 	}
-	// Restore the original replica order. A cancellation leaves the replicas that were to be
-	// removed at the end of the list, which can change the preferred leader. If this fails, the
-	// next plan rebalances the leaders.
+	// Restore the original replica order, because cancelling a reassignment can reorder the
+	// replicas and so change the preferred leader. Ignore an error: the next plan rebalances the
+	// leaders.
 	_, _ = r.client.reassign(ctx, oldOrders, false)
 	return failure
 }
@@ -281,9 +281,8 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Each move is recorded in a dynamic setting. Delete these settings only now that the throttles
-	// are removed. If this run had crashed earlier, the next run would have needed them to find the
-	// throttles.
+	// Delete the dynamic settings that record the moves. This must come after the throttles are
+	// removed, because after a crash the next run needs these settings to find the throttles.
 	edits = append(edits, deleteMarks(sortedKeys(r.marked))...)
 	err = r.marker.release(ctx, edits...)
 	if err == nil {

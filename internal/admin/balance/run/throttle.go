@@ -43,10 +43,10 @@ func entriesOf(moves []*move, topic, list string) []string {
 	return entries
 }
 
-// chooseEntries decides which PARTITION:BROKER entries this move adds to the topic's
-// throttled-replicas lists, and removes afterwards. It skips entries that another tool has already
-// added. An existing entry counts as another tool's unless it belongs to one of the given moves,
-// which are gregor's own.
+// chooseEntries selects the PARTITION:BROKER entries that this move will add to the topic's
+// throttled-replicas lists. The move removes its entries when it ends, so it must skip those that
+// another tool has added. The last argument lists gregor's own moves. Any existing entry that
+// belongs to none of them counts as another tool's.
 //
 // leader.replication.throttled.replicas gets the old and the new replicas, because any of them may
 // become leader during the move.
@@ -218,9 +218,9 @@ func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, li
 	switch {
 	case limit == noRate:
 	case operators == noRate && inFile != noRate && inFile < limit:
-		// The broker's properties file sets a lower rate than the cluster-wide throttle of this
-		// rebalancing, which would override it. Preserve the lower rate as a dynamic setting of the
-		// broker.
+		// The broker's properties file sets a lower rate than this rebalancing does. But the
+		// rebalancing uses a cluster-wide dynamic setting, which overrides the file. To keep the
+		// lower rate in effect, copy it into a dynamic setting of this broker.
 		wanted = inFile
 		c.lower = inFile
 	case operators == noRate && inherits:

@@ -5,8 +5,8 @@
 // second. An action is a POST to the URL of its page. If the action is refused, the page is shown
 // again with the reason.
 //
-// The brokers authorize each request as the session's user. A page that shows or changes anything
-// without a Kafka request, such as the fields of Node or the background run, must first check the
-// user's permission with the brokers. Destructive actions require the user to type a name as
-// confirmation.
+// The brokers authorize each request as the session's user. Some pages show or change things
+// without a Kafka request, such as this node's own state or a rebalancing that runs in the
+// background. These pages must first ask the brokers whether the user has permission. Destructive
+// actions require the user to type a name as confirmation.
 package pages

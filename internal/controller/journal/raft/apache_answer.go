@@ -37,8 +37,8 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	}
 	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.Find(e.o.NodeID) == nil &&
 		!e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
-		// This node is not a voter, and the request names it only by node id. So the candidate
-		// means a former voter with the same node id, whose disk is gone.
+		// This node is not a voter, and the Vote request has no directory id for its recipient. So
+		// the request is meant for a former voter that had this node id, and whose disk is gone.
 		refused = kerr.InconsistentVoterSet
 	}
 	if refused != nil {

@@ -82,8 +82,9 @@ func newLinks(e *Engine) *links {
 	return &links{e: e, ctx: ctx, cancel: cancel, to: map[int32]*link{}}
 }
 
-// start launches two background tasks: one keeps this voter's endpoints in the log up to date, and
-// the other re-adds the voters that gregor recover has left out.
+// start launches two background tasks:
+//   - keepEndpoints keeps this voter's addresses in the metadata log up to date.
+//   - takeBack adds the voters back that `gregor recover` has removed from the quorum.
 func (s *links) start() {
 	if s.e.o.Self.Identity != nil {
 		s.wg.Go(func() { s.keepEndpoints(s.ctx) })

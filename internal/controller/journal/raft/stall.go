@@ -125,8 +125,8 @@ func (s *voterStall) adjust(status journal.Status) journal.Status {
 	return status
 }
 
-// noteStall is called while a voter's event loop is blocked on the disk, and with a zero time when
-// that ends.
+// noteStall is called periodically while a voter's event loop is blocked on the disk. The argument
+// is the time at which the loop became blocked, or zero once it runs again.
 //
 // A blocked leader steps down when it hears from a newer leader, or after several election
 // timeouts. It does not step down at once, because all voters may have slow disks. In that case no
@@ -166,10 +166,12 @@ func (e *Observer) noteStall(since time.Time) {
 	e.stalledSince = since
 }
 
-// diskProbe detects a voter's hung disk while the quorum is idle. Otherwise the voter would appear
-// healthy until its next write. The probe syncs on its own goroutine, so that a sync that is merely
-// slow causes no election. If the sync hangs, the probe blocks the event loop. Unlike vfs.Watchdog,
-// the probe creates no file.
+// diskProbe detects a voter's hung disk while the quorum is idle. Without it, the voter would
+// appear healthy until its next write.
+//
+// It periodically syncs an existing file. The sync runs on its own goroutine, so that a slow sync
+// causes no election. But if the sync is still running when the next one is due, the event loop
+// waits for it. The voter then counts as stalled, as if a write had hung.
 type diskProbe struct {
 	last time.Time
 	done chan struct{} // done is closed when the latest probe ends, and is nil before the first.

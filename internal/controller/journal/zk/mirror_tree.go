@@ -28,8 +28,8 @@ func newCopiedTree(name string) copiedTree {
 // that the znodes matched before, or nil if that is unknown.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
-	// w adds the znodes that it may not write to this set. Share the set instead of copying it, so
-	// that t keeps the additions even if the update fails.
+	// leftOut is the set of znodes whose ACLs forbid the update, and w adds to it. Share the set
+	// instead of copying it, so that t keeps the additions even if the update fails.
 	w.leftOut = t.leftOut
 	old := t.written
 	t.written = nil

@@ -165,9 +165,9 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	// Check that no controller has been elected meanwhile. An election after this check makes the
-	// final ZooKeeper transaction fail, because that requires the version of /controller_epoch that
-	// was read above.
+	// Check that no controller has been elected since Read. An election after this check is
+	// detected too: it changes the version of /controller_epoch, so the final ZooKeeper transaction
+	// fails.
 	now, err := r.look(ctx, s)
 	if err != nil {
 		return err

@@ -22,8 +22,9 @@ import (
 // raisedEpoch is a placeholder for the leader epoch that the recovery will give a partition.
 const raisedEpoch = -1
 
-// awaitMissedMarkers makes the partitions that may have missed transaction markers wait for the
-// operator, and adds a warning for them.
+// awaitMissedMarkers warns about the partitions that may have missed transaction markers. It also
+// marks them, so that a partition with an unresolved transaction gets no leader until the operator
+// agrees to abort the transaction.
 func (b *builder) awaitMissedMarkers() {
 	coordinatorsWentOn := b.coordinatorsWentOn()
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
@@ -38,8 +39,8 @@ func (b *builder) awaitMissedMarkers() {
 	}
 }
 
-// openTransactions warns of the open transactions that leaders may abort without the operator's
-// consent.
+// openTransactions adds a warning if any log has an open transaction. After the recovery, the
+// partition's leader may abort that transaction even if it was committed.
 func (b *builder) openTransactions() {
 	if len(b.topicsWithLog(func(r Replica) bool { return r.HasOpenTxn && !r.Stray })) == 0 {
 		return
@@ -120,10 +121,12 @@ func (t *topic) latestLogs() (latest []located) {
 		}
 		hasEpoch := l.LatestEpoch == fullest.LatestEpoch
 		hasEnd := l.EndOffset >= fullest.EndOffset
-		// Normally a log is outdated if it is behind in either its leader epoch or its end offset.
-		// A log in the trash is evidence that the topic was deleted, so it is outdated only if it
-		// is behind in both. Being behind in both suggests that the topic was restored and used
-		// again. A leader that merely missed the deletion gets ahead in only one of the two.
+		// Keep the logs that match the partition's best log in both leader epoch and end offset.
+		//
+		// For a log in the trash, one of the two is enough, because the log is needed as evidence
+		// that the topic was deleted. The best log may come from a leader that missed the deletion,
+		// and so got ahead in one of the values. If the best log is ahead in both, the topic was
+		// probably restored and used again.
 		if hasEpoch && hasEnd || l.Trashed && (hasEpoch || hasEnd) {
 			latest = append(latest, l)
 		}
@@ -131,10 +134,9 @@ func (t *topic) latestLogs() (latest []located) {
 	return latest
 }
 
-// withEndsLost returns a copy of a partition's metadata in which the list of transaction outcomes
-// is marked as incomplete. The list records the transactions that ended while the topic was in the
-// trash. After `gregor recover`, the newest outcomes may be missing even if the recovered metadata
-// seems up to date.
+// withEndsLost returns a copy of a partition's metadata, with its list of transaction outcomes
+// marked as incomplete. The list has the commits and aborts that happened while the topic was in
+// the trash. `gregor recover` can never be sure that it has found the newest of them.
 func withEndsLost(old *metadata.Partition) *metadata.Partition {
 	p := *old
 	p.Comeback = new(*old.Comeback)

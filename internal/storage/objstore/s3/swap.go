@@ -67,9 +67,9 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
 		case version == "" && answerOf(err).Code == "AccessDenied":
-			// The object does not exist yet, and some servers report a missing object as
-			// AccessDenied. A server that ignored conditions would have accepted the test write
-			// above. So assume that this server enforces them.
+			// The test write above required a version of an object that does not exist yet. Some
+			// servers answer that with AccessDenied. A server that ignored conditions would have
+			// accepted the write, so assume that this server enforces them.
 			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err
@@ -94,8 +94,8 @@ func (s *store) compare(ctx context.Context, key, version string) error {
 	return nil
 }
 
-// swapAtomically swaps with a conditional write. If the server turns out to refuse even a correct
-// condition, it falls back to the swap without conditions.
+// swapAtomically replaces an object with a write that is conditional on the object's version. If
+// the server turns out to refuse even a correct condition, it falls back to an unconditional write.
 func (s *store) swapAtomically(ctx context.Context, key string, content []byte, version string) (err error) {
 	if version == "" {
 		err = s.putIf(ctx, key, content, version, false)

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxFetchesInFlight allows a fetch session two outstanding requests: a long poll, and a second
-// fetch that carries the session's changes since then.
+// maxFetchesInFlight limits the unanswered requests of a fetch session. The first is a long poll.
+// If the session's partitions change while it waits, a second fetch sends the changes to the
+// leader.
 const maxFetchesInFlight = 2
 
 // Next returns the next request, or nil if a response or the end of a pause must come first.
@@ -64,11 +65,12 @@ func (m *Machine) fetch() kmsg.Request {
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.o.NodeID, m.o.NodeID, brokerEpoch
 	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
-	// Do not long-poll while a partition is asking the leader for an offset or epoch. The partition
-	// may need a follow-up query, whose response would queue behind the long poll. During that
-	// delay the leader's local log start could advance, which would make the first answer useless.
+	// Do not long-poll while a ListOffsets or OffsetForLeaderEpoch request is pending. Its answer
+	// may lead to a second request, which would have to wait behind the long poll. If the leader's
+	// local log start advanced during that wait, the first answer would be useless.
 	//
-	// This causes no busy loop, because the leader answers this fetch only after the pending query.
+	// This causes no busy loop, because the leader answers this fetch only after the pending
+	// request.
 	if m.hasOpenQuestion() {
 		req.MaxWaitMillis = 0
 	}

@@ -38,8 +38,8 @@ type Survey struct {
 type Decision struct {
 	Action  Action
 	Brokers []int32 // Brokers lists the brokers to fill, or the single broker to replace.
-	// Urgent is true if the action moves replicas off a disk that is so full that a failure must be
-	// reported as a problem.
+	// Urgent is true if the action moves replicas off a disk with less than 10% of free space. If
+	// no other disk has room for them, that is reported as a problem.
 	Urgent bool
 	// Reason explains the action. If Action is None, Reason explains why needed work must wait, or
 	// is empty. The text stays the same as long as its cause does.
@@ -117,8 +117,8 @@ func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string 
 	case p.moving && w.Action != Replace:
 		return "partitions are being reassigned"
 	case w.Action == Relieve && p.movedMs > 0 && nowMs-p.movedMs-s.IntervalMs < s.DeleteDelayMs:
-		// After replicas have moved off a full disk, their old files remain for a while. The disk
-		// still looks full, so even more replicas would be moved off it.
+		// After replicas have moved off a full disk, their old files remain for a while, and the
+		// disk still looks full. Wait, so that no more replicas are moved than necessary.
 		return "the old copies of the replicas that have moved must first be deleted (log.segment.delete.delay.ms)"
 	case nowMs-max(p.changedMs, p.reassignedMs) < stableMs:
 		return "brokers, controller and reassignments must first stay unchanged for " + formatMs(stableMs)
@@ -155,9 +155,11 @@ func relief(survey Survey) []work {
 	return []work{{Decision: Decision{Action: Relieve, Reason: reason, Urgent: survey.Urgent}}}
 }
 
-// fills returns the actions that move replicas onto empty brokers. One action covers all brokers
-// that can be filled now, so that no replica is copied twice. It is followed by one entry for each
-// broker that must first stay up for longer.
+// fills returns the actions that move replicas onto empty brokers. A single action covers all
+// brokers that can be filled now, so that no replica is copied twice.
+//
+// A broker that has returned after being replaced as dead must first stay up for a while. The
+// result ends with one postponed action for each of these brokers.
 func (p *Policy) fills(nowMs int64, s Settings) []work {
 	var ready []int32
 	var later []work
