@@ -107,10 +107,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
-	// Check the ACLs again, now that the topic's name is known. A request may name the topic by id,
-	// and the earlier ACL check skips ids that are not in the broker's metadata. But the replica of
-	// a new topic is created just before the topic appears in the metadata. In that moment any
-	// client could write to it.
+	// Check the ACLs again, now that the topic's name is known. The first check skips a topic id
+	// that is not in the broker's metadata. But a new topic's replica exists shortly before the
+	// topic appears in the metadata. Without this second check, any client could write to the
+	// replica during that time.
 	if err == nil && !p.mayWriteNamed(part.Topic()) {
 		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
@@ -124,9 +124,9 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
-		// The broker remembers refused batches, to prevent gaps in a producer's sequence numbers.
-		// That works only if results are recorded in request order. So first write the batches that
-		// earlier requests have queued.
+		// p.fail records that this batch was refused, so that the producer's later batches cannot
+		// leave a gap in its sequence numbers. That must not affect earlier batches. So first write
+		// the batches that earlier requests have queued.
 		p.request.Conn.RunPostponed()
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():

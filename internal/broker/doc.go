@@ -4,8 +4,7 @@
 //
 // A [Broker] serves clients and other brokers. A [ControllerListener] serves the listeners of a
 // controller. The requests that brokers send to the active controller are called the control plane.
-// A ControllerListener serves the control plane, unless the metadata is in ZooKeeper, in which case
-// every Broker does.
+// In KRaft mode a ControllerListener serves these requests. In ZooKeeper mode every Broker does.
 //
 // # Rules for handlers
 //
@@ -15,7 +14,7 @@
 // server manages. Every request must end exactly once, by a reply or by being dropped. The server
 // sends the replies in the order of the requests.
 //
-// The authorization rule of a row runs before the handler, and removes the denied parts from the
+// The authorization rule of an API runs before the handler, and removes the denied parts from the
 // request. Only the handlers whose rule is [authorize.CheckedByHandler] have to check permissions
 // themselves.
 //

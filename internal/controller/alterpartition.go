@@ -117,10 +117,9 @@ func (m *machine) checkISR(
 			return nil, standardError(kerr.IneligibleReplica)
 		}
 		b := m.hard.image.Broker(member.BrokerID)
-		// A follower that has restarted since its last fetch may have lost records, so the leader's
-		// view of its log is valid only for the same broker epoch (KIP-903). A fenced broker must
-		// not join either: fencing has just removed it from all ISRs, and nothing would remove it
-		// again.
+		// Refuse a follower whose broker epoch has changed since its last fetch, because it may
+		// have lost records in the restart (KIP-903). Refuse a fenced broker too. A broker is
+		// removed from the ISRs only at the moment of fencing, so it would stay in this ISR.
 		if !b.IsActive() || !b.IsOnlineDir(p.Dir(member.BrokerID)) ||
 			member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
 			return nil, standardError(kerr.IneligibleReplica)

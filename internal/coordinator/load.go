@@ -22,9 +22,10 @@ var errStopped = errors.New("coordinator: stopped")
 func (s *Shard[E, R]) load() error {
 	s.machine = s.options.New(s.partition)
 	s.batch = batch{}
-	// An append that was abandoned on a hung disk may still complete. If it completed after the
-	// replay, the log would contain records that the machine has never seen. Reads fail while such
-	// an append is in flight, so read once here, even if the log looks empty.
+	// An earlier append may still be stuck on a hung disk. If it completed after the replay, the
+	// log would contain records that the state machine has never seen. So the load must fail in
+	// that case. Any read fails while an append is stuck, so read once, even if the log looks
+	// empty.
 	if _, err := s.log.Read(s.log.EndOffset(), loadBytes); err != nil {
 		return fmt.Errorf("cannot read the log: %w", err)
 	}

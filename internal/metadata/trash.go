@@ -21,13 +21,13 @@ type TrashedTopic struct {
 	PauseLeftMs int64
 	// EarlierNames lists the names that the topic had at earlier deletions.
 	EarlierNames []string
-	// Held is set after a loss of metadata records. Somebody may have restored the topic, and the
-	// record of that restore may be lost. Only the operator can purge a held topic. It is not
-	// purged on expiry or when a disk is full.
+	// Held keeps the topic in the trash until the operator purges it, even after it expires or when
+	// a disk is full. It is set after metadata records were lost, because one of them may have
+	// restored the topic.
 	Held bool
-	// Partitions holds each partition as it will be when the topic is restored. It has no leader,
-	// the next leader epoch, and an entry for each replica that says whether the replica may lack
-	// committed records.
+	// Partitions holds each partition as it will be when the topic is restored. Each has no leader,
+	// and its leader epoch is already raised by one. Each also records which of its replicas may
+	// lack committed records.
 	Partitions []*Partition
 
 	// owner identifies the unfinished Delta that may still modify this value in place.
@@ -144,10 +144,10 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 	}
 	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
-		// The topic was restored from the trash, and is being deleted again before the leader has
-		// finished recovering. old.TxnEnds has the outcomes of transactions that ended during the
-		// first stay in the trash. The leader may not have written their markers yet. The new state
-		// drops these outcomes, so record that they are lost.
+		// This topic was deleted, restored, and is now deleted again before its leader has finished
+		// recovering. old.TxnEnds has the commits and aborts that happened between the first
+		// deletion and the restore. The leader may not have written their markers yet, and c does
+		// not keep the list. So record that outcomes are lost.
 		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0
 	}
 	for _, d := range departures {

@@ -138,13 +138,12 @@ func (l *Log) Console(e Event) {
 	}
 }
 
-// Change records a request that changes the cluster, split into several events if it has many
-// resources. It retains e.Resources.
+// Change records a request that changes the cluster. A request with many resources becomes several
+// events. Change retains e.Resources.
 //
-// Successful changes are not rate-limited, unless frequent is set, which means that ordinary
-// applications may send this request all the time. Refused changes are always rate-limited. Change
-// returns a nil Receipt for frequent and refused changes, so that their responses do not wait for a
-// disk.
+// The frequent argument marks a request that ordinary applications may send all the time. Frequent
+// requests and refused requests are rate-limited. They also get a nil Receipt, so that their
+// responses do not wait for the audit log's disk.
 func (l *Log) Change(e Event, frequent bool) *Receipt {
 	receipt := newReceipt(l.outputs[0])
 	e.Type = Change
@@ -180,10 +179,10 @@ func (l *Log) change(e Event, made, frequent bool, receipt *Receipt) {
 	}
 }
 
-// split divides the resources that a request names into parts that each fit into one audit event.
-// If one event is not enough, the resources that the request has really changed get the first parts
-// to themselves. Otherwise a client could hide a change by overflowing the audit queue with
-// resources that were refused.
+// split divides a request's resources into parts that each fit into one audit event. If several
+// parts are needed, the resources that were changed come first, separate from those that were not.
+// Without this order, a client could hide a change: it could name so many refused resources that
+// the audit queue overflows.
 func split(resources []Resource) (parts [][]Resource) {
 	total := 0
 	for i := range resources {

@@ -131,12 +131,12 @@ func (r *responders) request(ctx context.Context, q *question, address string, b
 	return a, a.checkReplaces(before, time.Now().Add(r.skew))
 }
 
-// checkReplaces returns an error if this OCSP response must not replace the cached response (the
-// before argument). An attacker on the network can replay old responses, so only a newer response
-// can lift a revocation.
+// checkReplaces returns an error if this OCSP response must not replace the cached response, which
+// is the first argument. An attacker on the network can replay old responses, so only a newer
+// response can lift a revocation.
 //
-// There is one exception. If the cached response is dated after the latest argument, its date comes
-// from a wrong clock. The dates of the two responses are then not compared.
+// The second argument is the current time plus the allowed clock skew. A cached response with a
+// later date comes from a wrong clock, so its date is ignored.
 func (a *answer) checkReplaces(before *answer, latest time.Time) error {
 	wasRevoked := before.status == ocsp.Revoked
 	switch {

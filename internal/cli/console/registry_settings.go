@@ -17,14 +17,14 @@ type kafkaClient struct {
 	props     map[string]string
 }
 
-// registrySettings returns the settings for the connection to the schema registry. They come from
-// two sources: the Kafka client's properties, and the own argument, which holds the properties of a
-// message reader or formatter. The second source wins.
+// registrySettings returns the settings for the connection to the schema registry. It starts with
+// the Kafka client's properties. The argument has the properties of a message reader or formatter,
+// which take precedence.
 //
 // Two rules keep credentials from reaching the wrong server:
-//   - If the sources name different registries, the registry login in the Kafka client's properties
-//     is not used.
-//   - The login for the brokers is the default for the registry only if the registry uses HTTPS,
+//   - If the two sets of properties name different registries, the Kafka client's registry
+//     credentials are not used.
+//   - The credentials for the brokers are reused for the registry only if the registry uses HTTPS,
 //     and runs on a bootstrap host.
 func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]

@@ -76,9 +76,8 @@ func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed as
 }
 
 // gainers returns the brokers whose settings, such as retention, may begin to affect a partition
-// after a reassignment. These are:
-//   - the added replicas
-//   - the preferred leader, if it is a different broker or if any replica is removed
+// after a reassignment. These are the brokers that get a new replica. The new preferred leader is
+// included too if it differs from the old one, or if the reassignment removes a replica.
 func gainers(before, after []int32) (ids []int32) {
 	someLeaves := slices.ContainsFunc(before, func(id int32) bool { return !slices.Contains(after, id) })
 	for i, id := range after {

@@ -102,8 +102,8 @@ func fileWords(text string) ([]string, error) {
 		case c == '\n' || c == '\r' || quote == 0 && isBlank(rune(c)):
 			endWord()
 		case quote == 0 && c == '#':
-			// A # directly after a -D option is an error. Java would drop the option, and keeping
-			// only the text before the # could cut a password down to its first letter.
+			// Refuse an unquoted # in a -D option. Java would drop the whole option. Treating the #
+			// as the start of a comment is no better, because it could cut a password short.
 			if strings.HasPrefix(word.String(), "-D") {
 				return nil, errors.New("an option -D has a #: write its value in quotes, or a blank before a comment")
 			}

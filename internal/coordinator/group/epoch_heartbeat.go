@@ -107,10 +107,9 @@ func (g *epochGroup) identify(id string, instance *string) (*epochMember, *failu
 
 // checkEpoch fences a heartbeat whose epoch is not the member's current epoch.
 //
-// The member may have missed the response with its current epoch. So its previous epoch is
-// accepted, if all partitions or tasks that it claims to own are still assigned to it. Otherwise
-// one of them could have two owners. Share groups skip this condition, because their members share
-// partitions anyway.
+// It also accepts the member's previous epoch, because the member may have missed a response. In
+// that case all partitions or tasks that the member claims must still be assigned to it, so that
+// none has two owners. Share groups need no such check, because their members share partitions.
 func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	const format = "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d)%s. The member must abandon all its partitions and rejoin."
 	_, foreign := b.owned.Split(func(t assign.Task) bool {

@@ -22,8 +22,8 @@ type Event struct {
 	// Trashed maps the names in DeletedTopics that can be restored from the trash to their topic
 	// ids.
 	Trashed map[string]metadata.UUID
-	// Finished reports the result of requests to other nodes that the state machine has asked the
-	// broker to send.
+	// Finished is work that the state machine has handed to the broker, now with its result. The
+	// work consists of requests to other nodes.
 	Finished *Work
 	// Result is the result of a background computation that Machine.startJob has started.
 	Result outcome

@@ -78,9 +78,9 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 // the subscribed partitions. The check is due once after the group is loaded, and then every
 // stateCheckIntervalMs.
 //
-// The state can vanish if a request to delete older state, from gregor or Apache Kafka, arrives
-// after the group has initialized the partition again. The partition's leader would then refuse all
-// consumers forever, and has no way to notify the group coordinator.
+// The state can vanish if a request to delete it is delayed until the group has initialized the
+// partition again. Without this check, the partition's leader would refuse all consumers forever,
+// because it cannot notify the group coordinator.
 func (m *Machine) checkState(g *epochGroup) Work {
 	if m.now < g.soft.checkMs {
 		return Work{}
@@ -129,9 +129,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		switch t := l[id]; {
 		case t == nil:
 		case !t.deleting:
-			// The topic's old share state has just been deleted, but the group is already using the
-			// topic again. The deletion may have removed the new share state too, so make
-			// checkState run soon.
+			// The share coordinators have just deleted the topic's old state, but the group has
+			// already subscribed to the topic again. The deletion may also have hit the new state,
+			// so check soon whether that still exists.
 			g.soft.checkMs = 0
 		case m.areAllPartitions(id, deleted):
 			delete(l, id)

@@ -17,10 +17,9 @@ const (
 	// stallSeriesMs makes sure that dead members expire even if the event loop stalls again and
 	// again.
 	//
-	// Normally the clock for the members' timeouts stands still during a stall. But if a stall
-	// begins within stallSeriesMs of the previous one, that clock advances by clockCheckMs. The
-	// loop then still runs twice per second on that clock, so live members can send heartbeats in
-	// time.
+	// Normally a stall does not count toward the members' timeouts. But if it begins within
+	// stallSeriesMs of the previous stall, it counts as clockCheckMs, however long it lasts. That
+	// is far below a session timeout, so live members still get many chances to send a heartbeat.
 	stallSeriesMs = 1000
 )
 

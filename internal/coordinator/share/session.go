@@ -163,9 +163,9 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 			return false
 		}
 		r.p = p
-		// A write to the share coordinator that has already begun does not include this
-		// acknowledgement, so wait for the next write. Confirming any earlier could let a new
-		// leader deliver the records again.
+		// Wait for the next write to the share coordinator, because a write that has already begun
+		// lacks this acknowledgement. Until the acknowledgement is stored, it must not be confirmed
+		// to the consumer: a new leader would deliver the records again.
 		r.round = p.begun + 1
 		return true
 	})

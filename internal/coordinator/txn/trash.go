@@ -13,10 +13,10 @@ import (
 //
 // No method blocks. If a method tells the caller to wait, the caller must call it again later.
 type Trash interface {
-	// StoreEnd handles a transaction marker for p in case p's topic is in the trash. It starts to
-	// record the commit or abort in the cluster metadata, for every deleted partition with p's
-	// topic name and number. The shard argument is the transaction's partition of
-	// __transaction_state. The results are:
+	// StoreEnd is called before a transaction marker is sent to p. If the trash has partitions with
+	// p's topic name and number, it starts to record the commit or abort for them in the cluster
+	// metadata. The shard argument is the transaction's partition of __transaction_state. The
+	// results are:
 	//   - present: the id of the existing topic that contains p, or zero
 	//   - wait: whether the marker must wait until the commit or abort is recorded
 	StoreEnd(shard int32, m *Markers, p ident.TopicPartition) (present [16]byte, wait bool)

@@ -111,9 +111,9 @@ func Empty(ctx context.Context, to kmsg.Requestor, ids ...metadata.UUID) error {
 		req := &kmsg.DeleteTopicsRequest{TimeoutMillis: int32(timeout.Milliseconds())}
 		req.Version = req.MaxVersion()
 		for _, id := range some {
-			// A controller that does not know trashTag sees an ordinary DeleteTopics request. If
-			// the topic has just been restored, it would delete the live topic. To make such a
-			// controller refuse the request, set both a name and an id, which is invalid in Kafka.
+			// A controller that does not know trashTag would treat this as an ordinary DeleteTopics
+			// request, and could delete a topic that has just been restored. So set both a name and
+			// an id. That is invalid in Kafka, and makes that controller refuse the request.
 			topic := kmsg.DeleteTopicsRequestTopic{Topic: new(""), TopicID: id}
 			topic.UnknownTags.Set(trashTag, nil)
 			req.Topics = append(req.Topics, topic)

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// Limits for the pending responses of one connection. The reader stops reading from a client that
-// does not read its responses.
+// These constants limit the pending responses of one connection. At a limit, the server stops
+// reading the connection's requests, for example if the client does not read its responses.
 const (
 	maxPending = 1024 // requests whose response is not sent yet
 	// maxPendingBytes limits the memory of finished responses. File ranges do not count, but

@@ -58,8 +58,8 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	for range delta.ACLs() {
 		return true
 	}
-	// A change of a broker's registered features must be saved, because the features carry the
-	// retention defaults from the broker's properties file. `gregor recover` needs these defaults
+	// Save the metadata if a broker's registered features have changed. A broker uses them to
+	// announce the retention settings of its properties file. `gregor recover` needs those settings
 	// for topics with deletion protection.
 	for _, b := range delta.Brokers() {
 		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
@@ -93,8 +93,9 @@ func (c *copier) run() {
 		c.write()
 		wait = max(writeDelay, copyPauseFactor*time.Since(began))
 		if c.failing {
-			// Retry after a fixed pause. The usual pause is a multiple of the write's duration, so
-			// a hung disk would hold up the next write to the healthy disks for too long.
+			// Retry after a fixed pause. The usual pause is a multiple of the write's duration,
+			// which is very long if one disk hangs. The files on the healthy disks would be stale
+			// for all that time.
 			wait = warnInterval
 			wake.Up(c.changed)
 		}
@@ -123,9 +124,10 @@ func (c *copier) write() {
 	}
 }
 
-// writeIn replaces the MetadataCopyFile in a log directory. If the old file predates a run of
-// `gregor recover`, it is set aside instead of overwritten. That run may not have read this
-// broker's directories, so the file may be the only record of some topics, settings and ACLs.
+// writeIn replaces the snapshot of the cluster metadata (MetadataCopyFile) in a log directory. If
+// `gregor recover` has rebuilt the metadata since the old file was written, that file is kept under
+// another name. The recovery may not have read it, so it may be the only record of some topics,
+// settings and ACLs.
 func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	o := c.stateWriter.m.o
 	aside, err := metalog.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())

@@ -239,16 +239,17 @@ func (s *situation) foreignControllers() []Peer {
 	return slices.DeleteFunc(s.controllers(), func(p Peer) bool { return s.mismatch(p) == "" })
 }
 
-// mostControllersForeign detects that this node is configured with the wrong controllers. A
-// controller address is "foreign" if it responds with an unexpected cluster, node id or role.
+// mostControllersForeign detects that this node is configured with the wrong controllers. It counts
+// the "foreign" controller addresses:
+//   - For a voter of a static quorum, an address is foreign if it responds with an unexpected
+//     cluster, node id or role.
+//   - For any other node, the address must be in the node's settings, and another cluster must
+//     respond there. Addresses that are only in the metadata log may just be stale. Correcting them
+//     needs a leader, whose election may need this node's vote.
 //
-// A single misconfigured node must not stop the others. So a voter gets a finding only if a
-// majority of the addresses is foreign, and any other node only if all are. There is no finding
+// A single misconfigured controller must not stop the other nodes. So a voter gets a finding only
+// if a majority of the addresses is foreign, and a non-voter only if all are. There is no finding
 // once this node has had contact with a leader of its own cluster.
-//
-// In a dynamic quorum, the addresses come from the metadata log and may be stale. Only a leader can
-// correct them, and electing one may need this node's vote. So in a dynamic quorum an address is
-// foreign only if it appears in this node's settings and another cluster responds there.
 func mostControllersForeign(s *situation) *Finding {
 	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool {
 		return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) || !s.Settings.namesController(p.Addr)

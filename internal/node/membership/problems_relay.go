@@ -56,10 +56,10 @@ func (m *Member) self() health.Node {
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
-		// If the receiver is a controller that has just created a new cluster, LostLeader can make
-		// it shut down. So set the flag only if this node once knew a leader of the metadata log,
-		// and now has none. If this node still has a leader, its Hello may merely have gone to a
-		// wrong or stale address.
+		// Set LostLeader only if this node once knew a leader of the metadata log, and now has
+		// none. The flag can make a controller shut down if it has just created a new cluster. That
+		// must not happen while this node's own cluster is healthy, and the Hello has merely gone
+		// to a wrong address.
 		s := (*m.journal.Load()).Status()
 		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who

@@ -96,9 +96,9 @@ func (s *survey) metadataDirs(n *node) (dirs []string) {
 	})
 }
 
-// handOver prepares a ZooKeeper write which records that this node has rolled back gregor migrate
-// to-controllers. The newest argument is the most recent metadata known so far. If this node's
-// metadata is even more recent, the write includes a snapshot of it.
+// handOver is part of the rollback of `gregor migrate to-controllers`. It prepares the ZooKeeper
+// write which records that this node has rolled back. The last argument is the most recent metadata
+// found so far. If this node's metadata is more recent, the write includes a snapshot of it.
 func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
 	// Only a full voter counts toward the majority. An observer does not vote, and a voter that is

@@ -27,9 +27,9 @@ func (d Decider) sameNameInOtherContexts(subject string) (found []string) {
 // substitutes returns the subjects to search if the given subject lacks a requested version. These
 // are the subjects of the same name in other contexts.
 //
-// If ACLs are enabled, there is no such fallback. It would let the owner of any context supply the
-// schema for another user's producer. That user's consumers would look up the schema's id in the
-// default context, and find a different schema.
+// It returns nil if ACLs are enabled. Otherwise user A's producer could get a schema, and its id,
+// from user B's context. A's consumers would look that id up in the default context, and find a
+// different schema.
 func (d Decider) substitutes(subject string) []string {
 	if d.HasACLs {
 		return nil
@@ -37,10 +37,9 @@ func (d Decider) substitutes(subject string) []string {
 	return d.sameNameInOtherContexts(subject)
 }
 
-// isProtected reports whether a lookup of a schema id must not fall back from the default context
-// to other contexts. It returns true if ACLs are enabled, and the default context has ever used or
-// reserved the id. Otherwise old records with that id could be decoded with a schema from another
-// user's context.
+// isProtected reports whether a schema id may be looked up only in the default context. That is so
+// if ACLs are enabled, and the default context has ever used or reserved the id. A fallback to
+// other contexts could then decode old records with another user's schema.
 func (d Decider) isProtected(id int32) bool {
 	_, isRetired := d.State.Retired(subjects.DefaultContext, id)
 	return d.HasACLs && (isRetired || d.State.FirstUse(subjects.DefaultContext, id) != nil)

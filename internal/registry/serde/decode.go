@@ -143,8 +143,9 @@ func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema
 }
 
 // parseOnce parses a fetched schema and caches the result, unless another goroutine has already
-// cached it. Only one schema is parsed at a time, and ctx limits only the wait for that turn. So
-// even if fetching the schema has used up ctx, the result can still be cached for the next caller.
+// cached it. A lock allows only one schema to be parsed at a time. ctx limits only the wait for
+// that lock. If the lock is free, the schema is parsed even after ctx has ended, so that the next
+// caller finds it in the cache.
 func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source schema.Source) entry {
 	if err := s.cache.parsing.Lock(ctx); err != nil {
 		return entry{err: err}

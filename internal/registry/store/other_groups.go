@@ -36,9 +36,9 @@ func isOfOtherWriter(b record.Batch, r record.Record) bool {
 // schema registry is active in any consumer group, not only in the configured one.
 //
 // A group does not reveal which topic its registry uses, so even an unrelated registry fails the
-// check. To limit such false alarms, the check runs only if another program has written to the
-// topic since the last successful check. No registry of this topic is missed, because a starting
-// registry writes a record before it accepts any change.
+// check. To limit these false alarms, the check runs only if another program has written to the
+// schemas topic since the last successful check. That is enough, because a registry writes a record
+// to its topic when it starts, before it accepts any change.
 func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 	if !basis.hasOtherWriter {
 		return nil

@@ -46,9 +46,10 @@ func (s *segment) verifiedAborted(
 	return dst, done, nil
 }
 
-// verifyTxnsIfWorthwhile counts the bytes that readers have scanned for markers because the
-// transaction index of s is unverified. When they add up to a quarter of the segment, it verifies
-// the index in the background.
+// verifyTxnsIfWorthwhile decides when to verify the transaction index of s. Until the index is
+// verified, readers must scan the segment for transaction markers, and searchedBytes is the size of
+// one scan. Once the scans add up to a quarter of the segment, the index is verified in the
+// background.
 func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
 	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.InTurn == nil || s.verifyQueued.Swap(true) {
 		return
@@ -215,9 +216,9 @@ func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 	return cause
 }
 
-// errRemoteProducersLost means that no producer snapshot covers the remote part, so the
-// transactions that began there are unknown. A transaction index rebuilt in this state would lack
-// their aborts, and consumers would get the aborted records.
+// errRemoteProducersLost means that the log has no producer snapshot for its records in the remote
+// store. So transactions that began in those records are unknown. A rebuilt transaction index would
+// lack their aborts, and read_committed consumers would get the aborted records.
 var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
 
 // producersAtOrBefore loads the newest intact producer snapshot at or below offset. It returns the

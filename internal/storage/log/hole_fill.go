@@ -14,13 +14,14 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// A follower refills the missing ranges of its log one at a time. It appends the leader's batches
-// to a patch: a temporary log, which builds indexes, leader epochs and aborted transactions like
-// any other. When the patch is complete, installPatch moves its segments into the log. The patch's
-// directory is named like a deleted partition, so a restart removes an unfinished patch.
+// A hole is a range of offsets whose segment files are missing. A follower refills its holes one at
+// a time. It appends the leader's batches to a temporary log, called a patch, which builds indexes,
+// leader epochs and aborted transactions like any other log. When the patch is complete,
+// installPatch moves its segments into the real log. The patch's directory is named like a deleted
+// partition, so a restart removes an unfinished patch.
 //
 // While a log has a hole, it is not compacted, and retention stops before the hole. So the segments
-// next to a missing range do not change.
+// next to a hole do not change.
 
 // refill tracks the progress of fetching removed segments from the leader. Log.structure guards it.
 type refill struct {
@@ -104,9 +105,9 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 // postponePatch is called if the disk fills up while a follower refetches a gap in its log. It
 // discards the records fetched so far, and delays the next attempt.
 //
-// The fetched records may be meant to replace some local segments next to the gap. Deleting those
-// segments early would make room, but is unsafe: a restart discards the fetched records, so the log
-// would have neither.
+// The refetch may also cover some local segments next to the gap, in order to replace them. Do not
+// delete those segments early to make room. A restart discards an unfinished refetch, so their
+// records would be gone from this replica.
 func (l *Log) postponePatch() {
 	patch := l.refill.patch
 	if patch == nil || patch.Size() == 0 {
@@ -135,9 +136,9 @@ func (l *Log) checkRoomForPatch() error {
 // rangeToFetch returns the offsets that a follower must refetch next: the first gap in its log,
 // plus the compacted segments that follow the gap.
 //
-// The compacted segments may have lost tombstones and transaction markers. The leader may not have
-// compacted that far, and may send the records that these deleted or aborted. Fetching only the gap
-// would then bring back deleted keys and aborted records.
+// Fetching only the gap could bring back a deleted key. The leader may still have the key's old
+// value in the gap, while this follower's compaction has removed the tombstone after the gap. The
+// same goes for aborted records and their abort markers.
 func (l *Log) rangeToFetch() (Hole, error) {
 	missing := l.refill.ranges[0]
 	list := *l.segments.Load()
@@ -153,12 +154,11 @@ func (l *Log) rangeToFetch() (Hole, error) {
 }
 
 // batchesFor checks the batches that the leader has sent to fill a gap in this follower's log. It
-// returns how many bytes at the start of records belong in the gap, and whether they fill it
-// completely.
+// returns how many of their leading bytes belong in the gap, and whether they fill it completely.
 //
-// Each batch must have the leader epoch that this log has recorded for its offset. That proves that
-// it is the batch that the log had before. For a gap at the start of the log, no epochs may be
-// recorded. There, any epoch up to the oldest known one is accepted.
+// Each batch must have the leader epoch that this log has recorded for its offset. It is then the
+// same batch that the log had before. If the gap is at the start of the log, its epochs might be
+// unknown. In that case any epoch up to the log's oldest known epoch is accepted.
 //
 // If the records after the gap diverge from the leader's, the next regular fetch detects that.
 func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes int, complete bool, err error) {
@@ -304,8 +304,8 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	if err := l.checkUsable(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
 		return false, err
 	}
-	// The log may have several gaps. Handle only the first. This follower has fetched at the start
-	// of that gap, so only the records before it are known to match the leader's.
+	// The log may have several gaps. Handle only the first. This follower's fetch was at the start
+	// of the first gap, so the leader has confirmed the log only up to there.
 	next := l.refill.ranges[0].To
 	if _, err := l.readSnapshot(next); err != nil || l.StartOffset() > h.From {
 		// The log lacks the producer state or the leader epochs of the records that would be left

@@ -45,8 +45,9 @@ func (l *Log) dropOldest(list []*segment) error {
 		err := logio.RetryBriefly(func() error { return l.fs.SyncDir(l.dir) })
 		if logio.Retriable(err) {
 			// Syncing the directory keeps failing, so delete the remaining segments without
-			// syncing. Their files must not stay, because the log has already forgotten them. When
-			// it later deletes newer segments, the files on disk would have a gap in their offsets.
+			// syncing. The log has already forgotten them, and would never delete their files
+			// later. Once newer segments were deleted, the files on disk would have a gap in their
+			// offsets.
 			return l.dropSegments(list[i+1:])
 		}
 		if err != nil {
@@ -86,8 +87,9 @@ func (s *segment) markDeletedNow() {
 	}
 }
 
-// removeLeftovers removes .deleted files of an earlier process. The renames must be synced first:
-// otherwise a power failure could restore the old names among newer segments.
+// removeLeftovers removes the segment files that an earlier process has renamed to *.deleted. After
+// an unclean stop it first syncs the directory. Otherwise a power failure could undo a rename, and
+// bring a deleted segment back into the log.
 func (l *Log) removeLeftovers(names []string) error {
 	if len(names) > 0 && !l.o.CleanShutdown {
 		if err := l.fs.SyncDir(l.dir); err != nil {

@@ -83,8 +83,8 @@ func (ps *placements) queue(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.want[key] = dir
 }
 
-// confirm cancels the queued report that a replica is in dir, because the metadata already shows
-// that.
+// confirm is called when the metadata shows that a replica is in dir. If that assignment is still
+// queued for AssignReplicasToDirs, confirm removes it from the queue.
 func (ps *placements) confirm(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

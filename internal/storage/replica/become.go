@@ -54,8 +54,8 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	p.advanced()
 }
 
-// becomeLeader begins a leader epoch. The log stores the start of the epoch before its first
-// append, so that followers find it even if nothing is written in it.
+// becomeLeader begins a leader epoch. It stores the epoch's start offset in the log before any
+// append. So followers can look the epoch up even if it never gets a record.
 func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	p.epochMu.Lock()
 	defer p.epochMu.Unlock()

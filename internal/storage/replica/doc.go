@@ -13,17 +13,18 @@
 //   - Every replica that the controller may elect cleanly contains all records below the high
 //     watermark.
 //   - No append or truncation of one role happens after the next role has begun.
-//   - A missing log is not an empty log. It is replaced only to be filled from another leader, or
-//     after an unclean election.
-//   - A follower that truncates possibly committed records sets them aside.
-//   - After the first image, code that serves several log directories never waits without limit for
-//     one disk.
+//   - A missing log is replaced by an empty one only if a leader on another broker can refill it,
+//     or after an unclean election.
+//   - A follower that truncates possibly committed records keeps them in separate files.
+//   - Once the first metadata image is applied, code that serves several log directories never
+//     waits without limit for one disk.
 //
 // # What callers owe
 //
-// A callback for an acknowledgement or a [Waiter] runs on the goroutine that caused the event, so
-// it must not block. Partition.epochMu may be held, so the callback must not append to a
-// [CoordinatorLog]. A caller that serves partitions on several disks must use [OnDisk].
+// A request that waits for a commit or for new records ([Waiter]) registers a callback. The
+// callback runs on the goroutine that caused the event, so it must not block. Partition.epochMu may
+// be held, so the callback must not append to a [CoordinatorLog]. A caller that serves partitions
+// on several disks must use [OnDisk], so that one hung disk does not block the others.
 //
 // The lock order is Manager.publishing, Manager.lockReplica, Partition.futureMu, Partition.epochMu,
 // Partition.roleMu, Manager.mu, moves.mu or leader.mu, and then the locks of the log.

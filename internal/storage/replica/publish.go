@@ -206,9 +206,10 @@ func (m *Manager) planDisk(s *step) {
 	s.p.disk.CompareAndSwap(known, m.diskWith(m.o.Dirs.Plan(s.p.name(), wanted)))
 }
 
-// takeStep opens a replica's log, and makes the replica a leader or a follower. Like all code that
-// holds lockReplica, it reads the newest metadata, so it never applies an outdated role. It may
-// skip intermediate states. That is safe, because a single metadata delta can skip them too.
+// takeStep opens a replica's log, and makes the replica a leader or a follower. It uses the newest
+// metadata, so it never applies an outdated role. If the role has changed several times since the
+// last call, only the last change is applied. That is safe, because one metadata delta can combine
+// several changes in the same way.
 func (m *Manager) takeStep(p *Partition) {
 	defer m.o.Dirs.Unplan(p.name())
 	// Clear stepQueued before reading the metadata, so that no update is missed. If Publish runs
@@ -233,9 +234,9 @@ func (m *Manager) takeStep(p *Partition) {
 
 // metadataOf returns the newest metadata of a replica, or nil if the replica is being removed.
 func (m *Manager) metadataOf(p *Partition) *metadata.Partition {
-	// The partition may have been reassigned to another broker and back. The metadata then lists
-	// this broker as a replica, and only p.removed shows that p is the old replica. p.removed is
-	// set before such metadata is published, so load the metadata first, and p.removed second.
+	// Load the metadata before p.removed. The partition may have been reassigned away from this
+	// broker and back, so that the metadata describes a new replica and not p. In that case
+	// p.removed was set before the metadata was published, so this order cannot miss it.
 	t := m.current.Load().TopicByID(p.id)
 	if t == nil || int(p.index) >= len(t.Partitions) || p.removed.Load() {
 		return nil

@@ -46,8 +46,9 @@ func (q *quota) record(bytes int, now time.Time) {
 	s.sum += float64(bytes)
 }
 
-// rate returns the bytes per second over the window. It divides the samples in the window by the
-// time since the oldest one began, but at least by the width of one sample.
+// rate returns the bytes per second in the sliding window. It divides the bytes of all samples by
+// the age of the oldest sample. If that age is less than the duration of one sample, it divides by
+// that duration.
 func (q *quota) rate(now time.Time) float64 {
 	oldest, sum := now, 0.0
 	window := q.width * time.Duration(len(q.samples))

@@ -6,9 +6,9 @@ import (
 )
 
 // A replica that has lost its log gets a new, empty log as soon as another broker is the leader.
-// The controller must not take this empty log for a complete one. For example, after a power
-// failure the leader may also come back without its disk. The controller would then elect the empty
-// replica, and the partition would lose all records, although both disks may merely be unmounted.
+// The controller must know that this log is incomplete. Suppose that the leader then loses its log
+// too, and the controller elects the empty replica. The partition would lose all records, although
+// the two missing disks may merely be unmounted.
 //
 // So the broker reports the new log to the controller in two stages:
 //   - The log is "lost" until a leader has answered a fetch. During this stage the metadata keeps
@@ -40,9 +40,9 @@ func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition)
 // leader has answered a fetch without an error. From then on, the log is no longer reported as
 // lost.
 //
-// A response with a diverging epoch counts as an answer, because waiting for another could
-// deadlock. The leader may send nothing more until it has new records, and min.insync.replicas may
-// block new records until this follower has joined the ISR.
+// A response with a diverging epoch counts too, because a further response may never come. The
+// leader may send nothing until it has new records, and min.insync.replicas may block new records
+// until this follower has joined the ISR.
 func (p *Partition) noteAnswer(l *log.Log) {
 	if p.refill.CompareAndSwap(refillUnanswered, refillRunning) {
 		m := p.manager

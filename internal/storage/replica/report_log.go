@@ -93,9 +93,10 @@ func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochSta
 	return latest
 }
 
-// maxProducerIDGap is how far a producer id in a log may lie above the known ids, and still be
-// treated as allocated by a controller. New ids continue above the allocated ones. So without this
-// limit, a client could exhaust the ids by writing a batch with a huge producer id.
+// maxProducerIDGap protects the supply of producer ids. If a log has a higher producer id than the
+// metadata knows, the controller allocates new ids above it. A client could abuse that to exhaust
+// the ids, by writing a batch with a huge one. So ids that are maxProducerIDGap or more above the
+// known ids are ignored.
 const maxProducerIDGap = 1 << 36
 
 // unknownProducerIDs looks for producer ids that are in use, although the metadata does not show

@@ -108,8 +108,9 @@ func (w *workers) run(r *round, timeout time.Duration) (ended bool) {
 	return r.unfinished == 0
 }
 
-// start queues the jobs in r, and reports whether the caller should wait for any of them. With
-// skipLate, jobs that cannot be expected to end soon are not waited for.
+// start queues the jobs in r, and reports whether the caller should wait for any of them. If
+// skipLate is set, the caller need not wait for jobs whose disk hangs, or that are queued behind a
+// job that has timed out.
 func (w *workers) start(r *round, skipLate bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

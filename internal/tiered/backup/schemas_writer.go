@@ -14,9 +14,9 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A backup file refers to a separately uploaded copy of the schemas topic. Such a copy is never
-// overwritten. A broker uploads it before the first backup that refers to it, and deletes it only
-// after the last such backup. So even after a crash, every backup refers to a complete copy. A
+// A backup file refers to a copy of the schemas topic, which is uploaded separately and never
+// overwritten. A broker uploads the copy before any backup refers to it, and deletes it only when
+// no backup refers to it any more. So even after a crash, every backup has its complete copy. A
 // broker never touches the copies of other brokers or clusters.
 
 func (w *Writer) schemasFolders() []string {

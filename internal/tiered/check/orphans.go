@@ -128,8 +128,9 @@ func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {
 	if err != nil {
 		return err
 	}
-	// Record the deletion before removing any object, as a broker does, so that the catalog never
-	// lists a finished segment without objects. The brokers later record DeleteFinished.
+	// As a broker does, record the deletion in __remote_log_metadata before removing any object.
+	// Otherwise that topic could list a segment as readable although its objects are gone. The
+	// brokers later record DeleteFinished.
 	err = c.catalog.Record(ctx, inCatalog, tiered.DeleteStarted)
 	if err != nil {
 		return err

@@ -129,8 +129,8 @@ func (r *fetcher) confirm(c *cursor) {
 	})
 }
 
-// publish notifies waiters of the applied records, unless the partition must be read again from its
-// start.
+// publish wakes the goroutines that wait for this partition's records to be applied. It does not
+// wake them if the fetcher has missed records, and must read the partition again from its start.
 func (r *fetcher) publish(c *cursor, changed changes) {
 	if c.shard.position >= c.end && r.f.settleMissed(c.shard) {
 		c.phase = askingForEnd
@@ -222,9 +222,10 @@ func (r *fetcher) compare(c *cursor, b record.Batch) {
 	c.phase = askingForEnd
 }
 
-// outOfRange handles OFFSET_OUT_OF_RANGE. If the log start has passed offset, reading continues at
-// the log start. Otherwise the leader's log was truncated, which the fetcher detects when it next
-// compares its last applied batch with that log.
+// outOfRange handles OFFSET_OUT_OF_RANGE. If the given offset is below the log start, reading
+// continues at the log start. Otherwise the leader's log was truncated, and outOfRange returns the
+// error. The fetcher handles the truncation when it next compares its last applied batch with the
+// leader's log.
 func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error {
 	start, err := c.offset(ctx, r.to, request.Earliest)
 	if err != nil {

@@ -19,13 +19,13 @@ import (
 // batchBytes is the size at which a batch is considered full.
 const batchBytes = 64 << 10
 
-// errLeaderChanged is returned if the leader changes during a wait for an offset, which the new
-// leader may never reach.
+// errLeaderChanged ends a wait for an offset of __remote_log_metadata if the partition gets a new
+// leader. The new leader's log may never reach that offset.
 var errLeaderChanged = errors.New("the leader has changed")
 
-// Add records that the copy of a segment begins, and returns once the record is committed and
-// visible in View. The feed sets Broker and EventMs. After an error the record may still be
-// committed, so the caller must not reuse the segment id.
+// Add records in __remote_log_metadata that the upload of a segment begins. It fills in Broker and
+// EventMs itself, and returns once the record is committed and visible in View. Even after an error
+// the record might get committed, so the caller must not reuse the segment id.
 //
 // Add never retries the write. A duplicate could arrive after the segment's deletion, and would
 // revive the segment.

@@ -9,14 +9,15 @@ import (
 // owner. Comparing the observations of two brokers shows whether they use the same store, even
 // under different addresses. All fields are zero if the store does not respond.
 type Observation struct {
-	// Witness lets two brokers check that they use the same remote store: if so, they report the
-	// same value. It is set only if this broker has write access.
+	// Witness is a value that two brokers compare to check that they use the same remote store. It
+	// is set only if this broker has write access.
 	//
 	// An object in the store lists the broker processes that may write there. Witness is the
 	// incarnation id of the first listed process that is running and registered.
 	//
-	// A broker that uses a copy of the store reports a different value. To get write access, it had
-	// to mark the other processes as stopped in the copy's list.
+	// Suppose that broker A uses the store, and broker B uses a copy of it. To get write access to
+	// the copy, B had to mark all other processes as stopped there. So B reports another value than
+	// A.
 	Witness string
 	Since   time.Time // when the cluster became the owner of its prefix in the remote store
 	// Missed is the approximate time at which the broker last checked who owns the remote store. It

@@ -17,9 +17,9 @@ import (
 )
 
 // Operators often test an upgrade on a clone of their cluster. The clone must not write to the
-// remote store while the original cluster still runs. Normally, the object in the store that names
-// the owner also shows whether the owner is running. With an older release it does not. So the code
-// in this file looks for other signs of life in the store: new segments and new backups.
+// remote store while the original cluster still runs. Normally owner.json in the store shows
+// whether the original is running, but older releases do not record that there. So the code in this
+// file looks for other signs of life in the store: new segments and new backups.
 
 const (
 	// listedSegments limits the cost of finding a partition's newest segment in the store. If the
@@ -29,8 +29,9 @@ const (
 	// a cluster with an older release still runs.
 	longestBackupWait = 2 * time.Minute
 	// fencingTime is how long a controller takes to fence a silent broker, with the default session
-	// timeout. When a clone of a cluster starts from copied directories, its metadata lists the
-	// original cluster's brokers as running for this long.
+	// timeout. It matters for a cluster that is started from copies of another cluster's
+	// directories. For this long, the copied metadata still lists the other cluster's brokers as
+	// running.
 	fencingTime = 10 * time.Second
 )
 
@@ -205,10 +206,12 @@ func modified(ctx context.Context, store objstore.Store, key string) (time.Time,
 	return object.Modified, nil
 }
 
-// CheckNewestSegments returns ErrBehind if the store has a newer segment than this cluster knows
-// of. Each view lists the known segments of one partition. Only the partitions with the most recent
-// uploads are checked. The current callback must return an up-to-date view, with all records that
-// were committed before its call.
+// CheckNewestSegments returns ErrBehind if the remote store has a newer segment than this cluster
+// knows of. Each view lists the known segments of one partition. Only the partitions with the most
+// recent uploads are checked.
+//
+// The last argument is a function that refreshes a partition's view. Its result must reflect
+// everything that was committed to __remote_log_metadata before it was called.
 func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []catalog.View,
 	current func(context.Context, tiered.Partition) (catalog.View, error),
 ) error {

@@ -68,12 +68,10 @@ func (c *candidate) wasDeleted(b *backup.Backup) bool {
 	return c.modified.Add(clockSlack).Before(b.CompleteAt)
 }
 
-// isLocal reports whether the topic had no tiered storage. The metadata backup must say so, and one
-// of these must hold:
-//   - The remote store has no segments of the topic.
-//   - The segments are older than the backup, whose settings show that tiering was switched off.
-//
-// Any other segments suggest that tiering was enabled after the backup.
+// isLocal reports whether the topic had no tiered storage, according to the metadata backup. If the
+// remote store has segments of the topic anyway, tiering was probably enabled after the backup, and
+// the result is false. The exception is if the segments are older than the backup, and the backup's
+// settings show that tiering was switched off.
 func (c *candidate) isLocal() bool {
 	if c.saved == nil || c.saved.Tiered {
 		return false

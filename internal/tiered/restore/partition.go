@@ -24,9 +24,9 @@ type partitionSource struct {
 	losses   []*backup.Loss
 	// latest is the partition's entry in the latest backup, regardless of Options.At.
 	latest backup.Log
-	// restoredEpoch is 0 unless the topic has been restored before. All leader epochs below it
-	// predate the earlier restore. Where segments of those epochs conflict, the earlier restore has
-	// already chosen which ones belong to the log.
+	// restoredEpoch is 0 unless the topic has been restored once before. Leader epochs below
+	// restoredEpoch are from before that earlier restore. If the earlier restore left out a segment
+	// of those epochs, this restore leaves it out too.
 	restoredEpoch int32
 	// isChosen is true if an earlier run of this restore has already created the topic. The choice
 	// of segments can then no longer change.
@@ -45,9 +45,10 @@ func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 		s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
-// replacingIn checks whether a leader that was elected after the backup has reused offsets below
-// the log end recorded in the backup. It returns the number of offsets from the first reused one to
-// the end of the restored log, or 0 if none was reused.
+// replacingIn detects that the log was truncated and written again after the backup. The sign is a
+// newer leader epoch that starts below the backup's log end offset. The result is the number of
+// offsets from the start of that epoch to the end of the restored log, or 0 if there is no such
+// epoch.
 func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	for _, e := range lineage.Epochs {
 		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {

@@ -132,11 +132,11 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	s.Records = s.history.countFrom(s.from)
 	// The schema ids of the original cluster must not be assigned again. A field in the restore's
 	// CreateTopics requests reserves them, but older controllers ignore that field. So also reserve
-	// them with records in the schemas topic.
+	// them with extra records in the schemas topic.
 	//
-	// A read-only restore must not write these records, because the original cluster is still
-	// adding schemas. A later full restore must copy those schemas to the offsets that the records
-	// would occupy.
+	// Skip this in a read-only restore, where the original cluster is still adding schemas. A later
+	// full restore must copy the added schemas to their original offsets, so these offsets must
+	// stay free.
 	if !r.ReadOnly {
 		s.skips = present.state().SkipIDs(r.usedSchemaIDs)
 		s.SkippedTo = r.usedSchemaIDs[subjects.DefaultContext]

@@ -74,8 +74,8 @@ func (t *Tasks) readFacts(replica Replica, view catalog.View) (facts, *log.Log) 
 	f.lineage = catalog.LineageOf(l)
 	f.localStart = max(f.localStart, f.lineage.Start)
 	f.localBytes, _, _ = l.SizeFrom(f.localStart)
-	// A replica that has become a follower may have truncated its log in the middle of these
-	// readings.
+	// Discard the values if the role or the log has changed while they were read. For example, a
+	// replica that has become a follower may have truncated its log.
 	if replica.Role() != f.role || replica.Log() != l {
 		return facts{}, nil
 	}

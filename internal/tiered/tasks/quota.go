@@ -24,8 +24,8 @@ const quotaRecheck = time.Second
 type copyQuota struct {
 	limit  func() int64
 	window quota.Window
-	// waiting is held while a copy waits for the quota, so that copies proceed in the order of
-	// their arrival. It guards used and usedAt.
+	// The waiting mutex is held while an upload waits for the quota, so that uploads proceed in the
+	// order of their arrival. It guards used and usedAt.
 	waiting turn.Mutex
 	used    float64 // charged bytes as of usedAt, which drain at the configured rate
 	usedAt  time.Time
@@ -59,8 +59,8 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 	}
 }
 
-// refund refunds the bytes of a copy that failed before its upload, so that retries do not
-// exhaust the quota.
+// refund gives back the bytes that were charged for a segment whose upload never began, so that
+// retries do not exhaust the quota.
 func (q *copyQuota) refund(size int64) { q.unused.Add(size) }
 
 // tryTake charges size bytes and returns 0 if the quota allows a copy. Otherwise it returns how

@@ -2,7 +2,7 @@
 // watches. It uses no clock, sockets, files, goroutines, random numbers or locks. Only one
 // goroutine at a time may use a Tree and its Watches.
 //
-// A write request is decided and applied in one step:
+// A write request is turned into a transaction, which is applied before the next request:
 //
 //	h, txn := t.Decide(req, origin)       // the transaction; errors are transactions too and get a zxid
 //	res := t.Apply(h, txn)                // the next request sees the result

@@ -43,9 +43,9 @@ func runOptions(v *config.Values) run.Options {
 		o.Throttle = throttle
 		o.RaiseThrottle = false
 	}
-	// A replica move may make no progress for as long as the default WaitTimeout, because a
-	// throttled move pauses for seconds between bursts. WaitTimeout itself is shortened below, so
-	// that a rebalance does not keep waiting for a broker that already counts as dead.
+	// Shorten WaitTimeout, so that a rebalance does not keep waiting for a broker that already
+	// counts as dead. StallTimeout, the wait for a move without progress, keeps the longer default,
+	// because a throttled move pauses for seconds between bursts.
 	o.StallTimeout = o.WaitTimeout
 	timeoutMs := min(o.WaitTimeout.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
 	o.WaitTimeout = time.Duration(timeoutMs) * time.Millisecond

@@ -35,9 +35,9 @@ type model struct {
 	partitions    []partition
 	replicas      []replica // replicas is grouped by topic, and then by partition.
 
-	// negligibleBytes is 5 % of the average replica size. Smaller improvements in balance are
-	// ignored. Even if one is ignored for every replica of a broker, their sum stays within the
-	// allowed imbalance (byteMargin).
+	// negligibleBytes is 5 % of the average replica size. The planner ignores a move that improves
+	// the balance by less than this. The value is so small that a broker stays within the allowed
+	// imbalance (byteMargin) even if such a move is ignored for each of its replicas.
 	negligibleBytes float64
 
 	// hasDemandedMoves is set if the current pass of the search includes replica moves that the

@@ -83,8 +83,8 @@ func (m *model) mayCopy(r int32, to *disk) bool {
 	from := m.diskOf(r)
 	if m.isCopy(r) {
 		// The plan already moves this replica, so changing its destination costs no extra copying.
-		// But if the planned destination is a broker that the user asked to fill, the new
-		// destination must be one of the brokers to fill as well.
+		// But unless Goal.Even is set, a replica that goes to one of the brokers in Goal.Fill may
+		// be redirected only to another of them.
 		return m.receives(to.broker) || !from.broker.fill
 	}
 	if from.fileSystem.excess(0) > 0 && from.fileSystem != to.fileSystem && (m.goal.Even || m.goal.Relieve) {

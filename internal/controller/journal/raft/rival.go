@@ -9,9 +9,10 @@ import (
 )
 
 // An operator may run `gregor recover` on two voters of the same quorum, which would split the
-// cluster. So a recovered node asks the other former voters at startup whether they were recovered.
-// During a network partition it gets no answer, and both nodes become leaders. They discover each
-// other when the network heals, because each keeps trying to add the former voters back.
+// cluster. To prevent that, a recovered node asks the other former voters at startup whether they
+// were recovered too. But during a network partition it gets no answer, so both recovered nodes
+// become leaders. They discover each other when the network heals, because each keeps trying to add
+// the former voters to its quorum.
 
 var (
 	errTwoLeaders = errors.New("the cluster has two leaders")
@@ -33,8 +34,8 @@ func TwoLeadersAdvice(logDir string) string {
 // Normally the error is errTwoLeaders. It is errRivalWins if all of the following hold:
 //   - This node is the only voter of its quorum.
 //   - The other quorum has several voters, or its only voter has a lower id than this node.
-//   - The other quorum comes from a recovery. Otherwise its voters may have been reformatted, and
-//     have no metadata.
+//   - The other quorum was also created by `gregor recover`. This rules out a quorum of reformatted
+//     voters, which has no metadata.
 //
 // On errRivalWins this node stops, and its next start is refused. The other quorum keeps running.
 // Neither log is changed.

@@ -25,10 +25,10 @@ type EngineOptions struct {
 	// directory, that process must have died, because this one now holds the lock. Without
 	// Directory, the node knows that its predecessor is dead only after registering as a broker.
 	Directory string
-	// Passive keeps the node out of elections until Activate is called; it only reads the log. A
-	// broker must not become the controller while its startup checks may still fail. It would stall
-	// the other brokers. If it runs on a copy of a live broker's disk, it could also depose that
-	// broker.
+	// Passive makes the node only read the log, and stay out of controller elections until Activate
+	// is called. It is for a broker whose startup checks may still fail. As the controller, that
+	// broker would stall the cluster. If it was started on a copy of a running broker's disk, it
+	// could even depose the original.
 	Passive bool
 	Logger  *slog.Logger
 	Now     func() time.Time

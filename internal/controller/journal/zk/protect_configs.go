@@ -25,9 +25,11 @@ const (
 	configsFoundOpen  = "the znodes were found open"
 )
 
-// changeParents are the znodes whose ACLs protect dynamic settings. A client that may write to them
-// can create a change notification. Or it can plant values, which the next run of Apache Kafka's
-// kafka-configs would include in its change.
+// changeParents are the znodes whose ACLs protect dynamic settings. A client with write access to
+// them can change settings in two ways:
+//   - It creates a change notification itself.
+//   - It only writes new values. Apache Kafka's kafka-configs later includes them in an operator's
+//     change.
 var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsPath}
 
 // configsAreOpen reports whether everybody may write to /config, or to its children for change
@@ -43,9 +45,9 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 			continue
 		}
 		found, err := s.getACL(ctx, p)
-		// Skip znodes whose ACL cannot be read, except /config: its ACL might let everybody replace
-		// /config/changes. Skipping the others is safe. For example, if /config/changes is
-		// unreadable, no change notification can be listed or applied.
+		// Skip a znode that is missing or whose ACL cannot be read. That is safe: for example, if
+		// /config/changes is unreadable, no change notification can be applied. But fail if /config
+		// itself is unreadable, because its ACL might let everybody replace /config/changes.
 		if errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNoAuth) && p != configsPath {
 			continue
 		}
@@ -59,12 +61,12 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// readConfigsState returns the znode at configsClosedPath, and whether the ACLs of /config let
-// everybody write.
+// readConfigsState returns the znode which records that /config has once been protected
+// (configsClosedPath). It also reports whether the ACLs of /config now let everybody write.
 //
-// Another broker or tool may start to repair the ACLs during the call, which would make the two
-// results inconsistent. A repair begins by writing the znode. So readConfigsState returns
-// gozk.ErrBadVersion if the znode changes during the call.
+// The two results would be inconsistent if another broker or tool began to repair the ACLs during
+// the call. Every repair first writes that znode, so readConfigsState returns gozk.ErrBadVersion if
+// the znode has changed.
 func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
 	note, err = s.find(ctx, configsClosedPath)
 	if err != nil {
@@ -117,12 +119,13 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 
 var errClusterOpen = errors.New("the whole cluster has been opened")
 
-// closeConfigsAgain replaces the ACLs below /config, and deletes the data that unauthorized clients
-// may have written. The caller passes the znode at configsClosedPath.
+// closeConfigsAgain repairs /config after it was found writable by everybody. It replaces the ACLs,
+// and deletes the data that unauthorized clients may have written. The note argument is the znode
+// at configsClosedPath, which tracks the repair.
 //
-// Each deletion is conditional on that znode being unchanged. If the znode has changed, another
-// broker or tool may have finished the repair. Change notifications written since then are valid,
-// and must not be deleted.
+// Each deletion succeeds only if that znode is unchanged. A change may mean that another broker or
+// tool has finished the repair. Change notifications written after that are valid, and must not be
+// deleted.
 func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	owners, err := s.findOwners(ctx)
 	if err != nil {

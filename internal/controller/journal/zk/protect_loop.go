@@ -39,9 +39,8 @@ type protector struct {
 	brokers <-chan gozk.Event
 	// walked identifies the controller term in which this node last checked the ACLs of all znodes.
 	walked *fence
-	// idle is when this node began to wait for the active controller, on another node, to restrict
-	// the ACLs of the znodes. The wait counts only while nothing prevents the controller from
-	// restricting them.
+	// idle is used while another node is the active controller. It is the time since which that
+	// controller could have restricted the znodes' ACLs, but has not done so.
 	idle     time.Time
 	warning  string
 	warnedAt time.Time
@@ -93,9 +92,9 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		// foundOpen fires every few seconds while anybody can write to /admin, and each signal
-		// starts a walk over all znodes. So ignore the channel if the last attempt to restrict the
-		// ACL of /admin has failed.
+		// The channel foundOpen signals every few seconds while anybody can write to /admin. If the
+		// ACL of /admin could not be restricted, ignore the channel. Otherwise each signal would
+		// start another walk over all znodes.
 		if done || p.ordersAreClosed(s) {
 			foundOpen = p.m.foundOpen
 		}

@@ -8,12 +8,12 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Recovered records may be only in the page cache. This file syncs them before anything relies on
-// them, and records when that is done.
+// The records that log recovery finds may exist only in the page cache. The code in this file syncs
+// them before anything relies on them.
 //
-// The lock file of a directory stores the boot id under which all its logs were last recovered and
-// synced. If that is the current boot id, the machine has not lost power since, so a crash can only
-// have torn the last write. If a start is killed before it finishes, the old id remains, and the
+// Once all logs of a directory are recovered and synced, the machine's boot id is stored in the
+// directory's lock file. If the next start has the same boot id, the machine has not lost power, so
+// a crash can only have torn the last write. If the process is killed before it stores the id, the
 // next start repeats the whole recovery.
 
 // bootSyncFailed is written before the boot id in the lock file after a disk failure. It tells the
@@ -31,10 +31,10 @@ func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	dir.noBoot = owner.BootID == ""
 }
 
-// adoptNewDir records the machine's current boot id in a log directory that no broker has used, so
-// that log recovery does not assume a power failure. Any logs in the directory were copied there,
-// and have no recovery points. After an assumed power failure, they would be truncated at the first
-// damaged batch.
+// adoptNewDir records the machine's current boot id in a log directory that no broker has used.
+// Such a directory may contain logs that were copied there, and that have no recovery points.
+// Without the boot id, log recovery would assume a power failure, and truncate each of these logs
+// at its first damaged batch.
 func (d *Dirs) adoptNewDir(dir *logDir) error {
 	if !dir.isNew || !dir.noBoot {
 		return nil

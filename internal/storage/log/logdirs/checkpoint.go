@@ -103,10 +103,10 @@ func (d *Dirs) brokenOffsets(dir *logDir, kind logfile.CheckpointKind) logfile.O
 	return c
 }
 
-// syncNewNames makes the directories of new partitions durable, by syncing their parent. It does so
-// before the high watermark checkpoint first shows that such a partition has records. Otherwise a
-// power failure could keep the checkpoint but lose the partition's directory, as if an operator had
-// removed it. The caller holds dir.checkpoints.
+// syncNewNames makes the directories of new partitions durable, by syncing their parent. This must
+// happen before the high watermark checkpoint shows that a new partition has records. Otherwise a
+// power failure could keep the checkpoint but lose the directory, and the next start would conclude
+// that an operator had removed it. The caller holds dir.checkpoints.
 func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 	for i, p := range list {
 		if offsets[i] > 0 && p.checkpointed[logfile.HighWatermarkCheckpoint] <= 0 && p.l.Maintenance().Status().NeverFlushed {

@@ -18,8 +18,9 @@ import (
 // loadDirs loads the logs of all directories. It fails only if the process lacks descriptors or
 // memory, or if all directories are offline.
 func (d *Dirs) loadDirs() error {
-	// Finish interrupted moves between directories before loading. Loading schedules the removal of
-	// the -delete directories, which are the evidence that a move had copied all records.
+	// Finish interrupted moves between log directories before loading the logs. finishMoves needs
+	// the -delete directories as proof that a move had copied all records, and loading schedules
+	// their removal.
 	places, err := d.finishMoves()
 	if err != nil {
 		return err

@@ -39,8 +39,9 @@ type idLine struct {
 }
 
 // fits reports whether the modification time of a partition.metadata file matches the time in this
-// line of .gregor_new_ids. The file's time may be up to a minute earlier. After a power failure the
-// file may show when it was created, and on a slow disk that is seconds before it was written.
+// line of .gregor_new_ids. It accepts a file that is up to a minute older, because a power failure
+// can set the modification time back to the file's creation. On a slow disk, seconds can pass
+// between creating and writing the file.
 func (line idLine) fits(modified time.Time) bool {
 	earlier := time.Unix(0, line.writtenNs).Sub(modified)
 	return earlier >= 0 && earlier < time.Minute
@@ -58,8 +59,8 @@ type newIDs struct {
 	kept    int64      // kept is the size of the file after the last prune.
 
 	mu sync.Mutex // mu guards pending and synced. No other lock is taken while it is held.
-	// pending holds the lines that are not written yet. Their writtenNs is filled in only when they
-	// are written, to keep startup fast.
+	// pending holds the lines that are not yet in .gregor_new_ids. Their writtenNs field is still
+	// unset, because it costs a Stat for each log, which would slow down startup.
 	pending []idLine
 	synced  int64 // synced counts the lines that have been made durable.
 }
@@ -119,8 +120,8 @@ func (n *newIDs) linesFor(end int64) []idLine {
 	return n.pending
 }
 
-// prune rewrites the file with one line for each existing log. It does nothing unless the file has
-// more than doubled, or many lines are queued.
+// prune rewrites .gregor_new_ids without the lines of deleted logs. It does so only if the file has
+// more than doubled since it was last pruned, or if many lines are waiting to be written.
 func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	n.writing.Lock()
 	defer n.writing.Unlock()

@@ -152,8 +152,9 @@ func (l *loop) run() {
 	}
 }
 
-// applyChanges passes the added and removed followers, and the results of StartAfterTier, to the
-// Machine.
+// applyChanges passes two kinds of queued events to the fetcher's state machine:
+//   - This broker has started or stopped following a partition.
+//   - A log has been reset to continue at the end of a remote segment, or the reset has failed.
 func (l *loop) applyChanges() {
 	l.mu.Lock()
 	changes := l.pendingChanges
