@@ -46,10 +46,12 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 	return err
 }
 
-// refuse fails a batch that violates schema validation, unless the batch is a retry of one that is
-// already in the log. Like an append, refuse runs only after the earlier batches have been handled.
-// The order matters because the connection tracks the gaps that refused batches leave in a
-// producer's sequence numbers.
+// refuse rejects a batch that has failed schema validation, unless the batch is a retry of one that
+// is already in the log.
+//
+// A rejected batch leaves a gap in the producer's sequence numbers, and the connection keeps track
+// of these gaps. So refuse must run in order, after the earlier batches have been appended or
+// rejected.
 func (w producedBatch) refuse() {
 	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, w.refusal)
 	if errors.Is(err, w.refusal) && errors.Is(err, record.ErrInvalidRecord) {

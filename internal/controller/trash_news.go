@@ -76,16 +76,16 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 	return records
 }
 
-// departureAfter returns the updated state d of one replica of a deleted topic in the trash. The
-// argument l is what the replica's broker has reported about the log.
+// departureAfter updates d, the controller's state for one replica of a deleted but restorable
+// topic. The argument l is what broker b has reported about the replica's log.
 //
-// The reported end offset is stored only if it covers all committed records. For that, the replica
-// must have been in sync at the deletion, and the broker must not have restarted since. After a
-// later restart, the stored offset shows whether the log is still complete.
+// The reported end offset is stored only if the log must have all committed records: the replica
+// was in sync at the deletion, and the broker has not restarted since. If the broker restarts
+// later, the stored offset shows whether the log has lost records.
 //
-// If a complete log is reported missing, d.Behind is set. It must be cleared again if the operator
-// puts the log back, but not for a replica that was behind all along. To tell the two apart, the
-// missing log gets the partition's leader epoch in d.LeaderEpoch.
+// If the log of an in-sync replica goes missing, d.Behind is set, and the partition's leader epoch
+// is saved in d.LeaderEpoch. If the operator puts the log back, the saved epoch proves that the
+// replica was in sync, so d.Behind is cleared.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
 	case l.Fate == logreport.GivenUp:

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// The trash is stored in tagged fields of NoOpRecords. Snapshots of Apache Kafka and of older
-// releases omit these fields, so nodes may disagree about the contents of the trash. Therefore a
-// record about an unknown topic is ignored, and a restore writes the complete state of the topic
-// again.
+// The trash, which holds deleted topics that can still be restored, is stored in tagged fields of
+// NoOpRecords. Apache Kafka and older releases drop these fields from their snapshots, so some
+// nodes may not know a topic in the trash. For their sake, a trash record about an unknown topic is
+// ignored, and restoring a topic writes its complete state again.
 
 // trashPartitionVersion is the version of the PartitionRecord in a TrashPartition.
 const trashPartitionVersion = 2

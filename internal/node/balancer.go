@@ -31,8 +31,8 @@ func (n *Node) activeController() policy.Controller {
 }
 
 // connectBalancer returns a client for all brokers, and a function that closes the client. Requests
-// that any broker could serve go to the local broker. So once a request that changes the cluster
-// has been answered, the local metadata contains the change.
+// that any broker could serve go to the local broker. The local broker answers a change only once
+// its own metadata shows it, so the balancer always sees its own changes.
 func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	links := n.brokerDialer().Links("balance", n.logs.Part("broker"))
 	client := func(id int32) kmsg.Requestor {
@@ -44,8 +44,8 @@ func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	return client, links.Close
 }
 
-// logBalancerNode logs which node runs automatic balancing. An operator who has enabled balancing
-// on a dedicated controller would otherwise search that controller's log for the decisions.
+// logBalancerNode logs a hint if automatic balancing is enabled on a controller-only node. The hint
+// says that a broker does the balancing, so that the operator knows whose log to read.
 func (n *Node) logBalancerNode() {
 	v := n.live.Load()
 	if !v.Roles().Broker && v.Bool(auto.EnableKey) {

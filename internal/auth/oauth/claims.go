@@ -35,8 +35,8 @@ func (e expectations) check(claims jwt.MapClaims) error {
 		return fmt.Errorf("the token is from another issuer: %.100q, not %q (%s)", issuer, e.issuer, issuerKey)
 	}
 	audience, _ := claims.GetAudience()
-	// A token without an audience fails too. Otherwise a token that the provider issued for another
-	// service could be used to log in here.
+	// If an audience is configured, reject even a token that names no audience. The provider might
+	// have issued that token for another service.
 	if e.audience != nil && !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(e.audience, a) }) {
 		return fmt.Errorf("the token is for somebody else: %.100q, not %q (%s)",
 			[]string(audience[:min(len(audience), 10)]), e.audience, audienceKey)

@@ -47,13 +47,15 @@ func (e *cutOffError) Error() string {
 // Nodes get new TLS settings one at a time. So Kafka accepts new settings only if three trial
 // handshakes succeed: new client to new server, new to old, and old to new.
 //
-// These trials assume that all nodes have the same settings. They prove nothing if even a handshake
-// from old to old fails. That happens if a node trusts the other nodes but not itself. It also
-// happens if the old certificate has expired, and renewing it must still be possible.
+// A node runs these trials against itself, assuming that the other nodes have the same settings. A
+// failed trial proves nothing if even the handshake from old to old fails, so gregor is more
+// lenient then. That happens in two cases:
+//   - The node trusts the other nodes' certificates, but not its own.
+//   - The old certificate has expired. It must still be possible to renew it.
 
 // checkAmongNew returns an error if two nodes that both use the new settings could not connect to
-// each other. As an exception, it returns nil if two nodes with the old settings could not connect
-// either, unless their only problem is an expired certificate.
+// each other. It tolerates the failure if the old settings fail too. But if the old settings fail
+// only because a certificate has expired, the new settings must not fail for a different reason.
 func checkAmongNew(old, next *serverConfig) error {
 	after := tryHandshake(next.client, next)
 	if after == nil {
@@ -105,8 +107,8 @@ func tryHandshake(client *clientConfig, server *serverConfig) error {
 	return nil
 }
 
-// memoryConn is one end of a connection in memory. Unlike with net.Pipe, both ends may write at
-// once, as when one sends an alert.
+// memoryConn is one end of an in-memory connection. Unlike net.Pipe, it lets both ends write at the
+// same time. That happens if one end sends a TLS alert while the other is still writing.
 type memoryConn struct {
 	net.Conn // an unused net.Pipe end, which supplies the remaining methods
 	in       <-chan []byte

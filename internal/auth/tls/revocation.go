@@ -49,10 +49,11 @@ func (s *Server) revocationHistory() revocationHistory {
 }
 
 // checkOwnRevocation checks new settings for an inter-broker or controller listener. It returns an
-// error if they would make this node's own certificate count as revoked or impossible to check.
+// error if this node's own certificate would fail the revocation check under these settings.
 //
-// It is used only to validate requests that alter settings. Settings that are already stored must
-// be applied regardless, or the revocation checks that they enable would stay off.
+// Call it only to validate a request that alters settings, not when applying stored settings.
+// Rejecting stored settings could leave revocation checks off although the operator has enabled
+// them.
 func checkOwnRevocation(old, next *serverConfig) error {
 	err := tryRevocation(next)
 	if err == nil || tryRevocation(old) != nil {

@@ -31,8 +31,9 @@ type AtomicOptions struct {
 	Durability Durability
 }
 
-// AtomicFile is the new content of a file. Until Commit the content is in a temporary file, so a
-// reader or a restart finds the old content or all of the new content.
+// AtomicFile replaces the content of a file atomically. Writes go to a temporary file, which Commit
+// renames. A reader therefore sees either the old content or all of the new content, even after a
+// restart.
 type AtomicFile struct {
 	io.Writer
 

@@ -100,8 +100,8 @@ func paragraph(comment string, settings []string) (text string) {
 	return text
 }
 
-// line formats one property. It escapes a newline as \u000a, because a node would mistake \n for an
-// unescaped backslash in a Windows path.
+// line formats one property. It writes a newline as \u000a. With the usual escape \n, a node that
+// reads the file would suspect a Windows path with an unescaped backslash, such as C:\new.
 func line(key, value string) string {
 	return strings.NewReplacer(`\\`, `\\`, `\n`, `\u000a`).Replace(properties.Line(key, value))
 }

@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// Names, settings and messages come from anybody who may write to the cluster. A terminal would
-// obey the control characters in them, and a line break would make one row of a table look like
-// two.
+// This file escapes control characters in the output of tools. Tools print names, settings and
+// messages that any client with write access could have chosen. Without escaping, a terminal would
+// interpret the control characters, and a line break would make one table row look like two.
 
 // plainWriter escapes control characters in the form \u001b. That form is valid in JSON strings, so
 // JSON output keeps its meaning.

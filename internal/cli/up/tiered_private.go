@@ -16,9 +16,9 @@ import (
 func createPrivateStore(dir string) error {
 	mark := filepath.Join(dir, filepath.FromSlash(owner.AnyDirectoriesName))
 	if _, err := os.Readlink(dir); err == nil {
-		// The marker file lets brokers use the store even if their log directories are copies.
-		// Remove it if the store is a symbolic link. A copied link still points to the same store,
-		// so a copied cluster would take over the original's store.
+		// The store directory is a symbolic link, so a copy of the cluster's data would point to
+		// the same store. Remove the marker file that lets copied clusters use the store. Otherwise
+		// a copy could take over the original's store.
 		return os.RemoveAll(mark)
 	}
 	if err := os.MkdirAll(filepath.Dir(mark), 0o755); err != nil {

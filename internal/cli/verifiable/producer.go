@@ -96,7 +96,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 }
 
 // awaitTurn waits until --throughput allows the next record. It returns false if the tool is
-// interrupted before.
+// interrupted while waiting.
 func (p *producer) awaitTurn(ctx context.Context) bool {
 	rate := p.flags.throughput.Float()
 	if rate < 0 || p.sent == 0 {

@@ -47,8 +47,8 @@ func (s *sweeper) remove(e *expression) {
 	s.expressions = slices.Delete(s.expressions, last, last+1)
 }
 
-// startSweep starts to match changed topics against all regular expressions of the shard, if such a
-// sweep is due.
+// startSweep starts a background pass, if one is due, that matches changed topics against the
+// subscription regexes of all groups in this __consumer_offsets partition.
 func (m *Machine) startSweep() {
 	s := &m.regexWork.sweeper
 	if s.running || s.version == m.cluster.TopicsVersion || m.now < s.notBeforeMs || len(s.expressions) < minSweepSize {

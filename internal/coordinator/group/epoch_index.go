@@ -7,9 +7,9 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// epochIndex contains indexes and counters that spare a heartbeat from iterating over all members.
-// It is derived from the records alone, and each record updates it in time proportional to the
-// record's size.
+// epochIndex contains indexes and counters for a group, so that handling a heartbeat need not
+// iterate over all members. It is derived only from the group's records in __consumer_offsets.
+// Updating it for a record takes time proportional to the record's size.
 type epochIndex struct {
 	static map[string]*epochMember
 	// owners maps each task to the members that hold it or are still revoking it, as an active,

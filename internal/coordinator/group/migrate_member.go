@@ -110,8 +110,8 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 	m.updateEpoch(g, false) // detect changed topics, which in a classic group is the leader's task
 	epoch := g.epoch
 	if g.soft.assigning {
-		// Do not ask the member to rejoin until the new target is ready. An eager consumer would
-		// revoke all its partitions for nothing.
+		// Do not ask the member to rejoin until the new target assignment is computed. A consumer
+		// with the eager rebalance protocol would revoke all its partitions for nothing.
 		epoch = g.targetEpoch
 	}
 	if mb.epoch >= epoch && (mb.state == settled || g.waitsForOthers(mb)) {

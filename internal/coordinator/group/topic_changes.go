@@ -18,9 +18,9 @@ type TopicChanges struct {
 	names    []string
 }
 
-// Since returns the names of the topics that have changed after a TopicsVersion, some perhaps
-// twice. The caller must not change the list. known is false if that version is 0 or too old: then
-// any topic may have changed.
+// Since returns the names of the topics that have changed after the given TopicsVersion. The list
+// may contain duplicates, and must not be modified. If the version is 0 or too old, known is false,
+// and the caller must assume that every topic has changed.
 func (c TopicChanges) Since(version int64) (names []string, known bool) {
 	if c.after == 0 || version < c.after {
 		return nil, false
@@ -29,9 +29,9 @@ func (c TopicChanges) Since(version int64) (names []string, known bool) {
 	return slices.Clip(c.names[first:]), true
 }
 
-// NoteTopicChanges raises TopicsVersion to version, and records the topics that have changed. It
-// may only be called on an unpublished copy of the newest Cluster. Older copies share the list of
-// changes, but are not affected, because entries are only appended beyond their length.
+// NoteTopicChanges raises TopicsVersion to version, and records the topics that have changed. c
+// must be a copy of the newest Cluster that has not been published yet. Older Clusters share the
+// backing arrays of the change list. That is safe, because entries are only appended.
 func (c *Cluster) NoteTopicChanges(version int64, names []string) {
 	changes := &c.Changes
 	if changes.after == 0 {

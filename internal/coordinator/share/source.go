@@ -140,9 +140,9 @@ func (q *poll) markQuiet(drained []visit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// Do not mark partitions as idle if another fetch of the session overlaps with this one:
-	//   - If the other fetch is still running, it may already have read a partition. Waking the
-	//     idle partition would make it read the partition a second time.
-	//   - If the other fetch has finished, it may have seen newer permissions than this one.
+	//   - The other fetch may still be running, and may already have read a partition. If the
+	//     partition went idle and was then woken, that fetch would read it twice.
+	//   - The other fetch may have finished, and have seen newer permissions than this one.
 	if len(s.polls) > 0 || s.access != q.Access {
 		return
 	}

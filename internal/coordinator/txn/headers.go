@@ -31,9 +31,9 @@ func (m *Machine) withHeaders(r coordinator.Record, s *stored) coordinator.Recor
 	if s.hasStints() {
 		add(stintsHeader, s.stints)
 	}
-	// Add the aborts before the commits, because later headers are dropped if the record is full. A
-	// coordinator that loaded only the commits could tell a leader to commit records that were in
-	// fact aborted.
+	// Add the list of aborted transactions before the list of committed ones, because later headers
+	// are dropped if the record is full. A coordinator that loaded only the commits could tell a
+	// partition leader to commit records that were in fact aborted.
 	add(abortsHeader, s.history.aborts)
 	add(commitsHeader, s.history.commits)
 	return r

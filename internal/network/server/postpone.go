@@ -8,14 +8,14 @@ package server
 // requests in one batch. It returns false if the connection has no other request for the batch.
 func (r *Request) MayPostpone() bool {
 	c := r.Conn
-	// Do not batch a request whose time is measured for request_percentage, because its postponed
-	// work would not be charged to it.
+	// If r.work is set, the request is being timed for the request_percentage quota. Do not
+	// postpone its work, because that time would not be counted.
 	return (c.more || c.postponed != nil) && r.frame.Borrowed() && r.work == nil
 }
 
-// Postpone schedules t to run before the reader next reads from the socket, waits, or calls the
-// handler of another API. r.Body stays valid until t has run. A connection has at most one
-// postponed task.
+// Postpone schedules t to run on the goroutine that reads the connection. That goroutine runs t
+// before it next reads from the socket, blocks, or handles a request of a different API. r.Body
+// stays valid until t has run. A connection has at most one postponed task.
 func (r *Request) Postpone(t Task) { r.Conn.postponed, r.Conn.postponedKey = t, r.Key }
 
 // RunPostponed runs the task that was passed to Postpone, if there is one. Call it only on the

@@ -197,8 +197,8 @@ func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
 	return q.broker
 }
 
-// AdmitBroker has nothing to do: in a quorum, the registration itself detects another process with
-// the same id.
+// AdmitBroker does nothing with KRaft. If another process has the same broker id, the controller
+// detects that when this broker registers.
 func (q *quorum) AdmitBroker(context.Context) error { return nil }
 
 func (q *quorum) BrokerReady(context.Context) {

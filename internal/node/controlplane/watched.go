@@ -8,10 +8,12 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// The wrappers in this file show each batch of the metadata log to package membership before the
-// controller gets it. That package compares the log with what the node has saved in
-// gregor-node.json. Each implementation of the log needs its own wrapper type, because the
-// controller also uses optional methods that only some implementations have.
+// The types in this file wrap the metadata log, so that package membership sees each batch before
+// the controller does. Package membership checks the batches against what the node has saved in
+// gregor-node.json.
+//
+// There is one wrapper type for each implementation of the log. A single type would hide the
+// optional methods that only some implementations have, and the controller needs those methods.
 
 type watchedMember struct {
 	*raft.Member

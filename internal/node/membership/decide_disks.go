@@ -166,8 +166,8 @@ func sameDirectoryTwice(s *situation) *Finding {
 	return nil
 }
 
-// otherMetadataLog returns a directory that has a metadata log although the settings put it
-// elsewhere, or nil.
+// otherMetadataLog returns a directory that contains a metadata log but is not the configured
+// metadata directory, or nil.
 func (s *situation) otherMetadataLog() *Directory {
 	return s.Disks.first(func(d *Directory) bool { return !d.ForMetadata && d.hasMetadata() })
 }

@@ -66,9 +66,9 @@ type Caller struct {
 	ClusterID string // "" if the request had no cluster id
 	Voter     bool   // the caller considers this node a voter of its quorum
 	HasPast   bool   // the caller has seen metadata of its cluster
-	// New is true if the calling node has seen no metadata. The node is then not added to
-	// Facts.Callers. If Facts.Callers has an older entry for the node with HasPast set, that entry
-	// is removed.
+	// New is true if the calling node has seen no metadata. A new node is not added to
+	// Facts.Callers. If an earlier call from the same node id was recorded there with HasPast set,
+	// that entry is removed.
 	New bool
 }
 

@@ -62,11 +62,11 @@ func (m *Member) CheckAdvertised() {
 const recheckAdvertised = time.Minute
 
 // noteAnswer takes the result of this broker's test connection to its own advertised address. It
-// sets or clears the matching health problems, and reports whether there is one.
+// sets or clears the health problems of that address, and reports whether a problem remains.
 //
-// It is not a problem if the listener accepts the connection and then rejects the broker. A
-// listener for clients need not trust the broker's certificate, or allow its requests. Repeating
-// the test would only fill the log and the audit log with denials.
+// If the listener accepts the connection and then denies access, the test counts as passed. A
+// listener for clients need not trust the broker's certificate, or allow its requests. A failed
+// test would be repeated, and would fill the logs with denials.
 func (m *Member) noteAnswer(l config.Listener, err error) bool {
 	var op *net.OpError
 	var revoked, unreachable error

@@ -26,8 +26,9 @@ type diagnosis struct {
 	nodes   func() []health.Node
 	// answer returns this node's reply to a Hello request.
 	answer func(from peer.Identity) peer.Identity
-	// onlyDoctor restricts the server to gregor doctor. It is set on the broker's listeners, where
-	// other nodes would mistake a response for a running broker.
+	// onlyDoctor makes the startup server answer no client except `gregor doctor`. It is set on the
+	// broker's listeners. If other nodes got a response there, they would conclude that the broker
+	// is already running.
 	onlyDoctor bool
 }
 
@@ -36,8 +37,8 @@ func (m *Member) diagnosis() diagnosis {
 }
 
 // mayKnowProblems reports whether a principal may read the health problems of a starting node. The
-// ACLs are not loaded yet. So if an authorizer is configured, only super users are allowed, because
-// no ACL could deny them.
+// ACLs are not loaded yet. So if an authorizer is configured, it allows only super users, whose
+// access does not depend on ACLs.
 func (m *Member) mayKnowProblems(principal string) bool {
 	v := m.o.Live.Load()
 	return !v.HasAuthorizer() || slices.Contains(v.SuperUsers(), principal)

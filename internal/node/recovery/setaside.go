@@ -34,9 +34,9 @@ type removal struct {
 	all     []aside
 }
 
-// PrepareRemoval plans to remove the data that a node has set aside, except for data that the
-// cluster may still need. The node may be running. Like Prepare it always returns a plan. The error
-// wraps ErrNotNeeded if nothing is set aside.
+// PrepareRemoval plans to delete the old logs that a node no longer uses but has kept on disk ("set
+// aside"). It spares those that the cluster may still need. The node may be running. The plan is
+// never nil, even after an error. The error wraps ErrNotNeeded if nothing is set aside.
 func PrepareRemoval(o Options) (*Plan, error) {
 	p := &Plan{}
 	if err := o.setDefaults(); err != nil {
@@ -101,9 +101,9 @@ func (r *removal) readDirectories(o Options) error {
 			r.readSnapshot(file, d)
 		}
 	}
-	// Read the metadata log only after the gregor-node.json files, which record how far the log has
-	// got. The node may be running, so in the opposite order the log could seem to have lost its
-	// newest records.
+	// Read the metadata log after the gregor-node.json files, which record the newest metadata
+	// offset. The node may be running. In the opposite order, the files could be ahead of the log
+	// as it was read, and the log would seem to have lost records.
 	if !o.Config.OnZooKeeper() {
 		c, err := loadMetadataLog(r.fs, filepath.Join(o.Config.MetadataDir(), metalog.TopicDir), rebuild.Replaced, "")
 		if err == nil && c.Covers(r.own) {
@@ -183,10 +183,11 @@ func (r *removal) whyNeeded(a aside) string {
 }
 
 // isFromBeforeRecovery reports whether a stray log was last written before `gregor recover` rebuilt
-// the metadata. That shows in the leader epoch, which a recovery raises by a large step.
+// the metadata. A recovery raises leader epochs by a large step, so the log's last epoch is then
+// far below the partition's.
 //
-// Such a log may hold the only copy of some records. Unlike a reassignment, a recovery can drop a
-// replica without copying it first.
+// The stray log may then hold the only copy of some records, because a recovery can drop a replica
+// without copying its data elsewhere.
 func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 	in, err := logfile.Inspect(r.fs, a.path())
 	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)

@@ -84,15 +84,15 @@ func RemoteReads(live *config.Live) reader.Options {
 	}
 }
 
-// indexCacheBytes returns the memory limit for cached indexes of remote segments. Kafka's setting
-// limits a cache on disk, and its default is too large for memory, so the setting can only lower
-// the reader's default.
+// indexCacheBytes returns the memory limit for cached indexes of remote segments. In Kafka,
+// remote.log.index.file.cache.total.size.bytes limits a cache on disk, and its default is too large
+// for a cache in memory. So the limit is capped at reader.DefaultIndexCacheBytes.
 func indexCacheBytes(v *config.Values) int64 {
 	return min(reader.DefaultIndexCacheBytes, v.Int64("remote.log.index.file.cache.total.size.bytes"))
 }
 
-// zeroIfUnlimited converts Kafka's value for an unlimited rate, math.MaxInt64, to 0, which tiered
-// storage uses for that.
+// zeroIfUnlimited converts a rate limit for gregor's tiered storage. Kafka expresses "unlimited" as
+// math.MaxInt64, and gregor as 0.
 func zeroIfUnlimited(rate int64) int64 {
 	if rate == math.MaxInt64 {
 		return 0

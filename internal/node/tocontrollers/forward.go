@@ -66,10 +66,10 @@ func (s *survey) planForward(ctx context.Context) error {
 	}
 	for _, n := range s.plan.changed {
 		_, votes := quorum.find(n.id)
-		// Never copy the metadata from ZooKeeper to the same voter twice. Since the first copy, the
-		// voter may have voted, acknowledged records, and then lost its log. With a second copy,
-		// the voter would look intact and vote at once. Without one, it first catches up with the
-		// leader, like any voter with an empty disk.
+		// Never copy the metadata from ZooKeeper to the same voter twice. The voter might have
+		// voted and acknowledged records since the first copy, and then lost its log. A fresh copy
+		// would hide that loss, and the voter would vote at once. If its log stays empty, it
+		// catches up with the leader before it votes.
 		if votes && !slices.Contains(move.Seeded, n.id) {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
 				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
@@ -96,8 +96,8 @@ func (s *survey) quorum() (voters, error) {
 	return chosen, err
 }
 
-// checkNode checks that a broker's log directories can be migrated from ZooKeeper to controllers.
-// It records in the plan whether they must still be changed.
+// checkNode checks that a broker's log directories can be migrated from ZooKeeper to KRaft
+// controllers. It records in the plan whether the broker has already been migrated.
 func (s *survey) checkNode(n *node, quorum voters) error {
 	move := s.stored.Move
 	_, votes := quorum.find(n.id)
@@ -212,9 +212,10 @@ func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	if err := metalog.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
 		return err
 	}
-	// The voter's copy of the metadata is on disk, so ZooKeeper may now record it. If the command
-	// crashes before this write, the next run overwrites the copy. No change can be lost that way,
-	// because the voter cannot start while its directories are still marked for use with ZooKeeper.
+	// Record in ZooKeeper that this voter now has the metadata on its disk. If the command crashes
+	// before this write, the next run overwrites the voter's metadata log. That is safe, because
+	// the voter cannot have appended to the log: it cannot start until a later step has switched
+	// its directories to KRaft.
 	move := *s.stored.Move
 	move.Seeded = append(slices.Clone(move.Seeded), n.id)
 	return s.zooKeeper.WriteMove(ctx, &s.stored, zk.MoveStep{Move: &move})

@@ -46,8 +46,9 @@ func (vs voters) find(id int32) (config.Voter, bool) {
 	return config.Voter{}, false
 }
 
-// chooseVoters returns the voters for the option --voters, which may be empty. For a voter without
-// an address, it derives the address from the broker's named listener.
+// chooseVoters parses the value of --voters, or picks default voters if the value is empty. Each
+// voter must be an existing broker. If a voter is given without an address, the address is derived
+// from that broker's listener with the given name.
 func chooseVoters(option string, image *metadata.Image, listener string) (voters, error) {
 	items := strings.FieldsFunc(option, func(r rune) bool { return r == ',' || r == ' ' })
 	if option == "" {

@@ -13,9 +13,9 @@ import (
 // accepts and stores it.
 const Feature = "gregor.log.reports"
 
-// ProgressLevel is the first level of gregor.log.reports at which partition leaders send [Progress]
-// to the controller. Before such a leader commits records that a replica lacks, it waits until the
-// metadata marks that replica as behind.
+// ProgressLevel is the level of the feature gregor.log.reports from which partition leaders send
+// [Progress] reports to the controller. From this level on, a leader commits records that some
+// replica lacks only after the metadata has marked that replica as behind.
 const ProgressLevel = 2
 
 // intactTag is the number of a tagged field in BrokerRegistration. The field contains a broker

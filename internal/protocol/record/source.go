@@ -9,9 +9,9 @@ import (
 	"io"
 )
 
-// MaxDecompressedBytes is the maximum decompressed size of a batch. Payloads are read as streams,
-// so this limits the work, not the memory. Memory is limited by maxRecordBytes and by the bytes
-// that were actually read.
+// MaxDecompressedBytes is the maximum decompressed size of a batch. It limits the work per batch.
+// Memory use stays far lower, because batches are decompressed as streams, and a single record is
+// limited to maxRecordBytes.
 const MaxDecompressedBytes = 1 << 30
 
 // maxRecordBytes is the maximum size of a single record in a compressed payload.

@@ -27,8 +27,9 @@ type Topic struct {
 	ID   ident.UUID
 }
 
-// Produce appends a batch with acks=all, and returns the offset of its first record. The leader
-// waits at most timeout for the in-sync replicas. After an error the batch may still be committed.
+// Produce appends a batch with acks=all, and returns the offset of its first record. The timeout
+// limits how long the leader waits for the in-sync replicas. An error does not prove that the batch
+// was not written.
 func Produce(ctx context.Context, leader kmsg.Requestor, topic Topic, partition int32, batch []byte,
 	timeout time.Duration,
 ) (int64, error) {

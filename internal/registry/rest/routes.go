@@ -76,8 +76,8 @@ func routes() []route {
 		{"GET", path("/"), onlyLogin, constant(`{}`), ""},
 		{"POST", path("/"), onlyLogin, constant(`{}`), ""},
 		{"GET", path("/schemas/types"), onlyLogin, constant(`["AVRO","JSON","PROTOBUF"]`), ""},
-		// Newer serializers call this route before they look up a schema, so answer with an empty
-		// list.
+		// Newer serializers call this route before they look up a schema, so it must exist. It
+		// always returns an empty list.
 		{"GET", path("/associations/resources/{namespace}/{name}"), onlyLogin, constant(`[]`), ""},
 		{"GET", path("/v1/metadata/deployment"), onlyLogin, constant(`{"attributes":[]}`), ""},
 		{"GET", path("/v1/metadata/id"), onlyLogin, getClusterID, ""},

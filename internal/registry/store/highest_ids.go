@@ -16,14 +16,15 @@ import (
 
 // This file keeps schema ids from being assigned twice. The schemas topic can lose its newest
 // records, through an unclean election or the loss of its only disk. So the highest id of each
-// context is also saved in the cluster metadata.
+// schema context is also saved in the cluster metadata.
 //
-// An id is saved after its record is committed, and before the client receives it. So a broker that
-// sees a later election in the metadata sees the saved id as well. If that broker finds only lower
-// ids in the topic, it knows that records were lost.
+// An id is saved after its record is committed to the topic, and before the client receives it. In
+// the metadata log, the id therefore precedes any later election. If a broker finds only lower ids
+// in the topic after an election, it knows that records were lost.
 //
 // In two cases a client can receive an id that is not saved:
-//   - The controllers are down. Only the first write waits for them, and the ids are saved later.
+//   - The controllers are down. Once a save has failed, clients no longer wait, and their ids are
+//     saved later.
 //   - The controllers run Apache Kafka or an older release, and never save ids.
 //
 // To cover these cases, the registry skips a range of ids after an unclean election.
@@ -32,9 +33,11 @@ const (
 	saveTimeout    = 2 * time.Second
 	contextsAtOnce = 64
 	// After an unclean election, the registry skips idsPerElection ids, plus idsPerEpoch for each
-	// leader epoch that may have lost records. A restore from a backup skips far fewer ids, so the
-	// ids assigned after an election and after a restore do not overlap. maxLostEpochs caps the
-	// margin, so that the 31-bit ids last for many such elections.
+	// leader epoch that may have lost records. At most maxLostEpochs epochs are counted, so that
+	// the 31-bit ids last for many elections.
+	//
+	// A restore from a backup skips far fewer ids. So the ids assigned after a restore do not
+	// overlap with those assigned after an election.
 	idsPerElection = 1_000_000
 	idsPerEpoch    = 10_000
 	maxLostEpochs  = 1_000
@@ -78,9 +81,10 @@ func (s *Store) saveIDs(state *subjects.State) {
 	sent := s.saved.Load().byContext
 	unsaved := map[string]int32{}
 	for context, id := range state.HighestIDs() {
-		// After a loss of records, the registry skips a range of ids. Do not save the highest id if
-		// it is merely the end of that range. The schemas topic may not mention it yet, and other
-		// brokers report a saved id that the topic lacks as lost.
+		// After the schemas topic has lost records, the registry skips a range of ids. If the
+		// highest id is one of the skipped ids, do not save it in the cluster metadata. It may not
+		// be in the topic yet. Other brokers would then find it only in the metadata, and report
+		// another loss.
 		guid, _ := state.Retired(context, id)
 		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(unsaved) < contextsAtOnce {
 			unsaved[context] = id
@@ -114,8 +118,8 @@ func (s *Store) sendIDs(image *metadata.Image, ids map[string]int32) error {
 // The caller must first get the saved ids, then ask the leader for the topic's end offset, and then
 // read up to that offset. In any other order, a newly assigned id could look lost.
 func (r *reader) reserveSaved(ids []metadata.SchemaID) {
-	// Metadata images share this slice until an id changes, so the same address means that these
-	// ids were already checked.
+	// Skip the check if ids is the same slice as in the previous call. Metadata images share the
+	// slice until an id changes, so comparing addresses is enough.
 	if len(ids) == 0 || r.compared == &ids[0] {
 		return
 	}
@@ -130,10 +134,11 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 }
 
 // skipAfterElection skips a range of schema ids after an unclean election in the schemas topic,
-// because lost records may have used those ids. A later leader epoch skips more ids. Otherwise two
-// successive losses could both make the registry resume at the same id.
+// because the lost records might have used those ids. The higher the election's leader epoch, the
+// more ids are skipped. With a fixed number, two elections that cut the topic back to the same
+// record would both resume at the same id.
 //
-// The first write after the election stores the skipped range in the topic. Once that has happened,
+// The first write after the election stores the skipped range in the topic. After that write,
 // skipAfterElection does nothing.
 func (r *reader) skipAfterElection() {
 	unclean := r.leadership.uncleanEpoch

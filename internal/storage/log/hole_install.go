@@ -52,13 +52,13 @@ func (l *Log) installPatch(missing Hole) error {
 	return l.writeFailed(l.trySaveRemoteNote())
 }
 
-// compareOpenTxns checks the records in patch, which were fetched to fill a gap in the log. Every
-// transaction that is open at the end of patch must appear in the log's producer snapshot at the
-// end of the gap. If one is missing, compareOpenTxns returns ErrNoFit.
+// compareOpenTxns checks that a gap in the log can safely be filled with the refetched records in
+// patch. Every transaction that is open at the end of patch must appear in the log's producer
+// snapshot at the end of the gap. Otherwise compareOpenTxns returns ErrNoFit.
 //
-// A transaction is missing if log recovery has processed the segments after the gap without the
-// gap's records. The rebuilt transaction indexes then lack the aborts of transactions that began in
-// the gap, so consumers would get aborted records.
+// The snapshot lacks a transaction if log recovery rebuilt it while the gap existed. In that case
+// the transaction indexes after the gap lack the transaction too. If it was aborted, consumers
+// would not know, and would read its records.
 func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	entries, err := l.readSnapshot(end)
 	if logio.Retriable(err) {

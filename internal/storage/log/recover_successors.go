@@ -42,8 +42,8 @@ func (l *Log) saveSuccessors() {
 		return
 	}
 	defer l.structure.Unlock()
-	// Leave the file unchanged while segments are missing. On a full disk it may be the only record
-	// of the loss.
+	// Do not update the successors file while segments are missing from the log. If the disk is
+	// full, the loss might not have been recorded anywhere else.
 	if l.checkUsable() != nil || l.hole.Load() != nil {
 		return
 	}

@@ -67,8 +67,8 @@ type RemoteState struct {
 	Committed []int64
 
 	// LacksBelow is 0 if the remote tier has all of the replica's local records. Otherwise it is
-	// the offset after the last record that the tier lacks, and dropping the local records below it
-	// may lose data.
+	// the offset after the last local record that is missing from the tier. Dropping the local
+	// records below this offset may lose data.
 	LacksBelow int64
 }
 

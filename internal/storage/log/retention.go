@@ -11,9 +11,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// DeleteRecordsBefore raises the log start, so that records below an offset are no longer served;
-// -1 stands for the high watermark. DeleteOldSegments deletes the segments below it. Error:
-// ErrOffsetOutOfRange if the offset is above the high watermark.
+// DeleteRecordsBefore raises the log start offset to the given offset, so that earlier records are
+// no longer served. The offset -1 means the high watermark. An offset above the high watermark
+// yields ErrOffsetOutOfRange. The segment files stay until DeleteOldSegments runs.
 func (l *Log) DeleteRecordsBefore(offset int64) (newStart int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,9 +70,10 @@ func (l *Log) FollowStart(offset int64) error {
 	return nil
 }
 
-// SaveFollowedStart writes the leader epoch checkpoint if FollowStart has dropped old epochs only
-// in memory. It skips the write if the log start offset can be derived from the first segment. It
-// does not block appends.
+// SaveFollowedStart brings a follower's leader epoch checkpoint file up to date. When the follower
+// adopts its leader's log start offset, FollowStart drops the older epochs only in memory. No write
+// is needed if the log start offset can be derived from the first segment. SaveFollowedStart does
+// not block appends.
 func (l Maintenance) SaveFollowedStart() error {
 	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
 		return nil
@@ -215,8 +216,9 @@ func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
-	// mu is not held here, so appends continue. The segments are deleted oldest first, so a crash
-	// leaves no gap in the log. The next retention check deletes the rest.
+	// Appends continue during the deletion, because mu is not held. The segments are deleted oldest
+	// first, so a crash leaves no gap in the log. After a crash, the next retention check deletes
+	// the remaining expired segments.
 	if err := l.dropOldest(old); err != nil {
 		return 0, l.writeFailed(err)
 	}
@@ -226,8 +228,9 @@ func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	return len(old), nil
 }
 
-// takeDeletable removes up to limit expired segments from the list. It returns them and the offsets
-// of their snapshots, whose files the caller must delete. Log.structure is held.
+// takeDeletable removes up to limit expired segments from the log's segment list. It returns these
+// segments and the offsets of their producer snapshots. The caller must delete the files.
+// Log.structure is held.
 func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapshots []int64, err error) {
 	cfg := l.config.Load()
 	l.mu.Lock()
@@ -281,9 +284,10 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	case cfg.Tiering.copies(): // As in Apache Kafka, this applies even with an empty cleanup.policy.
 		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs, local: true}
 	case cfg.Tiering.Enabled && l.HasRemotePart():
-		// Delete nothing here. Deleting a local segment would raise the log start offset past all
-		// records in the remote store, and those may have newer timestamps. The leader raises the
-		// start offset when it applies retention to the remote segments.
+		// Uploads are off, but the oldest part of the log is in the remote store. Apply no
+		// retention to the local segments. Deleting one would raise the log start offset past all
+		// remote records, even those that have not expired. The start offset rises when the leader
+		// applies retention to the remote segments.
 		return retentionLimits{bytes: -1, ms: -1}
 	case !cfg.CleanupDelete || l.keepsRemotePart(cfg):
 		return retentionLimits{bytes: -1, ms: -1}

@@ -100,15 +100,15 @@ func (l *Log) truncationNotBegun(err error) error {
 func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
 	defer l.damage.rewrites.Add(1)
 	// Lower the log's offsets in memory first, so that no new read reaches the bytes that are about
-	// to change. If a running read fails because of the change, it sees that l.damage.rewrites has
-	// grown, and tries again. If the read succeeds, Slice.whole notices the truncation.
+	// to be cut off. A read that is already running may still reach them:
+	//   - If that read fails, it retries, because the counter l.damage.rewrites has changed.
+	//   - If it succeeds, the truncation is detected later, by Slice.whole.
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])
-	// Durably remove the producer snapshots above the new log end first. Recovery takes a snapshot
-	// as proof that no record below it was lost; see lostBefore. After a power failure, a leftover
-	// snapshot could hide a gap among the removed segments, or the loss of records that are
-	// appended later.
+	// Before touching the segments, durably remove the producer snapshots above the new log end.
+	// Recovery takes a snapshot as proof that no record below its offset was lost (see lostBefore).
+	// So a leftover snapshot could hide records that a power failure has destroyed.
 	snapshots := l.forgetSnapshots(func(offset int64) bool { return offset > end })
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return err
@@ -223,9 +223,9 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 // is held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	list := *l.segments.Load()
-	// A power failure can bring some of the deleted segments back. Segments below the new start
-	// offset would then be served again, so none may be missing between them. Only replaceAll,
-	// which is slower, deletes in an order that rules out such a hole.
+	// A power failure can undo some of the segment deletions and not others. Surviving segments
+	// below the new start offset would be served again, possibly with a hole between them. If that
+	// can happen, use replaceAll. It is slower, but deletes in an order that cannot leave a hole.
 	mayLeaveHole := offset > list[0].base && len(list) > 1
 	if l.remote.possible.Load() || mayLeaveHole {
 		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)

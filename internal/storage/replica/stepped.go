@@ -28,8 +28,8 @@ func (m *Manager) NextFetch(broker int32) kmsg.Request {
 	return machine.Next(m.now())
 }
 
-// TakeFetched handles the answer to the oldest open request to a broker. After an error the caller
-// must call FetchBroken.
+// TakeFetched handles the response to this follower's oldest unanswered request to the given
+// broker. If it returns an error, the caller must call FetchBroken.
 func (m *Manager) TakeFetched(broker int32, resp kmsg.Response) error {
 	machine := m.fetchers.Machine(broker)
 	if machine == nil {

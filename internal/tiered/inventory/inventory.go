@@ -134,8 +134,8 @@ func take(ctx context.Context, bucket *layout.Bucket, below string) (*Inventory,
 			}
 			continue
 		}
-		// The parsed topic name points into the object's key. Reuse the previous name, so that not
-		// every key stays in memory.
+		// The parsed topic name is a substring of the object's key, and would keep the whole key in
+		// memory. So let consecutive objects of a partition share one string.
 		if s.Partition != last {
 			last = s.Partition
 		}

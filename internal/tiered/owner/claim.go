@@ -27,12 +27,13 @@ const ClustersFolder = Folder + "clusters/"
 
 // A restore writes these marker objects into the folder of the new cluster.
 const (
-	// RestoredName is the object that marks a cluster which took over another cluster's remote
-	// store in a restore. If a topic is missing from the new cluster's backup, it was not
-	// necessarily deleted: it may never have been restored.
+	// RestoredName is the name of a marker object that exists if the cluster was restored from
+	// another cluster's remote store, and took that store over. The restore may have left topics
+	// out. So if the marked cluster's backup lacks a topic, that does not prove that the topic was
+	// deleted.
 	RestoredName = "restored"
-	// ReadOnlyName is the object that marks a cluster restored with --read-only. Such a cluster
-	// must not become the owner of the remote store.
+	// ReadOnlyName is the name of a marker object that exists if the cluster was restored with
+	// --read-only. A cluster with this marker must not become the owner of the remote store.
 	ReadOnlyName = "read-only"
 )
 
@@ -145,8 +146,8 @@ func (c Claim) describeWriters() string {
 	return strings.Join(names, ", ")
 }
 
-// HasAllBrokersOf reports whether gregor/owner.json lists every broker in the image, with its
-// current incarnation id, as having or having had write access.
+// HasAllBrokersOf reports whether every broker in the image is listed in gregor/owner.json as a
+// current or former writer to the store. Brokers are matched by incarnation id.
 func (c Claim) HasAllBrokersOf(image *metadata.Image) bool {
 	for b := range image.Brokers() {
 		if !slices.ContainsFunc(c.writers, func(p Process) bool { return p.Incarnation == b.Incarnation }) {
@@ -237,9 +238,9 @@ func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim
 	}
 	writeErr := write(ctx, store, prefix, wanted)
 
-	// The write may have succeeded although its response was lost, so read the object back.
-	// Recognize this write by its timestamp, because the new owner's brokers may already have
-	// changed the Token field.
+	// Read gregor/owner.json back, because the write might have succeeded even if it returned an
+	// error. Recognize this write by its Since timestamp. Comparing the Token field would not work,
+	// because the new owner's brokers may already have changed it.
 	claim, err := Read(ctx, store, prefix)
 	if err == nil && claim.Cluster == cluster && claim.Since.Equal(wanted.Since) {
 		return claim, nil

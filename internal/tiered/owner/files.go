@@ -13,14 +13,15 @@ import (
 )
 
 // A clone is a cluster started from copies of another cluster's log directories. It must not write
-// to the original's remote store. A clone is hard to detect while the original is stopped: its data
-// is up to date, and no broker of the original can object. Only the inode numbers differ, because
-// cp, tar and rsync create new files.
+// to the original's remote store. While the original is stopped, a clone is hard to detect: the
+// clone's data is up to date, and no broker of the original can object. Only the inode numbers
+// differ, because cp, tar and rsync create new files.
 //
-// A starting broker gets write access to the store from a broker that already has access. If none
-// of those brokers responds, it may take over only if its files have the same inodes as the files
-// of one of them. Otherwise it waits until one of them, or the operator, grants it access. Only the
-// operator knows whether the cluster was cloned or moved.
+// A broker with write access to the store is called a writer. Normally a running writer grants
+// access to a starting broker. If no writer responds, the starting broker may take over only if its
+// files have the inodes that a writer has recorded. Otherwise it waits for a writer or the operator
+// to grant access. Only the operator knows whether the files were copied to clone the cluster or to
+// move it.
 
 // AnyDirectoriesName is the key, relative to the prefix, of a marker object. If it exists, brokers
 // skip the check that their log directories are the originals and not copies.
@@ -72,10 +73,10 @@ func (f Files) overlaps(other Files) bool {
 // gregor/owner.json (the claim argument) must list an earlier process with the same broker id and
 // the same files. That process must also have had the same address, or the same machine or mount.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// The code below checks that this broker's log directories are not copies. If that fails, only
-	// a running broker can vouch for this one, and older releases do not support vouching. So skip
-	// the check if one of the brokers with write access has been downgraded to an older release.
-	// checkOlderRelease verifies that the downgraded broker is really running.
+	// Skip the check for copied log directories if a broker with write access has been downgraded
+	// to an older release. Normally, a broker that fails the check can still be granted access by a
+	// running broker, but older releases cannot grant access. checkOlderRelease verifies that the
+	// downgraded broker is really running.
 	if e.hasRolledBackWriter(claim) {
 		return nil
 	}

@@ -2,17 +2,17 @@ package owner
 
 import "time"
 
-// answerTime returns how long a running broker may need to answer another process that asks for
-// write access to the remote store. The process asks by writing to a special object in the store,
-// which names the store's owner. Brokers read that object once per lease period.
+// answerTime returns how long a process may have to wait for an answer after asking for write
+// access to the remote store. The process asks by adding itself to gregor/owner.json. The running
+// brokers notice that only when they reread the object, which they do once per lease.
 func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Second }
 
-// silence measures how long the brokers that own the remote store have shown no sign of life.
-// Another process uses it to decide when those brokers count as stopped.
+// silence measures how long the brokers that own the remote store have been inactive. A process
+// that wants to take over the store uses it to decide that they have stopped.
 //
-// Live brokers keep rewriting an object in the store that names the owner. An outage of the store
-// prevents these writes, and they may still hang for a while afterwards. So only the time between
-// two successful reads of the object counts. If reads are slow, a longer silence is required.
+// Active brokers keep rewriting gregor/owner.json, but cannot while the store is down. So only the
+// time between two successful reads of that object counts. If the reads are slow, the brokers'
+// writes may be delayed too, so a longer time is required.
 type silence struct {
 	subject  string // identifies what is being waited on; a new value restarts the count
 	counted  time.Duration
@@ -20,9 +20,8 @@ type silence struct {
 	extra    time.Duration // additional wait because the store was slow
 }
 
-// noteReading measures for how long the owner of the remote store has shown no sign of life. It is
-// called after each read of the object that names the owner. Only the time between two consecutive
-// successful reads counts.
+// noteReading is called after each read of gregor/owner.json, and updates how long the store's
+// owner has been inactive. Only the time between two consecutive successful reads counts.
 func (s *silence) noteReading(began time.Time, err error) {
 	took := time.Since(began)
 	if err != nil {
@@ -40,10 +39,9 @@ func (s *silence) noteReading(began time.Time, err error) {
 
 func (s *silence) restart() { *s = silence{extra: s.extra} }
 
-// hasLasted reports whether the brokers that own the remote store have shown no sign of life for
-// the wanted time. The subject argument is a value that live brokers would change, such as the
-// version of the object that they keep rewriting. If it differs from the previous call, the
-// measurement restarts.
+// hasLasted reports whether the brokers that own the remote store have been inactive for the wanted
+// duration. The subject argument is a value that active brokers keep changing, such as the version
+// of gregor/owner.json. A new subject restarts the measurement.
 func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
 	if s.subject != subject {
 		s.subject = subject

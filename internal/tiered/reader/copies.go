@@ -11,8 +11,8 @@ import (
 )
 
 // If the remote store loses a segment, the leader uploads it again. The leader may crash before it
-// records that this upload has finished. Reads can still use the new upload if it can be opened:
-// its manifest is written last, so it must be complete.
+// records that the new upload has finished. So reads also try uploads that are not recorded as
+// finished. If an upload has a manifest, it is complete, because the manifest is written last.
 
 // copiesOf yields the remote segments that contain the offsets [from, end), whatever their upload
 // state. It skips segments whose leader epochs differ from those of the log, which are given by
@@ -27,12 +27,13 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy reads records that may have been uploaded to the remote store more than once. It first
-// passes the segment that is recorded as fully uploaded to the callback. If that segment is missing
-// or damaged at offset, it tries the other uploads.
+// useAnyCopy reads records that may have been uploaded to the remote store more than once. The
+// callback reads one upload. It is first called with the upload that is recorded as finished. If
+// that upload is missing or damaged at offset, the others are tried.
 //
-// It does not wait for the retry of a download that has already shown a segment to be lost. If all
-// uploads were lost, the read would wait for each in turn and never fail.
+// An upload that an earlier download found missing or damaged is skipped, even while that download
+// is being retried. Otherwise, if all uploads were lost, the read would wait for one retry after
+// another, and never return an error.
 func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
 	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
 	pending, err := use(finished)

@@ -10,25 +10,28 @@ import (
 )
 
 // When tiering is disabled, the leader deletes the remote segments, including those that still
-// exist locally. It records each deletion in __remote_log_metadata. A delayed record could lose
-// data:
+// exist locally. It writes a deletion record for each to __remote_log_metadata. If a deletion
+// record is delayed, data could be lost:
 //
 //  1. The write of the deletion record times out.
 //  2. Tiering is enabled again, and a replica deletes its local segment, relying on the remote one.
 //  3. The record arrives after all, and the remote segment is deleted.
 //
-// Kafka's record format cannot fence the delayed record. So the leader first commits a notice,
-// which only announces the deletion. A delayed notice is harmless.
+// Kafka's record format cannot fence the delayed record. So the leader first commits a notice: a
+// record that tells the replicas to keep their local segments, which prevents step 2. A notice
+// deletes nothing, so it is harmless if it is delayed itself.
 //
-// A notice looks like the metadata of the first remote segment that still exists locally, but has a
-// special id and no objects in the store. Apache Kafka and older gregor releases treat it as a
-// failed upload. It has two states:
-//   - While it is open (CopyStarted), replicas keep their local segments. The last record of the
-//     deletion closes it.
-//   - Once it is closed (DeleteStarted), it stays until all remote segments are gone, or until the
-//     start of the log has been uploaded again. A new Apache Kafka leader takes its log start
-//     offset from the first segment in the metadata, and without the notice would skip local
-//     records.
+// A notice is written as the metadata of a segment. It copies the first remote segment that still
+// exists locally, but has a special id and no objects in the store. Apache Kafka and older gregor
+// releases treat it as a failed upload.
+//
+// The notice is open (CopyStarted) while replicas must keep their segments. The last record of the
+// deletion closes it (DeleteStarted).
+//
+// A closed notice stays until all remote segments are gone, or until the start of the log has been
+// uploaded again. It stays for the sake of Apache Kafka. A new Kafka leader takes its log start
+// offset from the first segment in the remote log metadata. Without the notice, that offset could
+// be too high, and hide local records.
 
 // noticeSuffix ends the segment id of a deletion notice. A notice is an entry in the remote log
 // metadata that looks like a segment, but only announces that the partition's remote segments will
@@ -37,9 +40,9 @@ const noticeSuffix = "tier-off"
 
 func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
 
-// needsNotice is called when tiering has been disabled. It reports whether the leader must still
-// announce in the remote log metadata that the remote segments will be deleted. The announcement is
-// required only if some of their records are also in the local log.
+// needsNotice is called when tiering has been disabled for a partition. It reports whether the
+// leader has yet to announce, in the remote log metadata, that the remote segments will be deleted.
+// No announcement is needed unless the remote segments overlap the local log.
 func needsNotice(f facts) bool {
 	hasNone := len(noticesOf(f.view)) == 0 // Apache Kafka and older releases begin deletions without a notice
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -80,9 +83,9 @@ func noticesOf(view catalog.View) []tiered.Segment {
 	return notices
 }
 
-// openNotices returns the entries in __remote_log_metadata that announce an unfinished deletion of
-// the partition's remote segments. As long as the result is not empty, delayed records that delete
-// the segments may still arrive in that topic.
+// openNotices returns the partition's unfinished deletion notices. A notice is an entry in
+// __remote_log_metadata with which a leader announces that it will delete the remote segments.
+// While a notice is unfinished, that leader's deletion records may still reach the topic.
 func openNotices(view catalog.View) []tiered.Segment {
 	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }

@@ -40,9 +40,10 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	copied := f.localStart
 	if viewErr != nil || f.mode == switchedOff {
-		// Make the log count none of its records as uploaded, because the remote segments cannot be
-		// relied on. Either the segment catalog is unavailable, and may have lost records, or
-		// tiering is disabled, and the segments are being deleted.
+		// Tell the log that none of its records are uploaded. The remote segments cannot be relied
+		// on in either case:
+		//   - The catalog of remote segments is unavailable, and might have lost entries.
+		//   - Tiering is disabled, so the remote segments are being deleted.
 		l.SetCopied(-1, -1)
 	} else {
 		copied = copiedEnd(f)
@@ -55,9 +56,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		}
 	}
 	if copied == f.highWatermark && copied > f.localStart {
-		// The uploaded offset (copied) is capped at this replica's high watermark, so the remote
-		// store may already have later records. Check the partition again once the last stable
-		// offset has passed the uploaded offset.
+		// The variable copied says how far the log is uploaded, but it is capped at this replica's
+		// high watermark. It has reached that cap, so the true offset may be higher. Check the
+		// partition again once the last stable offset has passed the capped value.
 		p.awaited.Store(copied + 1)
 	}
 	if !f.role.Leads {

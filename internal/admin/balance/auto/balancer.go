@@ -138,8 +138,8 @@ type worker struct {
 	// leftovers is a result of the last check of the cluster. It lists the cluster settings that
 	// earlier balancing runs have not removed, followed by the ids of the running brokers.
 	leftovers []string
-	// cleanedUp is the value of leftovers at the last successful cleanup. No further cleanup starts
-	// while the two are equal.
+	// cleanedUp is a copy of the leftovers field, taken when the settings of earlier balancing runs
+	// were last removed successfully. The removal is not repeated until that field changes.
 	cleanedUp []string
 
 	lastWait    string
@@ -200,9 +200,9 @@ func (w *worker) step() {
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
-		// The balancer counts how many times it has replaced the replicas of each dead broker, and
-		// the action may have changed these counts. Store them now. There may be no later chance,
-		// because the dead broker may come back and take over automatic balancing from this one.
+		// The action may have replaced the replicas of a dead broker, and the balancer counts these
+		// replacements per broker. Store the counts at once. If the dead broker comes back, it may
+		// take over automatic balancing, and this broker would get no further chance to store them.
 		w.storeReplacements()
 		w.surveyed = time.Time{}
 		return

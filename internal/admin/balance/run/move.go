@@ -256,8 +256,8 @@ func (m *move) obstacle(f *facts) string {
 }
 
 // canBeTakenBack reports whether a reassignment can be cancelled safely. Cancelling removes the new
-// replicas, even from the ISR. If an old replica has left the ISR since the move began, a new
-// replica may have taken its place, and acks=all may depend on it.
+// replicas, even those in the ISR. If old replicas have dropped out of the ISR since the move
+// began, the remaining ISR could then be too small for acks=all.
 func (m *move) canBeTakenBack(f *facts) bool {
 	isr := f.partitions[m.TopicPartition].isr
 	rest := without(isr, m.adding())

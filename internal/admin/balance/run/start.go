@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// marksAhead is a batch size. Each replica move is recorded in a cluster-wide setting before it
-// starts, and every such write makes all brokers reload their configuration. So one write also
-// records this many queued moves in advance.
+// marksAhead is the number of queued replica moves that are recorded in advance. Each move must be
+// recorded in a cluster-wide setting before it starts. Every write of that setting makes all
+// brokers reload their configuration, so moves are recorded in batches.
 const marksAhead = 100
 
 // start begins the next moves. It records them in the cluster-wide settings, then sets the
@@ -233,8 +233,8 @@ func (r *runner) reassign(ctx context.Context, moves []*move) error {
 	return nil
 }
 
-// isOutdated reports whether the controller has refused a move because the cluster is no longer as
-// the plan has found it.
+// isOutdated reports whether the controller has refused a reassignment because the topic or the
+// brokers have changed since the plan was made.
 func isOutdated(err error) bool {
 	return errors.Is(err, kerr.UnknownTopicOrPartition) ||
 		errors.Is(err, kerr.InvalidReplicaAssignment) ||

@@ -14,8 +14,9 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// Announced values longer than maxShownBytes are replaced by a digest. maxFeatureBytes limits the
-// description of the remote store.
+// These constants limit what a broker publishes about its settings in its registration. A value
+// longer than maxShownBytes is replaced by a digest. maxFeatureBytes limits the description of the
+// remote store.
 const (
 	maxShownBytes   = 200
 	maxFeatureBytes = 30_000
@@ -227,8 +228,9 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 	}
 }
 
-// add records in p the broker's effective values of the settings that forms lists. It looks each
-// setting up with each of the prefixes in turn, and falls back to the setting's default.
+// add records some of a broker's effective settings in p. The keys of the forms map name the
+// settings. Each name is looked up with each prefix in turn, and the first match wins. Without a
+// match, the setting's default is used.
 func (p profile) add(forms map[string]form, settings map[string]string, prefixes ...string) {
 	for name, f := range forms {
 		value := ""

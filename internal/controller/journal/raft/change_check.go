@@ -82,8 +82,8 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 		return err
 	}
 	if conn := e.links.conn(before.ID); conn != nil && conn.Addr() != old {
-		// This node's connection to the voter has already failed at the old address and switched to
-		// another. Probing the old address again could cost a timeout.
+		// Do not check whether another process still runs at the voter's old address. This node has
+		// already failed to reach that address, and trying again could cost a timeout.
 		return nil
 	}
 	who, err := e.o.identify(ctx, old)

@@ -60,10 +60,10 @@ type Options struct {
 	// (controller.quorum.election.timeout.ms). A follower's actual wait is randomized, up to twice
 	// as long. The default is one second.
 	ElectionTimeout time.Duration
-	// Joining means that this voter's log may be empty because it was lost. That is assumed if the
-	// disk is new, or if the voter seems to start for the first time in an existing quorum. Such a
-	// voter may have forgotten votes and acknowledgements, so it neither votes nor leads until it
-	// has caught up with a leader.
+	// Joining means that this voter might have lost an earlier log. It is set if the disk is new,
+	// or if the voter seems to start for the first time although the quorum already exists. The
+	// voter might have forgotten its votes and acknowledgements, so it neither votes nor leads
+	// until it has caught up with a leader.
 	Joining bool
 	// NeverVoted means that this voter is known to be a new member of an existing quorum. Its log
 	// is empty, but it cannot have forgotten an earlier vote, so it may vote. Until it has caught
@@ -131,8 +131,8 @@ type Engine struct {
 	problems health.Board
 	failures health.Recent
 
-	// sawEmptyVoter is set if, before this node first knew a leader, it saw another voter in one of
-	// two states: with an empty log, or catching up after a possible data loss.
+	// sawEmptyVoter is set if another voter had an empty log, or was catching up after a possible
+	// data loss. Only observations from before this node first learned of a leader count.
 	sawEmptyVoter atomic.Bool
 	// followedByAllIn is the last epoch in which every voter accepted entries from this node.
 	followedByAllIn atomic.Int32
@@ -284,9 +284,10 @@ func (e *eventLoop) openRaft() (err error) {
 	}
 	e.applied = e.log.FirstIndex() - 1
 	if e.log.LastEpoch() > e.quorum.LeaderEpoch {
-		// The log has a newer epoch than the quorum-state file, because the node fetched it as an
-		// observer, and observers do not update that file. Take over the epoch now. The Raft
-		// library would not report it, because it reports only changes of the term.
+		// The log has a newer epoch than the quorum-state file. The node fetched those batches as
+		// an observer, and observers do not update the file. Copy the log's epoch into the quorum
+		// state here. The Raft library starts at this epoch and reports only changes, so it would
+		// never trigger the update.
 		e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = e.log.LastEpoch(), -1, -1
 	}
 	vote := e.quorum.VotedID

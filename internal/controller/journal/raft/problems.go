@@ -47,10 +47,10 @@ func (e *eventLoop) tickProblems() {
 	}
 }
 
-// leftOut is the subject of the health problem that is reported when the other voters do not count
-// this node as a voter. The node then closes its Raft engine and continues as an observer. To stay
-// visible after that, the problem is set directly in Options.Problems. It is cleared when the node
-// is a voter again.
+// leftOut is the subject of a health problem: the other voters do not count this node as a voter.
+// In that situation the node closes its Raft engine and continues as an observer. The engine's own
+// problems disappear when it closes, so this one is set directly in Options.Problems. It is cleared
+// when the node is a voter again.
 const leftOut = "this controller is left out"
 
 // noteProblem sets a health problem, or clears it if detail is empty.

@@ -192,8 +192,8 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 		return nil
 	}
 	err := f.write(ctx, step...)
-	// Tolerate an ACL that forbids the write. If this returned an error, the tool's config change
-	// notification would stay in ZooKeeper, and be applied again and again.
+	// Do not fail just because an ACL forbids the write. After a failure, the config change
+	// notification that is being processed would stay in ZooKeeper, and be applied again and again.
 	if isStuck(err) {
 		return f.s.distrust(ctx, p)
 	}
@@ -203,12 +203,12 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	return nil
 }
 
-// ensureBaselines rebuilds the baselines if they may be outdated. A baseline records which values
-// in a user's or broker's znode below /config the controller already knows.
+// ensureBaselines rebuilds the baselines if they may be outdated. A baseline holds hashes of the
+// values that the controller last saw in the config znode of a user or broker.
 //
-// Controllers of older releases write those znodes without updating the baselines. If such a
-// controller has been active, all baselines are rebuilt from the metadata. This assumes that the
-// znodes match the metadata. The caller must hold m.ordering.
+// Controllers of older releases write config znodes without updating the baselines. So after an
+// older release has been the controller, all baselines are recomputed from the cluster metadata,
+// which the config znodes are assumed to match. The caller must hold m.ordering.
 func (m *Mirror) ensureBaselines(f *fence) error {
 	since := strconv.Itoa(int(f.baselinesSince))
 	parent, err := f.s.find(m.ctx, baselinesPath)
@@ -243,19 +243,19 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 }
 
 // startEmptyBaselines is called when the metadata log is rebuilt in an empty ZooKeeper. It records
-// that the settings of users and brokers have not been copied to their config znodes yet.
+// that users and brokers have no config znodes yet, although they have settings in the metadata.
 //
-// Suppose that Apache Kafka's kafka-configs then creates a user's znode with one setting. Without
-// the record, the controller would believe that the znode had contained all of the user's settings,
-// and that the tool had deleted the others.
+// This matters if Apache Kafka's kafka-configs then creates a user's znode with a single setting.
+// Normally the controller assumes that the znode used to match the metadata. It would conclude that
+// the tool had deleted all of the user's other settings.
 func (f *fence) startEmptyBaselines(ctx context.Context, h *head, knowsCluster bool) error {
 	if h.BaselinesSince != 0 {
 		return nil
 	}
 	signsOfCopy := []string{topicConfigsPath}
-	// The loop below checks whether a controller has ever written config znodes to this ZooKeeper.
-	// If ZooKeeper has no cluster id yet, the znodes of users and brokers do not count: a tool has
-	// written them before the first start.
+	// The loop below looks for signs that a controller has ever written config znodes to this
+	// ZooKeeper. The znodes of users and brokers are a sign only if ZooKeeper has a cluster id.
+	// Without an id the cluster has never started, so a tool must have written them.
 	if knowsCluster {
 		signsOfCopy = append(signsOfCopy, usersPath, brokerConfigsPath, changesPath)
 	}

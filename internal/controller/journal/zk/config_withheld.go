@@ -12,23 +12,23 @@ import (
 // withheld is a placeholder that replaces an untrusted value in the config znode of a user or a
 // broker. It means "keep the value that the cluster metadata has for this key".
 //
-// Values are untrusted if the znode was writable by everyone for a while. Left in place, they would
-// take effect with the next change notification from Apache Kafka's kafka-configs. The alternatives
-// to a placeholder do not work:
-//   - Writing the correct values needs a controller, but all brokers may be stopped.
-//   - Deleting the values would make the next notification delete them from the metadata.
+// Values are untrusted if the znode was writable by everyone for a while. They cannot stay, because
+// the next config change notification for the znode would apply them. The alternatives to a
+// placeholder do not work:
+//   - The correct values must come from a controller, and none may be running.
+//   - If the keys were deleted from the znode, the next notification would delete them from the
+//     metadata.
 const withheld = "unknown until a broker runs"
 
-// numericSetting is a setting whose value must be a number. When the untrusted values in a broker's
-// config znode are replaced with a placeholder text, this setting is added with the placeholder as
-// its value.
+// numericSetting is used to make older releases refuse a broker's config znode.
 //
-// That protects older releases, which do not know the placeholder. They fail to parse the number
-// and refuse the whole znode, instead of applying the placeholders as real values.
+// This release replaces untrusted values in that znode with a placeholder text, which an older
+// release would apply as a real value. So this setting is added to the znode, with the placeholder
+// as its value. An older release fails to parse the text as a number, and refuses the whole znode.
 const numericSetting = "log.index.interval.bytes"
 
-// listEntities returns the paths of the znodes of users and brokers, as far as their parents are
-// readable.
+// listEntities returns the paths of the config znodes of users and brokers. It omits znodes whose
+// parent cannot be read.
 func (s *session) listEntities(ctx context.Context) (paths []string, err error) {
 	for _, parent := range entityParents {
 		names, err := s.list(ctx, parent)

@@ -67,10 +67,11 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 // ended.
 const recheckAfter = time.Second
 
-// isDead is called if the leader is another process with this node's id. It reports whether the
-// other process has certainly ended. While it runs, that process holds the broker registration and
-// the lock on its log directory. So if this process has obtained either one, the other process has
-// ended.
+// isDead is called if the leader is another process with this node's id, and reports whether that
+// process has certainly ended. Either of these facts proves it, because the two processes cannot
+// share a registration or a lock:
+//   - This process has registered the broker id in ZooKeeper.
+//   - This process has locked the log directory that the leader used.
 func (e *Engine) isDead(s *session) (bool, error) {
 	if e.c.hasRegistered(e.o.NodeID) {
 		return true, nil
@@ -114,8 +115,9 @@ func (e *Engine) followController(s *session) error {
 	return nil
 }
 
-// campaign tries to become the leader. It may delete another session's /controller znode only if
-// that znode was created at the zxid takeOver. Pass 0 to delete none.
+// campaign tries to make this node the leader. To depose the current leader, pass the creation zxid
+// of its /controller znode as takeOver. campaign may then delete exactly that znode. Pass 0 to
+// depose nobody.
 func (e *Engine) campaign(s *session, takeOver int64) error {
 	tried := int32(-1)
 	for {

@@ -17,11 +17,12 @@ import (
 // protectingPath is a znode that exists while ACLs are being set on a cluster that had none. It
 // lets that work resume after a crash.
 //
-// Without ACLs, anybody could have written the requests below /admin, so they must be removed. The
-// znode's data records the progress of the removal:
-//   - When the removal is done, the first line is the text in ordersRemoved.
-//   - Each further line is the path of a request that could not be removed. An older gregor release
-//     that finds such a line executes no request below /admin at all.
+// Part of the work is to remove the pending requests below /admin, because anybody could have
+// written them. The znode's data records the result:
+//   - The first line is the text in ordersRemoved, once the removal is done.
+//   - Each further line is the path of a request that could not be removed.
+//
+// If any path is listed, older gregor releases execute no admin requests at all.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"
@@ -155,9 +156,9 @@ func (c *aclChange) begin(st protection) error {
 			return err
 		}
 	}
-	// The cluster had no ACLs until now, so pending config change notifications are legitimate,
-	// whoever wrote them. But if the cluster had ACLs at some earlier time, the marker znode at
-	// configsClosedPath may still exist. Remove it, or the notifications would be dropped.
+	// The cluster had no ACLs until now, so its pending config change notifications must be
+	// applied, whoever wrote them. The marker znode at configsClosedPath would cause them to be
+	// dropped. Remove the marker, in case it is left over from an earlier time with ACLs.
 	if st.logOpen {
 		if _, err := c.s.removeTree(c.ctx, configsClosedPath); err != nil && !isStuck(err) {
 			return err
@@ -218,9 +219,8 @@ func (c *aclChange) guardConfigs() error {
 	return err
 }
 
-// roots returns the paths of the ZooKeeper subtrees that belong to the cluster. Normally they
-// include /gregor. But if this cluster runs Apache Kafka, and a separate gregor cluster may use
-// /gregor as its chroot, that path is left out.
+// roots returns the paths of the ZooKeeper subtrees that belong to the cluster. It omits /gregor if
+// this cluster runs Apache Kafka and /gregor appears to be the chroot of a different cluster.
 func (c *aclChange) roots() ([]string, error) {
 	roots := slices.Concat([]string{usersPath, brokerConfigsPath, adminPath}, kafkaRoots)
 	if !c.hasLog {
@@ -320,8 +320,9 @@ func (c *aclChange) set(p string, acl []gozk.ACL) (*gozk.Stat, error) {
 	return stat, err
 }
 
-// mayRemove reports whether the znode p may be deleted: an unauthorized client may have created it,
-// and the controller can write it again or does not need it.
+// mayRemove reports whether it is acceptable to delete the znode p. Two conditions must hold:
+//   - An unauthorized client could have created the znode.
+//   - The controller can recreate the znode, or does not need it.
 func (c *aclChange) mayRemove(p string) bool {
 	dispensable := []string{adminPath + "/", configsPath + "/", topicsPath, brokerIDsPath + "/"}
 	return c.hasLog && c.replaces(p) && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
@@ -331,10 +332,12 @@ func (c *aclChange) mayRemove(p string) bool {
 // is safe, and otherwise lists it in c.Locked. The znode's own ACL does not prevent the deletion,
 // because ZooKeeper checks only the ACL of the parent.
 func (c *aclChange) removeOrReport(p string) error {
-	// Mark the znode as untrusted, so that the controller ignores its data until the controller has
-	// rewritten it. This is needed even if the znode is deleted below. Apache Kafka's kafka-configs
-	// could then recreate the znode without the user's existing credentials, which the controller
-	// would take as a request to delete them.
+	// Mark the path as untrusted, so that the controller ignores the znode's data until it has
+	// rewritten the znode itself.
+	//
+	// The mark is needed even if the znode is deleted below. Apache Kafka's kafka-configs could
+	// recreate a user's znode, without the credentials that it used to contain. A controller that
+	// trusted the new znode would delete those credentials from the metadata.
 	if c.hasLog {
 		if err := c.s.distrust(c.ctx, p); err != nil {
 			return err

@@ -298,8 +298,9 @@ func (s *session) await(ctx context.Context) error {
 // id returns the id of the session, as used for the owner of ephemeral znodes.
 func (s *session) id() int64 { return s.conn.SessionID() }
 
-// libraryLog logs the messages of the client library at level DEBUG, because the library repeats
-// them every second while a server is unreachable. setConnected and watch log the same facts once.
+// libraryLog logs the messages of the ZooKeeper client library. It uses level DEBUG, because the
+// library repeats them every second while a server is unreachable. The operator still learns of the
+// outage, because this package logs it once itself.
 type libraryLog struct{ log *slog.Logger }
 
 func (l libraryLog) Printf(format string, args ...any) {

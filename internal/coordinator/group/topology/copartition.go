@@ -83,8 +83,8 @@ func (p *planner) copartition(names []string) {
 // commonSize returns the partition count of a copartition group. It takes the count from the first
 // of these that exists:
 //  1. The group's source topics.
-//  2. The group's repartition topics with a fixed partition count. If the planner follows Apache
-//     Kafka's rules, it uses those of the whole topology.
+//  2. The group's repartition topics with a fixed partition count. Under Apache Kafka's rules, the
+//     fixed counts of the whole topology are considered, not just the group's.
 //  3. The group's largest topic.
 func (p *planner) commonSize(sources, internal []string) int32 {
 	if len(sources) > 0 {

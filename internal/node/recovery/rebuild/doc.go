@@ -1,18 +1,18 @@
-// Package rebuild computes the metadata of a cluster after a recovery. [Metadata] is a pure
-// function, which reads no file and no clock. It also describes what it has found, changed and
-// lost.
+// Package rebuild reconstructs a cluster's metadata during a recovery. The function [Metadata] does
+// the work, and describes what it found, changed and lost. It reads no file and no clock.
 //
-// Its input is the [Evidence]: copies of the metadata, and log directories with their partitions
-// and their node state. The node state records the last metadata batch that the node has "seen".
-// Two copies are of different histories, or forked, if they have different batches at the same
-// offset.
+// Its input is the [Evidence]: the surviving copies of the metadata, and the brokers' log
+// directories. A directory contributes its partitions and its gregor-node.json, called the node
+// state. That file records the last metadata batch that the node has applied ("seen"). If two
+// copies have different batches at the same offset, they are said to be forked, or of different
+// histories.
 //
-// The best copy is the copy that the brokers have acted on, which need not be the longest. It
-// becomes the base, and topics and replicas that only the directories show are added to it. The
-// evidence may be incomplete, so the result is conservative:
+// The result is based on the copy that the brokers have acted on, which need not be the longest.
+// Topics and replicas that exist on disk but not in that copy are added. The evidence may be
+// incomplete, so the result is conservative:
 //
 //   - Offsets, epochs and producer ids jump far above all known values, so that none is used twice.
 //   - No partition has a leader, because any ISR may be outdated. The most complete replica is
 //     elected when the brokers have reported their logs.
-//   - A topic whose settings are lost deletes and compacts nothing.
+//   - If a topic's settings are lost, its records are neither deleted nor compacted.
 package rebuild

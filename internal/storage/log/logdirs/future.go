@@ -211,9 +211,9 @@ func (d *Dirs) swap(current, future placed, key ident.TopicPartition, retired st
 	if err := logio.RetryBriefly(func() error { return current.l.Maintenance().MoveAway(retired) }); err != nil {
 		return nil, err
 	}
-	// Make the rename of the current log durable before renaming the future log, which is on
-	// another disk. If only the future log's rename survived a power failure, the partition would
-	// have two logs.
+	// Sync the rename of the current log to "-delete" before giving its name to the future log. The
+	// two logs are on different disks, so otherwise only the second rename might survive a power
+	// failure. The partition would then have two current logs.
 	if err := d.syncNamesOf(current.dir); err != nil {
 		return nil, err
 	}

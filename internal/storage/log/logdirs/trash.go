@@ -10,11 +10,11 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// When a deleted topic goes to the trash, its logs stay on disk as stray logs. Unlike other stray
-// logs, they are removed when disk space runs out.
+// A deleted topic that can still be restored is "in the trash". Its logs stay on disk as stray
+// logs. Unlike other stray logs, they are removed when disk space runs out.
 //
-// Only the cluster metadata can tell whether a topic is still in the trash, because the files on
-// disk are not updated when the topic is restored.
+// Only the cluster metadata can tell whether a topic is still in the trash, because restoring a
+// topic does not update the files on disk.
 
 // Trash gives access to the deleted topics in the metadata. Its methods are called with locks held,
 // and must not block.
@@ -59,9 +59,11 @@ type trashedLog struct {
 }
 
 // wantedBytes returns how much disk space should stay free. If less is free, deleted topics are
-// purged from the trash. The reserve argument is the minimum free space that the operator has
-// configured. If it is below the default, the default is used, because the disk could otherwise
-// fill up between two checks.
+// purged from the trash.
+//
+// The reserve argument is the minimum free space that the operator has configured. The result is
+// never below the default reserve, because with a smaller margin the disk could fill up between two
+// checks.
 func (dir *logDir) wantedBytes(reserve, total int64) int64 {
 	if dir.noSpace.Load() != nil {
 		// A directory that has filled up accepts records again only once 125% of the reserve is

@@ -235,8 +235,8 @@ func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err
 }
 
 // errOtherHistory reports that the segments conflict with the newest snapshot. This happens if a
-// leader's snapshot was replacing an uncommitted tail, and the node crashed before it had deleted
-// the segments.
+// follower had uncommitted records, received a snapshot from the leader to replace its log, and
+// crashed before deleting the old segments.
 var errOtherHistory = errors.New("the log does not match the snapshot")
 
 // otherHistory reports whether the batch b conflicts with the newest snapshot. The snapshot must
