@@ -149,8 +149,9 @@ func (b *Broker) metadataOf(
 			if t == nil {
 				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
 			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) {
-				// Sees is needed for a topic that was created after the denied map was computed.
-				// The response repeats the topic id, but must not reveal the name.
+				// The client may not describe this topic, so the response has the requested id but
+				// not the name. The condition checks the ACLs again, because the topic might have
+				// been created after the denied map was computed.
 				t, bad.Name, bad.ErrorCode = nil, nil, topicDenied
 			}
 		case requested.Topic == nil:

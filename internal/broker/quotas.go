@@ -82,8 +82,8 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	return p.count(size)
 }
 
-// count charges the produced bytes that are not yet counted to the client's quota. They are all
-// attributed to the first of the queued Produce requests.
+// count charges t.uncounted produced bytes to the client's quota. It attributes all of them to the
+// first Produce request in the queue.
 func (t *postponedAppends) count() {
 	first := t.waiting[0].request
 	if t.uncounted > 0 {

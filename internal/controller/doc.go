@@ -16,9 +16,9 @@
 // records. Its soft state, such as the brokers' heartbeats, is lost in a failover, and the brokers
 // supply it again.
 //
-// The event loop is one goroutine. It runs the machine and appends the records. The loader turns
-// committed records into images. Neither waits for the broker of this node, which receives the
-// images in a third goroutine, so a hung data disk cannot stop the controller.
+// The event loop is one goroutine. It runs the machine and appends the records. A second goroutine,
+// the loader, turns committed records into images. A third passes the images to this node's broker.
+// The first two never wait for the broker, so a hung data disk cannot stop the controller.
 //
 // # Invariants
 //
@@ -29,8 +29,8 @@
 //   - Elections and ISR changes all go through partitionChange.record, and the callers only state
 //     their intent. See docs/decisions/0008.
 //   - A leader is elected from the replicas that are known to have all committed records. If there
-//     is no such replica, the controller compares the logs, and waits while a missing log may have
-//     more records. Only an unclean election skips that wait.
+//     is no such replica, the controller compares the logs. It waits while a replica that it has
+//     not heard from may have more records. Only an unclean election skips that wait.
 //
 // # Vocabulary
 //
@@ -38,8 +38,8 @@
 //     nothing that its broker wrote, as after a crash of only the process.
 //   - A report describes the log of a replica whose partition has no leader. Brokers send reports
 //     in gregor's own request ReportLogs.
-//   - A departure is the metadata about a replica outside the ISR. The replica is behind once
-//     records may have been committed without it.
+//   - A departure is the metadata about a replica outside the ISR. The replica is marked as behind
+//     once records might have been committed without it.
 //   - A tenure is one uninterrupted leadership of this node, and the lifetime of one machine.
 //   - A pin is a setting that the controller adds to a topic with deletion.protection, so that no
 //     broker's default can shorten its retention.

@@ -140,9 +140,9 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		if !config.IsProtected(overrides) {
 			continue
 		}
-		// config.Pins returns an error if the replicas' retention settings conflict. Ignore it, so
-		// that the registering broker can still start. In a conflict, that broker's previous value
-		// wins.
+		// config.Pins computes the topic settings that preserve the current retention. If the
+		// topic's brokers have conflicting values, it returns an error, but still picks the
+		// registering broker's previous value. Ignore the error, so that the broker can start.
 		before := s.cleanupsOn(slices.Concat(self, brokersOf(topic.Partitions)), overrides)
 		pins, _ := config.Pins(before, []config.Cleanup{next.With(overrides)})
 		if len(pins) > 0 {
@@ -160,8 +160,8 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 // Protected topics may inherit their retention from broker defaults. The returned records store
 // that retention as settings of each protected topic.
 //
-// The controller cannot put this off until the last broker is downgraded, because by then it may
-// run the old release itself.
+// The controller cannot wait until the last broker is downgraded, because the controller itself may
+// have been downgraded by then.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().lacksAllDefaultsOf([]int32{broker}) {
 		return nil
@@ -173,9 +173,10 @@ func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 }
 
 // pinsForUnregistration preserves the retention of topics with deletion.protection when a broker is
-// unregistered. The controller knows the defaults that a topic inherits only from the registrations
-// of the topic's brokers. If this broker's registration is the last source, the returned records
-// store the retention as topic settings. The records must precede the unregistration.
+// unregistered. A topic may inherit its retention from broker defaults, which the controller knows
+// only from the brokers' registrations. If no other broker of the topic has registered its
+// defaults, the controller would forget them. The returned records therefore store the retention as
+// topic settings. They must be written before the unregistration.
 func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record) {
 	s := m.newPendingSettings()
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {

@@ -11,9 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// If the metadata is older than the brokers' logs, it lacks leader epochs and producer ids that are
-// already in use. Running brokers report the highest values in their logs, but clients and stopped
-// brokers may know even higher ones. So the controller continues far above the reported values.
+// If the cluster metadata is older than the brokers' logs, the controller does not know all leader
+// epochs and producer ids that are in use. Running brokers report the highest values in their logs,
+// but clients and stopped brokers may know even higher ones. So the controller assigns new epochs
+// and ids from far above the reported values.
 const (
 	leaderEpochMargin = 1000
 
@@ -48,20 +49,20 @@ func (r *reports) add(broker int32, next report) {
 		r.partitions.add(key.TopicID, key.Partition)
 	}
 	if old, ok := r.logs[key][broker]; ok && old.Log == next.Log && old.brokerEpoch == next.brokerEpoch {
-		// The broker has repeated its report. Keep the time of the original. An election may count
-		// its wait for the other brokers from that time, and a repeat must not restart the wait.
+		// The broker has reported the same state of its replica before. Keep the time of the first
+		// report. A leader election waits a limited time for the other replicas, and may count from
+		// that first report. A repeat must not restart the wait.
 		return
 	}
 	r.logs[key][broker] = next
 }
 
-// graceLeftMs returns how much longer the controller delays electing the given broker's replica, so
-// that other brokers can report their logs. Those logs may be longer: they may have uncommitted
-// records, or records that this replica has lost unnoticed.
+// graceLeftMs returns how much longer the controller waits before it elects the given broker's
+// replica. The wait gives other brokers time to start and report their logs. Their logs may be
+// longer, with uncommitted records, or with records that this replica has lost unnoticed.
 //
-// Brokers often start together, so the delay ends one session timeout after the given broker was
-// unfenced. If an earlier controller unfenced the broker, the timeout counts from the broker's
-// report.
+// The wait lasts one session timeout, counted from when the given broker was unfenced. If this
+// controller does not know that time, it counts from when the broker reported its log.
 func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	sinceMs, ok := r.unfencedMs[broker]
 	if !ok {
@@ -70,9 +71,9 @@ func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	return sinceMs + e.config.Int64("broker.session.timeout.ms") - e.nowMs
 }
 
-// forget discards what a broker has reported about the logs of the given replicas, which are those
-// currently assigned to it. Reports about the broker's former replicas stay in memory, but are
-// ignored once its broker epoch changes.
+// forget discards what a broker has told the controller about its logs. It covers only the given
+// replicas, which are the broker's current ones. What the broker has said about former replicas
+// stays in memory, but is ignored once its broker epoch changes.
 func (r *reports) forget(broker int32, replicas partitionSet) {
 	for topic, ids := range r.partitions.intersection(replicas) {
 		for id := range ids.all() {
@@ -174,8 +175,8 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	if req.NextProducerID > next || older.partitions.count > 0 {
 		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + metadata.ProducerIDMargin
 		if older.nextProducerID > next { // false only if the addition has overflowed
-			// Put this record first, because the other records may elect leaders. Until the next
-			// producer id is raised, a new producer could get an id that is already in use.
+			// Raise the next producer id before the other records can elect leaders. Otherwise a
+			// new producer could write to those leaders with an id that is already in use.
 			raise := &metadata.ProducerIdsRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, NextProducerID: older.nextProducerID}
 			d.records = append([]metadata.Record{raise}, d.records...)
 		}
@@ -195,12 +196,13 @@ func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (parti
 }
 
 // afterReport returns the change to a partition after a broker has reported the state of its
-// replica. Reports are normally kept only in memory. In two cases the change stores them in the
-// metadata:
-//   - The replica's log is lost. After a failover, the next controller must know that before it
-//     unfences the broker.
-//   - The replica has all records, and its broker is shutting down. Its end offset is stored. If
-//     the broker's disk never returns, that offset shows whether another replica is complete.
+// replica. The controller normally keeps the reported state only in memory. In two cases the change
+// writes it to the metadata:
+//   - The replica's log is lost. After a failover, the next controller must know of the loss before
+//     it unfences the broker.
+//   - The replica has all records, and its broker is shutting down. The change stores the replica's
+//     end offset. If the broker's disk never returns, that offset shows whether another replica has
+//     all records.
 func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logreport.Log) *partitionChange {
 	if l.State == logreport.Lost {
 		c := m.withoutReplica(e, at, b.ID)
@@ -248,9 +250,9 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))
 }
 
-// reportedPerMs limits how often the controller retries the elections of leaderless partitions. A
-// retry visits all waiting partitions, so retries are spaced by one millisecond for every
-// reportedPerMs of them. Otherwise the end of each broker's grace period would cause its own retry.
+// reportedPerMs limits how often the controller scans all leaderless partitions to retry their
+// elections. The pause between two scans is at least (number of partitions / reportedPerMs)
+// milliseconds. Deadlines that are close together thus share one scan.
 const reportedPerMs = 100
 
 // errReportsMissing postpones an unclean election until running brokers have reported their logs.

@@ -39,7 +39,7 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 
 // prepareRestore prepares a topic that is restored from tiered storage. It sets the first leader
 // epoch of the partitions, and reserves the producer ids and schema ids that the old records use.
-// If a new producer got such an id, its batches could be dropped as duplicates.
+// If a new producer got an old producer's id, its batches could be dropped as duplicates.
 func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions []*metadata.Partition, schemas []metadata.SchemaID) {
 	if b.restored == nil {
 		b.restored = map[metadata.UUID]string{}
@@ -57,8 +57,8 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 	}
 	next := max(b.nextProducerID, b.hard.image.NextProducerID())
 	if r.ProducerID > next || len(skipped) > 0 {
-		// A ProducerIdsRecord also carries the highest schema ids. Even if only those have changed,
-		// the record must raise the next producer id.
+		// The highest schema ids are stored in a ProducerIdsRecord. Every ProducerIdsRecord must
+		// raise the next producer id, so add at least one, even if only schema ids have changed.
 		b.nextProducerID = max(r.ProducerID, next+1)
 		b.records = append(b.records, &metadata.ProducerIdsRecord{
 			BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped,
@@ -68,15 +68,15 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 
 // applyRestoreChange validates a change of the topic setting remote.log.restore, which marks a
 // topic that is being restored from tiered storage. The arguments are the topic's settings before
-// and after the change. The restore tool ends the restore by writing a special value.
-// applyRestoreChange then removes the setting from the next map.
+// and after the change.
 //
-// Deleting the setting directly is refused, because a tool that replaces all settings would delete
-// it by accident. A partition that is not restored yet would then start at offset 0. Its new remote
-// segments would hide the old ones, and deleting the topic would delete the old segments too.
+// Only gregor tiered restore may end a restore, because it also restores the offsets of the
+// consumer groups. It writes a special value, and applyRestoreChange then removes the setting from
+// the new settings.
 //
-// Ending the restore without the tool is refused, because the offsets of the consumer groups would
-// not be restored.
+// Deleting the setting directly is refused, because a client that replaces all settings would
+// delete it by accident. A partition that is not restored yet would then start at offset 0. Its new
+// remote segments would hide the old ones, and deleting the topic would delete both.
 func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]

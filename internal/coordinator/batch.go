@@ -18,9 +18,11 @@ type batch struct {
 	pending   []Record
 }
 
-// mark describes the end of an appended batch. The next field is the offset after the batch, and
-// position is the state machine's sequence number for its last record. Once the high watermark
-// reaches that offset, all records up to that sequence number are committed.
+// mark describes the end of an appended batch:
+//   - next: the offset after the batch
+//   - position: the state machine's sequence number of the batch's last record
+//
+// Once the high watermark reaches mark.next, all records up to mark.position are committed.
 type mark struct{ next, position int64 }
 
 // recordOverhead is an upper bound of the bytes that a record needs besides its key, value and

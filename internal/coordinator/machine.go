@@ -140,9 +140,9 @@ func (e *Effects[R]) ReplyNow(to Token, body R) {
 // position. Machines use positions instead of offsets, because a record is applied before the log
 // assigns its offset.
 type Machine[E, R any] interface {
-	// Apply applies one record, which comes from the last decision or from loading the log. Records
-	// arrive in log order. The caller owns the record's memory, so the machine must copy any bytes
-	// that it keeps.
+	// Apply applies one record to the machine's state. Either the machine itself has just produced
+	// the record, or the log is being loaded. Records arrive in log order. The caller owns the
+	// record's memory, so the machine must copy any bytes that it keeps.
 	Apply(position int64, r Record)
 	// Mark applies a marker, which commits or aborts a producer's transaction.
 	Mark(position int64, m Marker)

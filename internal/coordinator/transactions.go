@@ -4,9 +4,9 @@ import "gregor/internal/protocol/record"
 
 // appendTransactional writes out.Records as one batch of a producer's transaction.
 //
-// Ordinary records are applied to the state machine before they are appended. These are applied
-// afterwards, because the log may refuse a fenced producer. Undoing applied records would take a
-// reload of the shard, which fails the requests of all other clients.
+// Ordinary records are applied to the state machine before they are appended. Transactional records
+// are applied after the append, because the log refuses them if the producer is fenced. Undoing
+// applied records would take a reload of the shard, which fails the requests of all other clients.
 func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err error) {
 	now := s.clock.Now()
 	// First write the buffered records, which the state machine has already applied. The log must

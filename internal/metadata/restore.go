@@ -44,9 +44,9 @@ type Restore struct {
 	// Starts contains explicit log start offsets by partition. For all other partitions, the remote
 	// segments determine the log start offset.
 	Starts map[int32]int64
-	// RefusesDone means that setting RestoreKey to "done" does not end this restore; only the value
-	// RestoreFinished does. The flag is encoded as a plus sign before the leader epoch, so that
-	// older releases can still parse the text.
+	// RefusesDone restricts how the restore can be ended. If it is true, the topic setting
+	// RestoreKey must be set to RestoreFinished, and the value "done" is refused. In the setting's
+	// text, the flag is a plus sign before the leader epoch, which older releases can still parse.
 	RefusesDone bool
 }
 

@@ -41,8 +41,9 @@ func (v *visit) logDirs(ctx context.Context, s *sample) error {
 		}
 		s.Dirs = append(s.Dirs, dir)
 	}
-	// Unlike Metadata, DescribeLogDirs includes topics that the user may not describe, so it
-	// reveals hidden topics.
+	// DescribeLogDirs lists all topics, whereas Metadata lists only those that the user may
+	// describe. If a topic appears only here, ACLs may be hiding it, so mark the topic checks as
+	// incomplete.
 	if unlisted && (v.broker.settings == nil || v.broker.settings["authorizer.class.name"] != "") {
 		v.recordGap("", errors.New("some topics are new, or hidden from this user. Allow it Describe on all topics"), checksOfTopics()...)
 	}

@@ -5,7 +5,7 @@
 // configuration changes: the keys of OAuth providers, and the Kerberos replay cache. The caller
 // passes each new Listener to [Shared.Attach].
 //
-// Invalid settings never open a listener: they yield a Listener without mechanisms. A failed login
+// Invalid settings yield a Listener without mechanisms, so that nobody can log in. A failed login
 // does not reveal whether the user exists, because an unknown SCRAM user gets a decoy credential
-// that imitates a real user, its model.
+// that imitates the credential of a real user. That real user is called the model.
 package login

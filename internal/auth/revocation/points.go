@@ -98,8 +98,9 @@ func (c *Checker) download(ctx context.Context, q *question, address string, bef
 	if len(rolledBack(before.lists, d.lists, now)) > 0 {
 		return nil, errors.New("it has an older list than before")
 	}
-	// Keep each valid CRL that the response does not supersede. Otherwise an attacker could evict
-	// it by serving a delta CRL or a CRL with another scope, and then replay an old version.
+	// Keep each unexpired CRL unless the download has a replacement for it. The stored CRL is what
+	// lets us detect a replay of an older version. An attacker must not be able to evict it by
+	// serving a delta CRL, or a CRL with another scope.
 	for _, old := range before.lists {
 		if old.checkTime(now) == nil && !slices.ContainsFunc(d.lists, old.sameKind) {
 			d.lists = append(d.lists, old)

@@ -86,9 +86,10 @@ func (s *store) trusted(usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
-// checkNoTrustStore is called if no trust store is configured. Like Kafka, it returns an error if
-// the settings suggest that one was intended: an empty variable in a template must not result in
-// trusting all of the system's CAs. A server that requests no client certificates is exempt.
+// checkNoTrustStore is called if no trust store is configured, which means trusting all of the
+// system's CAs. Like Kafka, it returns an error if this looks like a mistake, for example because
+// ssl.truststore.location is set but empty. A server that requests no client certificates is
+// exempt.
 func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
 	auth := strings.ToLower(s.text("ssl.client.auth"))
 	if usage == x509.ExtKeyUsageClientAuth && (auth == "" || auth == "none") {

@@ -32,8 +32,8 @@ func size(re *syntax.Regexp, writtenOut bool) int {
 // xx(x(x)?)?, and x{2,} to xx+.
 func copies(re *syntax.Regexp) int { return max(re.Min, re.Max, 1) }
 
-// optionalCopies returns how many copies in an expanded repetition carry an operator such as ? or
-// +.
+// optionalCopies returns how many operators such as ? or + remain when a repetition is written out.
+// For example, x{2,4} is like xxx?x?, which has two.
 func optionalCopies(re *syntax.Regexp) int {
 	if re.Max < 0 {
 		return 1
@@ -41,8 +41,8 @@ func optionalCopies(re *syntax.Regexp) int {
 	return re.Max - re.Min
 }
 
-// width is an upper bound for the number of positions in a subexpression that the matcher can
-// occupy at the same time. The bound depends on what precedes the subexpression.
+// width is an upper bound of the match attempts that the regexp matcher tracks at the same time
+// within one subexpression. The bound depends on what precedes the subexpression.
 type width struct {
 	// once is the maximum number of simultaneous match attempts in the subexpression if it can
 	// start at only one position of the text, as after a prefix of fixed length.
@@ -93,9 +93,10 @@ func overlaps(literal *syntax.Regexp) int {
 	return n
 }
 
-// measureSequence bounds the number of simultaneous match attempts in a concatenation. While the
-// leading parts have a fixed length, the matcher is in only one of them at a time. So they
-// contribute their maximum, not their sum.
+// measureSequence returns an upper bound of the simultaneous match attempts in a concatenation of
+// regular expressions. Normally the attempts of the parts add up. Fixed-length parts at the start
+// are an exception. The matcher is in only one of them at a time, so only the part with the most
+// attempts counts.
 func measureSequence(parts []*syntax.Regexp) width {
 	var w width
 	fixed := true // fixed is true while all parts so far have a fixed length.

@@ -71,8 +71,8 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 		return kind == kmsg.ACLResourceTypeTopic && name == ident.RemoteLogTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
 		return kind == kmsg.ACLResourceTypeTopic && (name == ident.RemoteLogTopic || name == schemasTopic)
-	// CreateTopics is also authorized on the controller, which lacks the brokers' setting
-	// schema.registry.topic. So the metadata decides whether the requested topic stores schemas.
+	// Brokers may create the schemas topic. Look its name up in the metadata, because this check
+	// also runs on the controller, which does not have the brokers' setting schema.registry.topic.
 	case kmsg.CreateTopics:
 		return kind == kmsg.ACLResourceTypeTopic && schemausage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:

@@ -9,14 +9,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The offsets of a deleted topic must be deleted, because a later topic with the same name is a
-// different topic. With many groups the cleanup takes several steps, and the name may be reused
-// meanwhile. So the coordinator remembers how far its log had advanced when it learned of the
-// deletion. Offsets that were committed up to that point belong to the old topic: they are hidden
-// from clients, and get a tombstone. Later offsets stay.
+// The committed offsets of a deleted topic must be removed, so that a later topic of the same name
+// does not inherit them. With many groups the cleanup takes several steps, and a new topic may get
+// the name before it ends. So the coordinator remembers how far its log had advanced when it
+// learned of the deletion. Offsets that were committed up to that point belong to the old topic:
+// they are hidden from clients, and get a tombstone. Later offsets stay.
 //
 // The cleanup misses an offset if the coordinator was loading, lost its leadership halfway, or
-// received the commit after the deletion. isOutdated recognizes such an offset by its topic id.
+// received the commit after the deletion. isOutdated recognizes a missed offset by its topic id.
 
 // topicDeletion describes a deleted topic whose offsets are still being deleted.
 type topicDeletion struct {
@@ -30,8 +30,9 @@ func (m *Machine) topicsDeleted(topics []string, trashed map[string]metadata.UUI
 	running := len(m.deletedTopics) > 0
 	for _, topic := range topics {
 		d, isRepeated := m.deletedTopics[topic]
-		// If the name is deleted a second time during the cleanup, keep the first topic's id,
-		// because the remaining offsets belong to that topic.
+		// The topic may have been recreated and deleted again while the offsets of its first
+		// deletion are still being cleaned up. Keep the first topic's id then, because the
+		// remaining offsets are the first topic's.
 		if !isRepeated {
 			d.trashed = trashed[topic]
 		}
@@ -99,8 +100,9 @@ func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 	id := m.deletedTopics[p.topic].trashed
 	if latest != nil && latest.topicID == metadata.ZeroUUID && !id.IsZero() {
 		m.copyOffset(p, *latest, parkedName(id), id)
-		// If the topic has already been restored from the trash, the offset must be moved back to
-		// the topic's name. Schedule a check for that.
+		// The offset is now stored under the name that the deleted topic has in the trash. If the
+		// topic has already been restored, the offset belongs under the original name, so schedule
+		// a check that moves it back.
 		m.noteMisplaced(p.group)
 	}
 	m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
@@ -118,14 +120,12 @@ func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
 // an earlier topic of the same name. A consumer that used the offset would skip the first records
 // of the new topic.
 //
-// A topic id that this coordinator does not know is taken to mean a deleted topic. If gregor wrote
-// the offset, the topic cannot simply be too new:
-//   - The coordinator that accepted the commit already had the topic in its metadata.
-//   - So the topic is older than any later metadata change that made this broker the coordinator.
-//   - m.cluster receives that change before this broker takes over, and so knows the topic.
+// If the offset has an unknown topic id, isOutdated assumes that the topic was deleted, and not
+// that this broker has yet to learn of it. The coordinator that accepted the commit knew the topic,
+// and a later coordinator has metadata that is at least as new.
 //
-// The argument fails if Apache Kafka wrote the offset, or if the metadata was restored from a
-// backup. So the offset is only hidden and not deleted. It stays until it is overwritten or
+// The assumption can be wrong if Apache Kafka wrote the offset, or if the metadata was restored
+// from a backup. So the offset is only hidden and not deleted. It stays until it is overwritten or
 // expires.
 func (m *Machine) isOutdated(topic string, o *offset) bool {
 	if m.isOfDeletedTopic(topic, o) {
@@ -139,9 +139,9 @@ func (m *Machine) isOutdated(topic string, o *offset) bool {
 }
 
 // namesDeletedTopic reports whether a TxnOffsetCommit includes a topic whose committed offsets the
-// coordinator is still deleting or moving. If so, the client must retry later. The coordinator is
-// about to write a tombstone for each old offset, and that tombstone would remove the new offset
-// from the open transaction as well.
+// coordinator is still cleaning up, after the topic was deleted or restored from the trash. If so,
+// the client must retry later. The cleanup writes a tombstone for each old offset, and the
+// tombstone would also erase a new offset in an open transaction.
 func (m *Machine) namesDeletedTopic(req *kmsg.TxnOffsetCommitRequest) bool {
 	moving := m.movingTopics(req.Group)
 	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool {

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// scatter splits a request about several groups by partition, and combines the replies. In is a
-// group's entry in the request, and Out is its entry in the response.
+// scatter splits a request about several groups into one request per partition of
+// __consumer_offsets, and combines the replies. The type In is a group's entry in the request, and
+// Out is its entry in the response.
 type scatter[In, Out any] struct {
 	// id returns the group id of an entry.
 	id func(In) string

@@ -20,9 +20,9 @@ type Caller struct {
 	// Principal is the authenticated user. Principal and Sees are only needed for subscriptions by
 	// regular expression.
 	Principal string
-	// Sees reports whether the client may describe a topic. A nil Sees allows all topics. Jobs call
-	// it outside the event loop and cache its results, which must depend only on Principal,
-	// ClientHost and the ACLs.
+	// Sees reports whether the client may describe a topic. A nil Sees allows all topics. The
+	// coordinator calls it outside the event loop, and caches the results. They must therefore
+	// depend only on Principal, ClientHost and the ACLs.
 	Sees func(topic string) bool
 }
 

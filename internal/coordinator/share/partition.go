@@ -37,8 +37,9 @@ type partition struct {
 	// compare asks the partition's goroutine to check that the state at the share coordinator was
 	// not reset or deleted.
 	compare bool
-	// servesAfter holds back consumers while the state in memory is compared with the share
-	// coordinator's. They may acquire records again once p.ended has reached this number.
+	// servesAfter is the number of iterations that partition.run must have finished before
+	// consumers may acquire records. It is raised to pause consumers until run has compared the
+	// state in memory with the share coordinator's.
 	servesAfter int64
 	archiving   bool // records are on their way to the dead-letter queue
 	// alarmMs is when the timer next wakes the partition's goroutine, by the monotonic clock.
@@ -93,8 +94,9 @@ func (p *partition) run() error {
 		if err != nil {
 			return err
 		}
-		// beginRound has already marked the changes as saved, so they would never be sent again. If
-		// storing them fails, the partition must therefore be dropped from memory.
+		// If storing the changes at the share coordinator fails, return, which drops the partition
+		// from memory. Another iteration would not send them again, because beginRound has already
+		// marked them as saved.
 		if err := p.store(r); err != nil {
 			return err
 		}

@@ -48,8 +48,9 @@ func (e *initProducer) lastEpoch() int16 {
 }
 
 // mayInit checks the producer id in an InitProducerId request. It accepts a request without an id,
-// or with the current id. It accepts the previous id only if the request's epoch is too high to be
-// incremented.
+// or with the current id. A producer gets a new id when its epochs run out, and may not have
+// received the new id yet. So mayInit accepts the previous id if the request's epoch is too high to
+// be incremented.
 func (t *transaction) mayInit(expected *Producer) bool {
 	return expected == nil || expected.ID == t.producerID || expected.ID == t.previousID && exhausted(expected.Epoch)
 }

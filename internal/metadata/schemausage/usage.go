@@ -1,12 +1,13 @@
 // Package schemausage determines from the metadata whether a cluster depends on a topic for its
 // schemas.
 //
-// The schema registry is enabled in the properties files of some brokers, which other nodes cannot
-// read. So each broker announces in its registration from which topic it serves a registry, and
-// against which topic it can validate records. It does so with supported features whose names end
-// with the topic name. These features are never finalized, and their range includes level 0, so
-// every controller stores them, including Apache Kafka and older releases. A registration outlives
-// its process, so the topic still counts as used while these brokers are down.
+// The schema registry is enabled in a broker's properties file, which other nodes cannot read. So
+// each broker names the schemas topic in its registration, if it serves a registry or can validate
+// records. A registration remains while its broker is down, so the topic still counts as used then.
+//
+// The registration carries this information as supported features whose names end with the topic
+// name. These features are never finalized, and their range includes level 0. Every controller
+// therefore stores them, even one that runs Apache Kafka or an older release.
 package schemausage
 
 import (

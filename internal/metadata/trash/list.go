@@ -83,8 +83,9 @@ func describeRestored(t *metadata.Topic) Topic {
 	return topic
 }
 
-// PutList adds the list of the trash to a response, sorted by name and then with the latest
-// deletion first. Restored topics that still wait for transactions come at the front.
+// PutList adds to a response the deleted topics that can still be restored. They are sorted by
+// name, and then with the latest deletion first. The list begins with topics that are already
+// restored, but still wait to learn the outcome of open transactions.
 func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
 	list := []Topic{}
 	for t := range image.Trash() {

@@ -73,8 +73,9 @@ func (s *Security) Prepare(l config.Listener) error {
 		return nil
 	}
 	if server := s.nodeServer(l); server != nil {
-		// Kafka refuses to start if a node could not connect to itself. We only warn, because the
-		// other nodes may have different stores that are compatible with ours.
+		// Check that this node could open a TLS connection to itself. Kafka refuses to start if
+		// not. We only warn, because the other nodes may have different key stores and trust
+		// stores, which do work with ours.
 		if err := server.CheckOwnClient(); err != nil {
 			s.log.Warn("nodes with these TLS settings cannot connect to each other; correct the key store or the trust store",
 				"listener", l.Name, "error", err.Error())
@@ -132,8 +133,9 @@ func (s *Security) Check(values *config.Values) error {
 			if s.live().Blocked(l) == nil {
 				return err
 			}
-			// The listener already refuses all connections because of an unresolved setting. That
-			// must not prevent changes to other settings.
+			// A security setting of this listener has a ${...} that cannot be resolved. The
+			// listener was already blocked before this config change, so do not refuse the change
+			// for that.
 			continue
 		}
 		if err := checkLogin(values, l); err != nil {

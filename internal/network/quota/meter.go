@@ -81,12 +81,11 @@ func (m *Meter) CountWithRoom(a *Account, c Client, value float64, now time.Time
 	return wait, room
 }
 
-// Ask checks a client's quota before the client uses an amount, whereas Count checks it afterwards.
-// If the amount would exceed the quota, Ask records nothing and returns false, and the client must
-// wait and retry.
+// Ask checks in advance whether a client's quota allows it to use value more units, such as bytes.
+// If not, Ask records nothing and returns false, and the client must wait and retry.
 //
-// An amount that is too large for a whole window could never pass. Ask grants such an amount if the
-// client is below its limit, and throttles the client afterwards.
+// If value alone exceeds the quota of a whole window, no retry could succeed. In that case Ask
+// returns true if the client is below its limit, and the client is throttled afterwards.
 func (m *Meter) Ask(c Client, value float64, now time.Time) (wait time.Duration, ok bool) {
 	wait, _, ok = m.count(new(Account), c, value, now, true)
 	return wait, ok

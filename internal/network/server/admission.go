@@ -86,9 +86,9 @@ func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 		s.mu.Unlock()
 		if full != "" && !logged {
 			logged = true
-			// A health problem is shown only if it persists. s.problems covers the case that this
-			// connection waits for a long time. s.refusals covers the case that many connections
-			// each wait briefly.
+			// Report the limit as a health problem in two ways, so that it shows only if it
+			// persists. s.problems shows it if this one connection waits for a long time.
+			// s.refusals shows it if many connections each wait briefly.
 			s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)

@@ -60,13 +60,13 @@ func stillEnding(errs []error) bool {
 
 // ask sends one AddPartitionsToTxn request to the transaction coordinator.
 //
-// The request can allow the coordinator to hold back its response until the markers of the previous
-// transaction are written. For a coordinator on another broker, this needs a free dedicated
-// connection, called a lane. The shared connection must not be blocked, because it carries those
-// markers and the requests for all other producers.
+// If the producer's previous transaction is still ending, the coordinator can delay its response
+// until the markers are written. The request must allow this delay. A delay would block the shared
+// connection to another broker, which carries the markers and the requests for all other producers.
+// So a remote coordinator may delay only if a spare connection, called a lane, is free.
 //
-// The lanes argument is the number of lanes to try. If it is 0, even a local coordinator must not
-// hold back its response.
+// The lanes argument is the number of lanes to try. If it is 0, even a local coordinator must
+// respond at once.
 func (t *Transactions) ask(v replica.Verification, lanes int) []error {
 	broker, known := t.coordinatorOf(v.TransactionalID)
 	if !known {

@@ -62,8 +62,9 @@ type NodeState struct {
 	NextProducerID int64        `json:"nextProducerId"`
 
 	// Registration is the broker's last registration with the controller. NextIncarnation is the
-	// incarnation id for the next one, and is stored before the request is sent. A broker that is
-	// killed before the response arrives can therefore recognize the registration as its own.
+	// incarnation id for its next registration request, and is stored before the request is sent.
+	// If the broker is killed before the response arrives, it recognizes its own registration by
+	// this id after the restart.
 	Registration    KnownRegistration `json:"registration,omitzero"`
 	NextIncarnation ID                `json:"nextIncarnation,omitzero"`
 	// Unanswered lists the incarnation ids of earlier registration requests that got no response. A

@@ -77,10 +77,10 @@ func (p *policy) useNamed(names []string, known []config.Listener) error {
 			return fmt.Errorf("%s: %w", listenersKey, err)
 		}
 	}
-	// Anybody can forge an unsigned token, so by default the registry accepts one only if it
-	// listens on loopback. Make an exception if the operator has named a SASL listener that is
-	// reachable from the network. Any token that the registry then accepts already works on that
-	// listener.
+	// Anybody can forge an unsigned OAuth token, so by default only a registry on a loopback
+	// address accepts them. Lift this restriction if the operator has told the registry to take its
+	// users from a SASL listener that is open to the network. A forged token that works on the
+	// registry would already work on that listener.
 	if p.sasl != nil && !p.sasl.IsLoopback() {
 		p.unsignedTokens = true
 	}

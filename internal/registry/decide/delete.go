@@ -9,8 +9,9 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// affectedVersions returns the filter for the versions that a deletion applies to. The same filter
-// selects the versions whose references block the deletion.
+// affectedVersions returns the filter for the schema versions that a deletion can remove. Only a
+// permanent deletion includes versions that are already soft-deleted. Likewise, a reference from a
+// soft-deleted version blocks only a permanent deletion.
 func affectedVersions(permanent bool) subjects.Filter {
 	if permanent {
 		return subjects.All

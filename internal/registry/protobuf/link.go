@@ -162,8 +162,9 @@ func (l *linker) resolve(in *scope, t *typeName) bool {
 	return false
 }
 
-// require is like resolve, but records an error if the schema itself uses an unknown type. user is
-// the name of the field or method, for the error.
+// require resolves the type name t. If the type is unknown and f is the main schema, not an
+// imported file, require records an error. The user argument names the field or method that has the
+// type, for the error message.
 func (l *linker) require(f *file, in *scope, t *typeName, user string) {
 	if !l.resolve(in, t) && f.path == "" && l.invalid == nil {
 		l.invalid = fmt.Errorf("%.200s has the unknown type %.200s; define it, or add a reference to the schema that does",

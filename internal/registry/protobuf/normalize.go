@@ -14,10 +14,9 @@ import (
 // registry. The Text method prints them last instead.
 func (p *parsed) Normalized() (string, error) {
 	return p.edited(func(f *file) error {
-		// f is a copy of the syntax tree whose names are not resolved yet. declareFile gives its
-		// definitions their full names, but also adds them to a symbol table. That must be a
-		// throwaway table, because p.symbols is shared. resolveFile can use p.symbols, because it
-		// does not modify the table.
+		// f is a fresh copy of the syntax tree, and declareFile must give its definitions their
+		// full names. As a side effect, declareFile adds them to a symbol table. Pass a throwaway
+		// table, because p.symbols is shared and must not be modified.
 		newLinker(newSymbols(nil)).declareFile(f)
 		l := newLinker(p.symbols)
 		l.resolveFile(f)

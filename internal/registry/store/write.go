@@ -57,10 +57,10 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if w.isEmpty() {
 		return w.basis.state, nil
 	}
-	// Brokers answer reads from a cached state. Wait until the states cached before this write have
+	// Every broker caches the registry's state for a short time. Wait until these caches have
 	// expired. Otherwise the client could delete a schema here, and still find it on another
-	// broker. A new id needs no wait, because a broker reads the current state before it reports an
-	// id as missing.
+	// broker. A write that only adds a schema id need not wait, because a broker refreshes its
+	// cache before it reports an id as missing.
 	if !w.decision.OnlyNewID {
 		time.Sleep(lease)
 	}

@@ -64,9 +64,10 @@ func (m *Machine) Apply(r Record) error {
 	return err
 }
 
-// reserveID retires the id in a skipped schema record, so that the id is not assigned to another
-// schema. It ignores records that do not look like a schema: an application that writes to this
-// topic by mistake may have an "id" field too, which must not use up the ids.
+// reserveID is called for a record of the schemas topic that was skipped as invalid. It reserves
+// the record's schema id, so that the id is not assigned to another schema. It ignores records that
+// do not look like a schema. An application may write to this topic by mistake, and an "id" field
+// in its records must not use up schema ids.
 func (m *Machine) reserveID(r Record) {
 	isSchema := m.key.Kind == kindSchema ||
 		m.key.Kind == "" && bytes.Contains(r.Value, []byte(`"subject"`)) && bytes.Contains(r.Value, []byte(`"schema"`))
@@ -111,7 +112,8 @@ func (m *Machine) apply(r Record) error {
 }
 
 // unsettle is called when a record of the schemas topic was skipped as invalid. e is the record's
-// decoded key. Compaction can give a skipped record an effect in two ways:
+// decoded key. In two cases, the skipped record would change the registry's state after a
+// compaction:
 //   - An earlier, valid record has the same key, and compaction drops the valid one.
 //   - The record was skipped because its schema id was taken. It becomes valid if compaction drops
 //     the earlier records with that id.
@@ -127,9 +129,10 @@ func (m *Machine) unsettle(e entry, why error) {
 	}
 }
 
-// unsettleAbove is called when compaction may drop a subject's earlier DELETE_SUBJECT record. The
-// versions that only this record has soft-deleted would then come back. So unsettleAbove notes that
-// they must be written to the topic again. It considers only versions above the given number.
+// unsettleAbove is called when compaction may drop a subject's DELETE_SUBJECT record from the
+// schemas topic. The versions that the record has soft-deleted would then come back. So
+// unsettleAbove notes that each of them must be written to the topic again, as deleted. It
+// considers only versions above the given number.
 func (m *Machine) unsettleAbove(subject string, number int32) {
 	for v := range m.state.NewestFirst(subject, Deleted) {
 		if v.Number <= number {

@@ -119,9 +119,11 @@ func (l *Log) AppendFollower(records []byte) (AppendInfo, error) {
 }
 
 // AppendFetched is like AppendFollower, but stops before the first batch whose epoch is newer than
-// leaderEpoch. A Fetch response can contain such a batch if its sender lost the leadership while
-// sending from a segment file. The sender then truncates that very file, and appends the new
-// leader's batches to it.
+// leaderEpoch.
+//
+// A newer batch can get into a Fetch response as follows. Broker A streams the response from a
+// segment file, and loses the leadership to B. A then truncates the file and appends B's batches,
+// while the response is still being read from it.
 func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	if err := l.hasRoom(records, Replication); err != nil {
 		return AppendInfo{}, err
@@ -259,9 +261,9 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 	if len(records) > cfg.SegmentBytes {
 		return fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrTooLargeForSegment, len(records), cfg.SegmentBytes)
 	}
-	// checkBatches computes the producers' new state, but does not apply it yet, because the write
-	// may still fail. Otherwise the producer's retry would be acknowledged as a duplicate of
-	// records that do not exist.
+	// checkBatches computes the producers' new state, but does not apply it yet. If it did, and the
+	// write then failed, the producer's retry would be acknowledged as a duplicate of records that
+	// do not exist.
 	if err := l.checkBatches(records, info, t); err != nil {
 		return err
 	}

@@ -14,9 +14,10 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Open does not read old segments, so a restart would forget their damage until a consumer or the
-// scrub reads them. To avoid that, a damaged log keeps a file with the base offsets of its damaged
-// segments, one per line. After a restart these segments are called suspects.
+// Open does not read old segments. After a restart, their damage would stay unknown until a
+// consumer or the background verification (the scrub) reads them. A damaged log therefore keeps a
+// file with the base offsets of its damaged segments, one per line. After a restart these segments
+// are called suspects.
 //
 // The file is only a hint, because the operator may have restored a segment, or Apache Kafka may
 // have compacted it. The next process verifies the suspects again, and acts only on the damage that

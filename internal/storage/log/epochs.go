@@ -155,9 +155,9 @@ func (c *epochs) assign(epoch int32, start int64) {
 
 // found records the leader epoch of a batch that log recovery has read.
 //
-// If leader-epoch-checkpoint lists a newer epoch for that offset, the batch wins. The file can be
-// stale in this way if the newer epoch never got any records, and the replica then fetched batches
-// of an older epoch. Such a fetch corrects the epochs only in memory.
+// If leader-epoch-checkpoint lists a newer epoch for that offset, the file is stale, and the batch
+// wins. For example, the file lists epoch 5, which never got any records, and the replica then
+// fetched batches of epoch 4. A fetch corrects the epochs only in memory.
 func (c *epochs) found(epoch int32, offset int64) {
 	if epoch < 0 {
 		return

@@ -43,8 +43,8 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	l.slog.Info("segments of an older copy set aside; the log has their records",
 		"dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
 	// AtStop.Bases lists the segments that existed at the last clean shutdown. If an older release
-	// wrote the list, it may include the replaced segments. Remove them from the list, so that they
-	// are not reported as missing.
+	// wrote the list, it may include the obsolete segments that are now being moved out of the log.
+	// Remove them from the list, so that they are not reported as missing.
 	l.o.AtStop.Bases = slices.DeleteFunc(slices.Clone(l.o.AtStop.Bases), func(base int64) bool {
 		return slices.ContainsFunc(replaced, func(s *segment) bool { return s.base == base })
 	})
@@ -87,8 +87,9 @@ func (l *Log) countReplaced(s *segment, later []*segment) int {
 	if !intact || beyond < 2 && !s.timeIndexEndsAt(last.LastOffset()) {
 		return 0
 	}
-	// If s ends earlier than the segments that it overlaps, it lacks their last records. Treat it
-	// as their replacement only if gaps in its offsets show that it was compacted.
+	// A compaction seems to have merged the next n segments into s. But if s ends before the last
+	// of them does, s lacks some of their records. In that case require further proof of a
+	// compaction: gaps in the offsets of s.
 	if tail, err := later[n-1].lastHeader(later[n-1].written); !compacted && err == nil && tail.LastOffset() > last.LastOffset() {
 		return 0
 	}

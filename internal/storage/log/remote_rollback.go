@@ -29,14 +29,16 @@ func (l *Log) mayHaveRunWithoutTiering(note logfile.RemoteNote, base int64) bool
 	if epochs[0].Start < base || epochs[0].Start <= note.Start {
 		return false
 	}
-	// Foreign means that the directory shows no sign of use by gregor. On a system without boot
-	// ids it is always true, and proves nothing.
+	// If Foreign is set, the directory shows no sign of use by gregor, so no gregor release has
+	// raised the log start. But ignore Foreign on a system without boot ids, where it is always
+	// set.
 	return !l.o.Foreign || l.fs.BootID() == ""
 }
 
-// undoRaisedStart restores the log start offset and the leader epochs that a release without tiered
-// storage has dropped. The note argument has the values that were saved while the log was still
-// tiered.
+// undoRaisedStart repairs a tiered log after the broker has run a release without tiered storage.
+// That release raises the log start offset to the first local segment, and drops the earlier leader
+// epochs. undoRaisedStart restores both from the note argument, which was saved before the
+// downgrade.
 func (l *Log) undoRaisedStart(note logfile.RemoteNote, base int64) {
 	epochs := l.epochs.entries()
 	l.start.Store(note.Start)

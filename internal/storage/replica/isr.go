@@ -165,11 +165,12 @@ func (pr *proposal) isStillWanted() bool {
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
-	// The result says whether review must be called again. Compute it before ld.settle updates the
-	// high watermark. In the opposite order, the high watermark could get stuck:
-	//  1. ld.settle holds the high watermark back for a follower.
-	//  2. The follower is fenced.
-	//  3. The result ignores fenced followers, so review is not called again.
+	// The result, missing, tells the caller to run review again. Compute it before ld.settle
+	// updates the high watermark. In the opposite order, this could happen:
+	//  1. ld.settle holds the high watermark back, to wait for a follower.
+	//  2. The follower's broker is fenced.
+	//  3. The result is false, because fenced brokers do not count.
+	//  4. review does not run again, so the high watermark stays stuck.
 	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress())
 	ld.settle(now, &todo)
 	if shrink {

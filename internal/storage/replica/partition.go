@@ -81,8 +81,8 @@ type role struct {
 	offline     bool // offline is set if the replica has no usable log.
 	ahead       bool // ahead is set if the log has a newer leader epoch than the metadata.
 
-	// continues is set only during the short transition between two epochs that this broker both
-	// leads. It is the leader state of the earlier epoch.
+	// continues is set only briefly, while the leader epoch rises and this broker stays the leader.
+	// It is the leader's state from the old epoch.
 	continues *leader
 	// otherLeaders increases each time the replica takes on a role in which another broker leads.
 	otherLeaders int
@@ -117,8 +117,8 @@ func (p *Partition) Leader() (id, epoch int32) {
 // Leadership describes whether this broker leads a partition.
 type Leadership struct {
 	// Leads is true if this broker is the leader. Two cases are special:
-	//   - While the broker passes from one of its own epochs to the next, Leads stays true, and
-	//     Epoch is the earlier epoch.
+	//   - If the leader epoch rises and this broker stays the leader, Leads is true throughout.
+	//     Epoch keeps its old value until the switch is complete.
 	//   - While a new leader waits for its log to be compared with the remote tier, Leads is false.
 	Leads bool
 	Epoch int32

@@ -1,15 +1,18 @@
-// Package backup saves in the store what a restore needs besides the segments: topics and their
-// settings, the start and end offsets of logs, the offsets and settings of groups, and the schema
-// registry's topic.
+// Package backup saves in the remote store what a restore needs besides the segments: topics and
+// their settings, the start and end offsets of logs, the offsets and settings of groups, and the
+// schema registry's topic.
 //
 // Each broker saves only local state: its metadata, the logs that it leads, and the groups that it
 // coordinates. So the backup needs no permissions and no connections to other brokers, and a
 // lagging or isolated broker cannot overwrite the backup of another broker. A reader merges one
 // [File] from each broker.
 //
-// A generation is an immutable version of a broker's file, which allows a restore to an earlier
-// time. A [Loss] records that a new leader lacks data that the backup had, and protects the
-// generations from before that moment. A shard is one partition of __consumer_offsets.
+// The package uses these terms:
+//   - A generation is an immutable version of a broker's file. It allows a restore to an earlier
+//     time.
+//   - A [Loss] records that a new leader lacks data that the backup had. It keeps older generations
+//     from being deleted.
+//   - A shard is one partition of __consumer_offsets.
 //
 // Below <prefix>gregor/, each broker writes these objects:
 //

@@ -43,8 +43,9 @@ type Saved struct {
 	At     time.Time
 	Logs   map[int32]Log // keyed by partition
 	Groups []Group       // sorted by id, with only the offsets in this topic
-	// FormerLogs is set if the backed-up cluster had itself restored this topic from an earlier
-	// cluster. It holds the Logs field from the earlier cluster's backup.
+	// FormerLogs is set if the topic has been restored before. Suppose that cluster B restored the
+	// topic from cluster A's backup, and then wrote this backup. Logs then describes the partitions
+	// in B, and FormerLogs those in A.
 	FormerLogs map[int32]Log
 	// Schemas is the backup of the schema registry's topic, from the same cluster as this topic. If
 	// that cluster had no schemas, it comes from the most recent earlier cluster that had some. It
@@ -97,8 +98,8 @@ func (b *Backup) add(c *Cluster) {
 	for _, f := range c.Files {
 		b.NextProducerID = max(b.NextProducerID, f.NextProducerID)
 		for _, t := range f.Topics {
-			// Mark every topic as deleted for now. The next loop replaces the topics that are still
-			// in the newest metadata.
+			// Mark every topic as deleted for now. If a topic still exists in the newest metadata,
+			// the next loop overwrites its entry.
 			if t.Tiered && topics[t.ID] == nil {
 				t.Deleted = cmp.Or(t.Deleted, current.At)
 				topics[t.ID] = &Saved{Topic: t, At: f.At, Logs: map[int32]Log{}}

@@ -81,12 +81,13 @@ func (f *Feed) noteFailure(s *shard, err error) {
 // changes is the set of partitions whose remote segment metadata has changed.
 type changes map[tiered.Partition]struct{}
 
-// apply applies a batch whose checksum has been verified.
+// apply applies a batch of __remote_log_metadata whose checksum has been verified.
 //
-// It skips unusable records, whereas Apache Kafka stops reading. Stopping would end all copying and
-// all remote reads permanently, because the record stays in the topic. Skipping loses no data: an
-// unknown or unfinished segment never allows local data to be deleted, and a segment whose deletion
-// was missed is deleted again.
+// It skips unusable records, whereas Apache Kafka stops reading. Stopping would end all uploads and
+// remote reads permanently, because the record stays in the topic. Skipping loses no data:
+//   - If the record was about an upload, the segment does not count as uploaded, and the local data
+//     stays.
+//   - If the record was about a deletion, the segment is deleted again.
 func (f *Feed) apply(s *shard, b record.Batch, changed changes) {
 	records, skipped, firstErr := f.decode(s, b)
 	f.mu.Lock()

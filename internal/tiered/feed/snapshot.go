@@ -47,9 +47,9 @@ const (
 	saveAfterRecords = 1000
 )
 
-// worthSaving reports whether a snapshot is due. The cost of a snapshot grows with the number of
-// remote segments. So at least one new record per ten segments is required, which keeps the cost
-// per record constant. The caller holds mu.
+// worthSaving reports whether enough new records have been read from __remote_log_metadata to write
+// another snapshot. The cost of a snapshot grows with the number of remote segments. Waiting for at
+// least one record per ten segments keeps the cost per record constant. The caller holds mu.
 func (f *Feed) worthSaving() bool {
 	return f.unsaved >= saveAfterRecords && f.unsaved >= f.segments()/10 && !f.catchingUp()
 }

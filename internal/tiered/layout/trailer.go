@@ -27,12 +27,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 
-// trailer contains the checksums that the plugin's format lacks. That format protects neither the
-// manifest nor the indexes, and a batch's own checksum does not cover its offset, leader epoch or
-// partition.
+// trailer contains the checksums of a remote segment. gregor stores segments in the format of
+// Aiven's tiered storage plugin, which has no checksums for the manifest or the indexes. A batch's
+// own checksum does not cover its offset, leader epoch or partition.
 //
 // The trailer follows the last index. The plugin never sees it, because the plugin reads only the
-// ranges in the manifest. After trailerMagic come these big-endian values:
+// byte ranges that the manifest lists. After trailerMagic come these big-endian values:
 //   - the CRC-32C of the manifest's segment description, of each index, and of each block of
 //     records;
 //   - optionally two lists, each preceded by its length: 64-bit producer ids and 32-bit leader

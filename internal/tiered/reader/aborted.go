@@ -11,10 +11,10 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// laterAborts is the cached state of a search for abort markers. A transaction that is open at the
-// end of a remote segment has its marker in a later segment. Each read of the first segment resumes
-// the search where the previous read stopped. So each later segment is visited once, and they need
-// not all fit into the cache.
+// laterAborts caches the progress of a search for abort markers. If a transaction is still open at
+// the end of remote segment S, its marker is in a later segment. Each read of S resumes the search
+// where the previous read of S stopped. So each later segment is searched only once, even if it
+// does not stay in the cache.
 type laterAborts struct {
 	txns   []logfile.AbortedTxn // aborted transactions that begin below from; never modified in place
 	from   int64                // end offset of the segment
@@ -74,8 +74,9 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 	return txns, nil, nil
 }
 
-// searchLater searches later remote segments for abort markers. It stops when all transactions that
-// begin below end have ended, or at the local log start.
+// searchLater looks for abort markers in the remote segments that follow the segment being read.
+// The end argument is an offset. The search stops once all transactions that begin below that
+// offset have ended, or when it reaches the start of the local log.
 func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pending, error) {
 	// Read the local log start offset before the list of remote segments. A segment is listed as
 	// remote before it is deleted locally, so the list then covers all offsets below localStart.

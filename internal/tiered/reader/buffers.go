@@ -11,8 +11,8 @@ const (
 	maxPooledBytes = 16 << 20
 )
 
-// bufferPool reuses buffers, so that fast reads make no garbage. It has four sizes for each power
-// of two.
+// bufferPool reuses buffers, so that fast reads make no garbage. Buffers are pooled by size, with
+// four size classes from one power of two to the next.
 type bufferPool struct {
 	bySize [4 * 25]sync.Pool
 }

@@ -33,9 +33,9 @@ func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *ba
 	}
 	var kept []string
 	for _, key := range slices.Sorted(maps.Keys(inherited)) {
-		// If the backed-up cluster had a different default than this cluster, set its value
-		// explicitly on the topic. If the validation failed, set all of its values: this cluster's
-		// defaults are then unknown, and may have caused the failure.
+		// If the backed-up cluster had a different default than this cluster, set the old default
+		// explicitly on the topic. If the trial creation of the topic has failed, set every old
+		// default. This cluster's defaults are then unknown, and might have caused the failure.
 		if now, isKnown := effective[key]; isKnown && now != inherited[key] || err != nil && inherited[key] != "" {
 			t.Settings[key] = inherited[key]
 			kept = append(kept, key+"="+inherited[key])

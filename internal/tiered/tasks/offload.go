@@ -90,10 +90,11 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	if err != nil || len(openNotices(f.view)) > 0 || !slices.EqualFunc(copies, copiesBelow(f, end), isSameSegment) {
 		return err == nil, nil
 	}
-	// The remote store has just been checked, but the result can become outdated. So DeleteSeen
-	// keeps the local segment in two cases:
-	//   - The segment's records were replaced after the check, which LastEpoch detects.
-	//   - A slow disk has delayed the deletion beyond Until.
+	// The remote store had the segment's records a moment ago. Tell DeleteSeen when that check no
+	// longer counts, so that it keeps the local segment:
+	//   - if the last record's epoch is no longer LastEpoch, because the local records were
+	//     replaced;
+	//   - if a slow disk delays the deletion beyond Until.
 	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(ProbeValidity)}
 	n, err := l.DeleteSeen(seen)
 	if n == 0 && err == nil && time.Now().After(seen.Until) {
@@ -103,16 +104,16 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 }
 
 // viewOfOwner returns the partition's current remote segments, with all pending deletions applied.
-// It fails unless this cluster owns its key prefix in the remote store, because another owner's
-// deletions would not appear in this cluster's metadata.
+// It fails unless this cluster owns its key prefix in the remote store. If another cluster owned
+// the prefix, it could delete segments without this cluster knowing.
 //
-// A replica calls it before deleting a local segment that has exceeded local retention. The danger
-// is that the operator is disabling tiering, which deletes the remote segments. That deletion is
-// first announced in __remote_log_metadata (see notice.go):
-//   - An announcement made before this call is in the result, even on a follower that has missed
-//     the config change.
-//   - An announcement made after this call does not matter. The segment had exceeded local
-//     retention by then, so the operator could not expect to keep it.
+// A replica calls viewOfOwner before it deletes a local segment, in case the operator is just
+// disabling tiering and thereby deleting the remote segments. Disabling is first announced in
+// __remote_log_metadata (see notice.go):
+//   - If it was announced before this call, the result reflects it, even on a follower that has
+//     missed the config change.
+//   - If it is announced later, the local segment may still be deleted. The segment had already
+//     exceeded local retention, so the operator could not expect to keep it.
 func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, error) {
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return catalog.View{}, err
@@ -124,8 +125,10 @@ func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, er
 }
 
 // probeBelow checks that the remote store can serve the local records below the end offset. If
-// remote segments overlap, all must be intact, because a reader may choose any of them. The oldest
-// segment is checked last, because a lifecycle rule of the bucket would remove it first.
+// remote segments overlap, all must be intact, because a reader may choose any of them.
+//
+// A lifecycle rule of the bucket could remove segments during the check, and would start with the
+// oldest. The oldest segment is therefore checked last.
 func (t *Tasks) probeBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) error {
 	for _, s := range slices.Backward(copiesBelow(f, end)) {
 		err := t.probe(ctx, s)

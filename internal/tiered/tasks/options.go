@@ -34,9 +34,9 @@ type Replica interface {
 type Role struct {
 	Leads bool
 	Epoch int32 // the leader epoch
-	// Restoring is true while the topic is being restored, or the log is being compared with the
-	// store. Until that ends, the local log cannot be used to decide which remote segments belong
-	// to the partition.
+	// Restoring is true while the topic is being restored, or while the local log is being compared
+	// with the remote store. While it is true, the local log must not be used to decide which
+	// remote segments belong to the partition.
 	Restoring bool
 }
 
@@ -95,10 +95,10 @@ type Options struct {
 	// partition. If so, this broker keeps its local segments for a grace period (see grace.go). The
 	// field may be nil.
 	LateDeletions func(tiered.Partition) LateDeletions
-	// CommitPending waits until the catalog of remote segments reflects all records in
-	// __remote_log_metadata about the partition. Unlike Catalog.Sync, it includes records that are
-	// not committed yet, by appending one more record and waiting for that. It is required if
-	// LateDeletions is set.
+	// CommitPending waits until the catalog of remote segments reflects all records about the
+	// partition in __remote_log_metadata, even records that are not committed yet. To do so, it
+	// appends one more record, and waits until that record is committed. CommitPending is required
+	// if LateDeletions is set.
 	CommitPending func(context.Context, tiered.Partition) error
 	// AwaitMetadata waits until this broker's replicas reflect all changes of leaders and settings
 	// that were committed before the call. It fails if the broker is cut off from the controllers.

@@ -169,9 +169,9 @@ const sectorBytes = 512
 // hasUnwrittenSector reports whether a disk sector in the byte range [from, to) was never written,
 // and so still contains the zeros with which the file was preallocated.
 //
-// If the range begins inside a sector, only the rest of that sector is checked, because the earlier
-// bytes may belong to older transactions. A rest of four bytes or fewer is ignored, because every
-// valid entry starts with four zeros.
+// If the range begins inside a sector, the sector's earlier bytes are skipped, because they may
+// belong to older transactions. If at most four bytes of the sector remain, zeros there prove
+// nothing, because every valid entry starts with four zeros.
 func (e *entryReader) hasUnwrittenSector(from, to int64) (bool, error) {
 	for from < to {
 		end := min((from/sectorBytes+1)*sectorBytes, e.size)

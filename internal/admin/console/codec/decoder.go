@@ -147,8 +147,9 @@ func plain(choice string, data []byte) Part {
 // guess decodes a key or value of unknown format. It tries a registry schema, then text, and then a
 // number or UUID if the length fits.
 //
-// Most 64-bit integers start with a zero byte, and so look as if they had a schema id. So if the
-// data decodes as a number or UUID, an unknown schema id is not reported as an error.
+// Data with a schema starts with a zero byte and the schema id. But most 64-bit integers start with
+// a zero byte too. An unknown schema id is therefore no error if the data decodes as a number or
+// UUID.
 func (d *Decoder) guess(in serde.Part) Part {
 	var failed error
 	name, _, framed := framing.Cut(in.Data)

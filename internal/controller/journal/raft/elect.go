@@ -183,13 +183,12 @@ func (e *eventLoop) noteRemoved(by int32) {
 	}
 }
 
-// leadAgain starts an election so that this node regains the leadership that it has just lost. A
-// voter that may have lost its log raises the epoch when it rejoins, and that has forced this node
-// to step down (see joining).
+// leadAgain starts an election so that this node regains the leadership that it has just lost. The
+// node had to step down because another voter raised the epoch. A voter raises the epoch when it
+// rejoins after it might have lost its log (see joining).
 //
-// The other voters still take this node for the leader, so they would ignore an ordinary vote
-// request. The node therefore campaigns as if the leadership were being transferred to it. Voters
-// answer that kind of request at once.
+// The remaining voters still take this node for the leader, so they would ignore an ordinary vote
+// request. The node therefore campaigns as in a leadership transfer, for which voters vote at once.
 func (e *eventLoop) leadAgain() {
 	e.o.Logger.Info("a voter joins: starting an election", "epoch", e.node.BasicStatus().GetTerm())
 	_ = e.node.Step(&pb.Message{Type: new(pb.MsgTimeoutNow), From: new(raftID(e.o.NodeID)), To: new(raftID(e.o.NodeID))})
@@ -217,10 +216,10 @@ func (e *eventLoop) tick() error {
 		//   - After three timeouts, check whether this node was removed and must become an
 		//     observer. If it were being added, the leader would not be silent.
 		//
-		// The node must not become an observer sooner. A leader may have stepped down while adding
-		// it, and need its vote to be elected again. An observer drops the first vote request, and
-		// only switches to voter mode. It must stay in that mode until the second request arrives,
-		// up to two timeouts later.
+		// A shorter wait could block an election. Suppose that a candidate needs the vote of this
+		// node, which is still an observer. The first vote request only switches this node to voter
+		// mode, and gets no answer. This node must still be in voter mode when the candidate asks
+		// again, up to two timeouts later.
 		e.silentTicks++
 		if e.silentTicks > 3*electionTicks {
 			e.checkRemoval()

@@ -54,12 +54,13 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	}
 }
 
-// addReplaced adds to k the broker config keys that an AlterConfigs request affects. These are the
-// keys that it sets, and the existing keys in the known argument, which it replaces implicitly.
+// addReplaced adds to k the broker config keys that an AlterConfigs request sets or deletes.
+// AlterConfigs deletes every existing key that it does not mention. The known argument lists the
+// existing keys.
 //
-// A key that a tool has just written to ZooKeeper, and that is not applied yet, does not count as
-// replaced. The client cannot have meant to delete it: kafka-configs up to 3.9 builds its request
-// from the settings that the broker has described.
+// A tool may just have written a key to ZooKeeper that the broker has not applied yet. That key
+// does not count as deleted. The client never saw it, because kafka-configs up to 3.9 builds its
+// request from the broker's DescribeConfigs response.
 func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, known entityKeys) {
 	for i, r := range req.Resources {
 		refused := resp != nil && resp.Resources[i].ErrorCode != 0 // the controller keeps the order of the resources

@@ -17,9 +17,9 @@ type Standby struct {
 	ID          int32         `json:"id"`
 	Incarnation metadata.UUID `json:"incarnation"`
 
-	// Released is 0 until Apache Kafka's broker has unlocked its log directories. It is then set to
-	// the zxid at which the migration fenced Apache Kafka's controller (MigrationState.Step).
-	// Unlike a flag, the zxid shows to which migration attempt the value belongs.
+	// Released is non-zero once Apache Kafka's broker has unlocked its log directories. The value
+	// identifies the migration attempt in which that happened. It is the zxid at which the attempt
+	// fenced Apache Kafka's controller (MigrationState.Step).
 	Released int64 `json:"released"`
 	// Clean is true if Apache Kafka's broker has flushed and closed all its logs.
 	Clean bool `json:"clean"`
@@ -89,7 +89,8 @@ func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err er
 }
 
 // HasStarted reports whether b, a gregor process that takes over from an Apache Kafka broker, has
-// finished starting as a broker. Its standby znode exists until the start has succeeded or failed.
+// finished starting as a broker. While b is waiting or still starting, it keeps a znode at
+// b.path().
 func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		if stat, err := s.exists(ctx, b.path()); err != nil || stat != nil {
@@ -100,9 +101,9 @@ func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, er
 			return err
 		}
 		broker, err := s.exists(ctx, brokerPath(b.ID))
-		// The registration may still be from the Apache Kafka broker that had this id. A gregor
-		// broker first creates its process znode, and then registers. So the registration is
-		// gregor's only if it is newer than the process znode.
+		// The broker's registration znode may still be from the Apache Kafka broker that had this
+		// id. A gregor broker creates the znode at processPath before it registers. So the
+		// registration is gregor's only if it is the newer of the two znodes.
 		started = broker != nil && broker.Czxid > process.Czxid
 		return err
 	})

@@ -12,9 +12,9 @@ import (
 )
 
 // markOrdersOpen records in ZooKeeper that /admin was writable by everyone, so that the admin
-// requests there are not trusted. The mark is a newly created, empty znode at protectingPath. The
-// old znode is deleted in the same multi operation, so a crash cannot leave the path without a
-// znode.
+// requests there are not trusted. It does so by replacing the znode at protectingPath with a new,
+// empty one. The deletion and the creation are one multi operation, so a crash cannot leave the
+// path without a znode.
 func (c *aclChange) markOrdersOpen(st protection) error {
 	if !st.ordersOpen {
 		return nil
@@ -25,8 +25,9 @@ func (c *aclChange) markOrdersOpen(st protection) error {
 	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, anyVersion), c.s.create(protectingPath, nil, 0)})
 }
 
-// closeOrders restricts the ACL of /admin if everybody may write there, and removes the requests
-// that unauthorized clients may have written.
+// closeOrders secures /admin in ZooKeeper, where tools write admin requests such as topic
+// deletions. If everybody may write there, closeOrders restricts the ACL. It then removes the
+// requests that unauthorized clients might have written.
 func (c *aclChange) closeOrders(st protection) (err error) {
 	if !st.ordersOpen && len(st.leftOrders) == 0 {
 		return nil
@@ -54,18 +55,17 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	}
 	data := strings.Join(slices.Insert(left, 0, ordersRemoved), "\n")
 	if len(data) > maxZnodeBytes {
-		// The data lists the untrusted admin requests that could not be deleted, and is too large
-		// for a znode. Until the list is short enough to be stored, the controller executes no
-		// request below /admin.
+		// So many untrusted admin requests could not be deleted that their list does not fit into a
+		// znode. Store nothing. This is safe, because the controller executes no request below
+		// /admin until the list is stored.
 		return nil
 	}
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
 }
 
-// resumeClosing finishes restricting the ACL of /admin if an earlier call of closeOrders was
-// interrupted. It never begins that work. So if an operator has relaxed the ACL after closeOrders
-// was complete, the ACL stays relaxed. The result describes how the znodes were protected before
-// the call.
+// resumeClosing finishes restricting the ACL of /admin if an earlier attempt was interrupted. It
+// never starts a new attempt, so an ACL that an operator has relaxed later stays relaxed. The
+// result describes how the znodes were protected before the call.
 func (c *aclChange) resumeClosing() (protection, error) {
 	st, err := c.s.readProtection(c.ctx)
 	if err != nil {

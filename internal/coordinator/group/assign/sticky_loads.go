@@ -207,12 +207,14 @@ type loadSearch struct {
 	visits  int // the cost of the search, for tests
 }
 
-// visit searches one subtree of parent's heap for a better thread for the task. The root of that
-// subtree is parent.children[position]. The shared argument counts the rack tags that all threads
-// below parent have in common with the threads that already have the task.
+// visit continues the search for the best Kafka Streams thread for a task. parent.children is a
+// heap, ordered by load. visit searches the child at position, and the children below it in the
+// heap.
 //
-// At best, a thread in the subtree shares no further tag, and has the subtree's lowest load. If
-// even such a thread would not beat the best candidate so far, visit skips the subtree.
+// A thread is better if it shares fewer rack tags with the threads that already have the task. The
+// lower load breaks ties. The shared argument is the number of tags that every thread below parent
+// is known to share. visit skips this part of the heap if its least loaded thread could not win
+// even with just that number.
 func (s *loadSearch) visit(parent *loadNode, position, height, shared int) {
 	if position >= len(parent.children) {
 		return

@@ -67,8 +67,8 @@ func (b *builder) stopCleanups() {
 func (b *builder) stopRetention(t *topic) bool {
 	_, hasPolicy := t.config[policyKey]
 	// If the topic inherited cleanup.policy from the brokers, its former policy may be unknown now.
-	// It may have been "compact", under which retention.ms and retention.bytes have no effect. They
-	// must not suddenly delete records after the recovery.
+	// It might have been "compact", which ignores retention.ms and retention.bytes. Turn both
+	// limits off in that case, so that they do not start deleting records after the recovery.
 	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {

@@ -37,18 +37,19 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []ident.TopicPartition, c checkp
 }
 
 // restoreLostID rewrites a log's partition.metadata after a power failure has lost it. The topic id
-// comes from .gregor_new_ids, which backs up the ids of new logs. If that file has no entry for the
-// log, the log belongs to the topic of its name.
+// comes from .gregor_new_ids, which backs up the ids of new logs. If the backup has no entry for
+// the log, restoreLostID does nothing, and the log is matched to a topic by name.
 //
-// An entry also records when partition.metadata was written. If the time on disk matches, the entry
-// describes this log. If it differs, there are two explanations:
-//   - The log was copied, and the recorded id is right.
-//   - The topic was recreated during a rollback to an older release, which writes no entries. Then
-//     the recorded id is wrong.
+// An entry could be left over from an earlier topic of the same name. To detect this, the entry
+// includes the time at which partition.metadata was written. If the time on disk differs, one of
+// two things has happened:
+//   - The log was copied. The entry's id is still right.
+//   - The topic was recreated while the broker ran an older release, which writes no entries. The
+//     entry's id is wrong.
 //
-// If the cluster metadata still has the recorded id, the topic was not recreated, and the id is
-// restored. Otherwise a guess could give one topic the records of another. So restoreLostID returns
-// errIDInDoubt and changes nothing.
+// So if the times differ, the id is restored only if the cluster metadata has the same id for the
+// topic. Otherwise restoreLostID returns errIDInDoubt and changes nothing, because a guess could
+// give one topic the records of another.
 func (d *Dirs) restoreLostID(b brokenLog) error {
 	noted, found := b.dir.lastNewIDs[filepath.Base(b.path)]
 	if !found || b.offsets[logfile.RecoveryPointCheckpoint] > 0 || !vfs.Exists(d.fs, b.path) {
@@ -58,9 +59,9 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err
 	}
 	if s, err := logfile.Summarize(d.fs, b.path); err != nil || s.End <= s.Start {
-		// The log is empty, so do not trust its entry in .gregor_new_ids, the backup of new logs'
-		// topic ids. An entry is only sure to be written by the first append. The existing entry
-		// may belong to an earlier log of the same name.
+		// The log is empty, so do not trust the topic id that .gregor_new_ids lists for it. A new
+		// log may not write its id to that file until its first append. Until then, the listed id
+		// can belong to an earlier log of the same name.
 		return err
 	}
 	file := filepath.Join(b.path, logfile.PartitionMetadataFile)
@@ -91,9 +92,9 @@ func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 }
 
 // noteLostID is called when a log is taken out of service but kept on disk. If a power failure has
-// lost the log's topic id, noteLostID tries to restore it from the backup in .gregor_new_ids. This
-// is the last chance, because the log's entry there will soon be dropped. If the entry may be
-// wrong, its id is only added to l.note, with instructions for the operator.
+// lost the log's topic id, noteLostID tries to restore it from the backup file .gregor_new_ids,
+// before that file drops the id. If the backed-up id might belong to another topic, it is not
+// restored, but written to l.note with instructions for the operator.
 func (d *Dirs) noteLostID(l *removedLog) error {
 	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
 	if !errors.Is(err, errIDInDoubt) {
@@ -118,9 +119,9 @@ func (d *Dirs) pruneNewIDs(dir *logDir) {
 	}
 }
 
-// forgetNewIDs removes .gregor_new_ids, which backs up the topic ids of unflushed logs, unless a
-// log is broken or could not be synced. The caller must have flushed all open logs that have
-// records.
+// forgetNewIDs removes .gregor_new_ids, the file that backs up the topic ids of unflushed logs. It
+// keeps the file if a log is broken or could not be synced. The caller must have flushed all open
+// logs that have records.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {
 		// It is harmless if the file stays. If a new log later has the same name as an old entry,

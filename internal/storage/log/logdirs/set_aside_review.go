@@ -56,8 +56,8 @@ type asideReview struct {
 	checking atomic.Bool
 }
 
-// asideRecords caches facts about a set-aside directory, so that each review need not read it
-// again.
+// asideRecords caches facts about a partition directory that was moved aside instead of being
+// deleted, so that later cleanup passes need not read the directory again.
 type asideRecords struct {
 	summary  *logfile.Summary
 	newestMs int64 // newestMs is a lower bound on the largest timestamp.

@@ -9,11 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A version of gregor without tiered storage starts every log at its first local segment. If an
-// operator runs such a version by mistake and it becomes a leader, it announces that offset as the
-// log start. A follower that adopted the offset would delete the remote segments below it when it
-// next leads. So a tiered log accepts the records of such a leader, but never its log start. At
-// worst the start stays too low, and deleted records remain visible until another broker leads.
+// An operator may by mistake run a version of gregor that has no tiered storage. As a leader, that
+// version announces the offset of its first local segment as the log start offset. If a follower
+// adopted this offset and later became the leader, it would delete all remote segments below it.
+//
+// A tiered follower therefore accepts the records of an outdated leader, but keeps its own log
+// start offset. At worst the offset stays too low, and deleted records remain visible until another
+// broker leads.
 
 var errLeaderLacksTiering = errors.New("the topic has tiered storage, but its leader runs a version of gregor without it; " +
 	"start the current version on that broker")
@@ -36,8 +38,10 @@ func (m *Machine) distrustsStart(fp *followedPartition, leaderStart int64) bool 
 	return m.leaderLacksTiering && leaderStart > fp.Start && fp.f.IsTiered()
 }
 
-// keepOwnStart overwrites an untrusted log start offset in a response with the follower's own log
-// start.
+// keepOwnStart keeps a tiered follower from adopting the log start offset of a leader that runs a
+// version without tiered storage. That leader's offset is too high, because it ignores the remote
+// segments. keepOwnStart replaces it in the fetch response with the follower's own log start
+// offset.
 func (m *Machine) keepOwnStart(fp *followedPartition, answer *kmsg.FetchResponseTopicPartition) {
 	if m.distrustsStart(fp, answer.LogStartOffset) {
 		answer.LogStartOffset = fp.Start

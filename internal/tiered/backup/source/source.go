@@ -137,9 +137,9 @@ func (b Broker) appendLogs(logs []backup.Log, topic *metadata.Topic, now time.Ti
 	return logs
 }
 
-// ledLog returns the backup entry of a partition, if this broker leads it. It reports false while a
-// new leader has yet to compare its log with the remote segments, because the log may still be too
-// short, and would be recorded as a data loss.
+// ledLog returns the backup entry of a partition, if this broker leads it. It returns false while a
+// new leader has yet to compare its log with the remote segments. Until then the log may be too
+// short, and the backup would wrongly record a data loss.
 func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bool) {
 	partition, err := b.Replicas.PartitionByID(topic, index)
 	if err != nil {
