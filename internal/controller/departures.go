@@ -14,11 +14,12 @@ import (
 //   - The replica had all committed records when it left the ISR.
 //   - Until the leader learns that the ISR has shrunk, it still waits for the replica.
 //   - Afterwards, the leader commits nothing new until the controller has set Behind.
-//   - If the leader's broker does not implement this rule, the controller sets Behind at once.
+//   - If the leader's broker does not implement this wait, the controller sets Behind at once.
 //
-// Second, all records that were committed before the replica fell behind are below
-// Departure.EndOffset. This is the leader's log end, which it reports only after it has learned
-// that the ISR has shrunk. So the commit of later records did not rely on the replica.
+// Second, every record whose commit relied on the replica is below Departure.EndOffset:
+//   - EndOffset is the leader's log end offset, as reported to the controller.
+//   - The leader reports it only after learning that the ISR has shrunk.
+//   - From then on, the leader no longer counts the replica when it commits.
 
 // departureUpdate contains new information about the replicas outside the ISR, which a partition
 // change stores in their metadata.Departure entries. The zero value adds no information.
@@ -73,15 +74,15 @@ func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leade
 		if d.Behind || unclean || id == c.unclean && !c.news.intact {
 			d.Incarnation = metadata.ZeroUUID
 		}
-		// After an unclean election the end offset is meaningless, because the new leader may have
-		// different records below it.
+		// d.EndOffset is the log end offset of an earlier leader. After an unclean election it is
+		// meaningless, because the new leader may have different records below that offset.
 		if unclean {
 			d.EndOffset = -1
 		}
 		if slices.Contains(c.elr, id) || slices.Contains(c.isr, id) && c.recovery == metadata.LeaderRecovered {
-			// A replica in the ISR or the ELR is known to have all committed records, so the
-			// broker's incarnation id is not needed as evidence. Leave the id out. It changes with
-			// every restart, and each change would need a new metadata record.
+			// The incarnation id serves as evidence that the broker has not restarted, and so has
+			// lost no records. A replica in the ISR or the ELR is known to be complete anyway, so
+			// leave the id out. Storing it would cost a metadata record at every restart.
 			d.Incarnation, before.Incarnation = metadata.ZeroUUID, metadata.ZeroUUID
 		}
 		if stored, found := c.old.Departure(id); found {
@@ -103,10 +104,11 @@ func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	case !c.old.IsReplica(id):
 		return neverInSync(id)
 	case !isKnownComplete(c.old, id):
-		// The replica is out of sync, but the controller that removed it from the ISR recorded
-		// nothing about its log. Assume that it lacks committed records. Make an exception if no
-		// replica of the partition is known to be complete, because this one may then have left the
-		// ISR only for a restart.
+		// The replica is out of sync, and the controller that removed it from the ISR recorded
+		// nothing about its log. So assume that it lacks committed records.
+		//
+		// The exception is a partition in which no replica is known to be complete. There, this
+		// replica might have left the ISR only because it restarted, and still have all records.
 		d.Behind = !inRecovery(c.old)
 	}
 	if b := c.image.Broker(id); b != nil && isKnownComplete(c.old, id) {
@@ -182,12 +184,12 @@ func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Depart
 	}
 }
 
-// isIntact reports whether the replica that d describes, which is outside the ISR, still has all
-// committed records. That requires two things:
+// isIntact reports whether a replica outside the ISR, described by d, still has all committed
+// records. That requires two things:
 //   - No record was committed without the replica.
-//   - Its log has lost nothing in a restart. After each restart without loss, the controller copies
-//     the broker's new incarnation id into d, so the two ids must match. A restart under a
-//     controller that lacks this feature counts as a loss.
+//   - The replica has lost nothing in a restart. This is known if d has the broker's current
+//     incarnation id, because the controller updates that id only after a restart without loss.
+//     Controllers without this feature never update it, so there every restart counts as a loss.
 func (c *partitionChange) isIntact(d metadata.Departure) bool {
 	b := c.image.Broker(d.BrokerID)
 	return b != nil && !d.Behind && !d.Incarnation.IsZero() && d.Incarnation == b.Incarnation

@@ -194,7 +194,8 @@ func (c *partitionChange) keepLastInISR() {
 	if len(c.isr) == 0 && (doubtful || !c.hasELR) {
 		c.isr = without(c.old.ISR, c.notLast)
 		doubtful = doubtful || slices.Contains(c.isr, c.unclean) && !c.staysInISR
-		// The leader of a tiered partition stopped before it had confirmed that its log covers the
+		// The last ISR member may also lack records if the partition is tiered and still
+		// RECOVERING. That broker stopped leading before it had confirmed that its log covers the
 		// records in the remote tier.
 		doubtful = doubtful || c.old.RecoveryState == metadata.LeaderRecovering && c.isTiered()
 	}
@@ -254,10 +255,10 @@ func (c *partitionChange) completeReassignment() {
 // smaller than min.insync.replicas. If the feature is disabled, an existing ELR is kept only while
 // the ISR is empty.
 func (c *partitionChange) eligible() []int32 {
-	// A replica has all committed records when it leaves the ISR. It misses none while the ISR is
-	// smaller than min.insync.replicas, because the leader then commits only records that every
-	// replica has. Once the ISR is large enough, commits resume without the replica. So the change
-	// that expands the ISR to that size must also clear the ELR.
+	// Clear the ELR in the same change that brings the ISR up to min.insync.replicas. An ELR member
+	// had all committed records when it left the ISR. While the ISR is below the minimum, that
+	// stays true, because the leader commits only records that every replica has. From the minimum
+	// on, the leader commits without the ELR members.
 	if len(c.isr) >= min(c.minISR, len(c.replicas)) || len(c.isr) > 0 && !c.hasELR {
 		return nil
 	}

@@ -135,11 +135,12 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 }
 
 // holdsDirs reports whether a registering broker has all the log directories that its previous
-// registration lists. A process locks its directories, so the previous process must then have
-// ended. Unlike Apache Kafka, the controller then need not wait for the old session to expire.
+// registration lists. Only one process can lock these directories, so the previous process must
+// have ended. The controller can therefore accept the broker at once, whereas Apache Kafka would
+// wait for the old session to expire.
 //
-// However, a copy of a directory has the same id as the original. So the result proves nothing
-// while the previous process is still connected (see Caller.IDInUse).
+// However, the new process might run on copies of the directories, which have the same ids. So the
+// result proves nothing while the previous process is still connected (see Caller.IDInUse).
 func holdsDirs(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) bool {
 	return len(old.Dirs) > 0 && len(dirsAmong(old, req.LogDirs)) == len(old.Dirs)
 }

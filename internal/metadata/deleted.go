@@ -42,9 +42,11 @@ func (d *Delta) HasDeletions() bool { return d.deletions }
 // deleteTopic applies a RemoveTopicRecord. It either moves the topic into the trash, or adds its id
 // to the list of permanently deleted topics, whose logs the brokers erase.
 //
-// A topic that was re-created from the remote store never enters the list, because it may be
-// re-created again under the same id. The metadata could later be rolled back to a backup that has
-// the id in the list, and brokers would then erase the live topic.
+// A topic that was re-created from the remote store is never added to the list. If it were, this
+// could happen:
+//  1. The topic is deleted, and a backup of the metadata has its id in the list.
+//  2. The topic is re-created once more, under the same id.
+//  3. The metadata is rolled back to the backup, and the brokers erase the live topic.
 func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
 	switch t := d.next.TopicByID(r.TopicID); {
 	case t == nil:

@@ -16,8 +16,9 @@ type finding struct {
 	// causes explains why CRLs or OCSP responders could not tell whether the certificate is
 	// revoked.
 	causes []string
-	// coveredBefore is like the covered field, but is based on cached CRLs and OCSP responses that
-	// could not be refreshed. It is a fallback, used only after all other sources have been asked.
+	// coveredBefore holds the revocation reasons that are ruled out by cached CRLs and OCSP
+	// responses that could not be refreshed. It is a fallback for the covered field, used only
+	// after all other sources have been asked.
 	coveredBefore reasons
 }
 
@@ -132,9 +133,8 @@ func (l *list) replaces(other *list, now time.Time) bool {
 	return byTime > 0 || byTime == 0 && byNumber > 0
 }
 
-// rolledBack compares the CRLs in use with those just read, and returns the ones that would be
-// replaced by an older version. The caller keeps using them, so that an old CRL cannot undo a
-// revocation.
+// rolledBack returns those CRLs in use for which only an older version has just been read. The
+// caller keeps the returned CRLs, so that an old file cannot undo a revocation.
 func rolledBack(inUse, read []*list, now time.Time) (kept []*list) {
 	for _, old := range inUse {
 		earlier, later := false, false

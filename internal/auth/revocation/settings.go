@@ -131,10 +131,10 @@ func readPolicy(lookup func(key string) (string, bool)) (*policy, error) {
 
 // addJavaSources enables the CRL and OCSP checks that Java's properties configure.
 //
-// Java ignores these properties if com.sun.net.ssl.checkRevocation is not set. gregor runs the
-// checks anyway, because the operator evidently wants revoked certificates refused. But it then
-// accepts a peer whose status cannot be determined: the checks never ran under Java, so they may
-// not work for every peer.
+// If com.sun.net.ssl.checkRevocation is not set, Java ignores these properties. gregor runs the
+// checks anyway, because the operator evidently wants revoked certificates refused. But since the
+// checks never ran under Java, they may not work for every peer. So in this case gregor accepts a
+// peer whose revocation status cannot be determined.
 func (r *reader) addJavaSources(p *policy) {
 	if !r.boolean(javaCheckKey, true) {
 		return

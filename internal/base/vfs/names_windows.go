@@ -16,8 +16,8 @@ func systemPath(name string) string {
 	if name == "" {
 		return name
 	}
-	// Windows treats only the last element of a path as a device name. Append a harmless element
-	// while the path is made absolute.
+	// If the last element of a path has a name such as "aux", filepath.Abs treats it as a Windows
+	// device. Prevent that by appending a dummy element, which is removed again below.
 	below, err := filepath.Abs(filepath.Join(name, "_"))
 	if err != nil {
 		return name // The caller's file operation will report the invalid path.

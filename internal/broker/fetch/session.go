@@ -68,8 +68,8 @@ type sessionPartition struct {
 
 	replica *replica.Partition // the replica at the last read; nil if the partition is unknown or denied
 	watch   watch
-	// refusal is an authorization or tiered storage error. Further reads for the same request
-	// return it without trying again.
+	// refusal is the authorization or tiered storage error of the last read. If the same Fetch
+	// request reads the partition again, it gets this error without a new attempt.
 	refusal   error
 	refusedIn int  // the number of the request to which refusal applies
 	inBacklog int  // the index in session.backlog plus one, or 0 if not in the backlog
@@ -155,13 +155,13 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 // isCurrent reports whether the session is open and c is its newest request. The caller holds s.mu.
 func (s *session) isCurrent(c *Call) bool { return !s.closed && c.requestNo == s.requestNo }
 
-// setView stores the request-wide parameters of a new request. If they differ from the previous
-// parameters, it marks all partitions as changed. The caller holds s.mu.
+// setView stores the parameters of a Fetch request that apply to all its partitions. If they differ
+// from those of the previous request, it marks all partitions as changed. The caller holds s.mu.
 //
-// This matters if a follower gets a new broker epoch while its session stays open. Fetch offsets
-// that were recorded with the old epoch cannot add the follower to an ISR (KIP-903). The follower
-// does not resend the offsets of idle partitions, so the session must pass its stored offsets to
-// the leader again.
+// One of the parameters is a follower's broker epoch, which can change while the session stays
+// open. The leader adds a follower to an ISR only if it has a fetch offset from the follower's
+// current epoch (KIP-903). The follower does not resend the offsets of idle partitions, so the
+// session must report its stored offsets again, with the new epoch.
 func (s *session) setView(v view) {
 	if s.view == v {
 		return

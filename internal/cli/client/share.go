@@ -52,8 +52,9 @@ func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// CheckShareGroup detects the conditions under which the client library would silently retry
-// joining forever. It ignores other errors, which the join itself reports.
+// CheckShareGroup returns an error if the brokers do not support share groups, or if the name
+// belongs to another type of group. In these cases franz-go would silently keep trying to join.
+// Other errors are ignored here, because the join reports them.
 func CheckShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
 	req := kmsg.NewPtrShareGroupDescribeRequest()
 	req.GroupIDs = []string{group}

@@ -19,8 +19,9 @@ const (
 	// quietWait is how long a coordinator or a leader may be missing before the tool warns. A
 	// normal election is faster.
 	quietWait = time.Second
-	// quietWaitWithoutCause replaces quietWait if the broker reports no cause. Apache Kafka needs
-	// several seconds to create its first coordinator.
+	// quietWaitWithoutCause is how long the tool waits before it warns, if the broker gives no
+	// reason for the delay. It is long because Apache Kafka needs several seconds to create its
+	// first coordinator.
 	quietWaitWithoutCause = 15 * time.Second
 	// maxCauses limits the warnings of a tool that uses many topics.
 	maxCauses = 5

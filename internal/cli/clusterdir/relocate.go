@@ -15,9 +15,10 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// The paths in the node files are absolute, so that a node starts from any working directory, even
-// with Apache Kafka. The paths also reveal where the cluster directory was when the file was
-// written. Each file is examined on its own, so an interrupted relocation can simply be repeated.
+// This file updates the nodes' properties files after the cluster directory has moved. The files
+// contain absolute paths, so that a node starts from any working directory, even with Apache Kafka.
+// Each file's own paths show where the directory used to be, so an interrupted update can simply be
+// repeated.
 
 // The settings that name a node's certificates.
 const (
@@ -36,10 +37,9 @@ type move struct{ from, to string }
 // FormerDir returns the directory for which a node's file was written, or "" if the file has not
 // moved.
 func (c *Cluster) FormerDir(n *Node) string {
-	// A candidate may reveal where the cluster directory used to be:
-	//   - path is a path from the node's properties file.
-	//   - name is the last element that the path must have to be used.
-	//   - toDir leads from the path's parent to the cluster directory.
+	// A candidate is a path from the node's properties file that may reveal where the cluster
+	// directory used to be. It counts only if its last element equals the name field. toDir is the
+	// relative path from its parent to the cluster directory.
 	type candidate struct{ path, name, toDir string }
 	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), authorityFile, "."}}
 	for _, dir := range n.Dirs() {
@@ -86,8 +86,9 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 // because a common parent directory was copied or renamed. If so, it returns the path replacements
 // to apply, and otherwise nil.
 //
-// Entries that stayed behind in the old parent keep their paths. A local data directory that does
-// not exist yet counts as moved if it is in a default location.
+// Files and directories that exist only in the old parent keep their old paths. If the data
+// directory has not been created yet, it counts as moved, provided that it is on this machine and
+// in a default location.
 func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	whole := files
 	for !isBelow(data, whole.from) {
@@ -115,9 +116,9 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	return append(moves, whole)
 }
 
-// isOfAnotherCluster reports whether the directory to which a node's data seems to have moved
-// really belongs to another cluster. That happens if the nodes' properties files were moved next to
-// that cluster's data.
+// isOfAnotherCluster is called when a node's data seems to have moved. It reports whether the
+// supposed new location in fact holds another cluster's data. That happens if only the properties
+// files were moved, and now lie next to that other cluster's data.
 func isOfAnotherCluster(data string, files, whole move) bool {
 	if whole == files {
 		return false

@@ -9,8 +9,10 @@ import (
 )
 
 // cordon keeps new partitions off the brokers being replaced, once their replacements are serving.
-// It first uncordons the replacements, because in a rollback an earlier run has cordoned them. If a
-// broker cannot be cordoned, the migration continues, and moves any new partitions away later.
+// If a broker cannot be cordoned, the migration continues, and moves any new partitions away later.
+//
+// It first uncordons the replacements. That matters in a rollback, where the replacements are the
+// original brokers, which the forward migration has cordoned.
 func (g *guide) cordon(ctx context.Context, c *cluster) {
 	ready := true
 	for _, r := range g.replace {

@@ -97,13 +97,13 @@ func (g goal) hasMovesToTurnBack(c *cluster) bool {
 	return slices.ContainsFunc(c.partitions, func(p partition) bool { return slices.ContainsFunc(p.adding, g.leaves) })
 }
 
-// stuckMoves returns the reassignments to cancel because they cannot complete: they add a replica
-// to a broker that is being replaced and is down. It omits a reassignment that has a new replica in
-// sync and an old replica out of sync, because cancelling would drop the better replica.
+// stuckMoves returns the reassignments that must be cancelled because their target broker is down
+// and is being replaced. It omits a reassignment whose new replica is in sync while an old replica
+// is not, because cancelling would drop the better replica.
 //
-// run.Cancel may miss these reassignments, because it cancels only those that are recorded in the
-// cluster as gregor's. There is no such record if they were started by an earlier release, or by a
-// user without permission to write the record.
+// Calling run.Cancel is not enough, because it cancels only the reassignments that gregor has
+// recorded as its own. Nothing is recorded by earlier releases, or for a user who lacks the
+// permission to write that record.
 func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
 	for _, p := range c.partitions {

@@ -7,9 +7,11 @@ import (
 	"strings"
 )
 
-// Flags are a tool's options, read as Kafka's tools read theirs (joptsimple): `--name value` or
-// `--name=value`, one dash or two, `--` ends the options, no abbreviations. An option that takes a
-// value takes the next word whatever it looks like, and may come once unless it is Repeatable.
+// Flags holds a tool's options. It parses them like joptsimple, which Kafka's tools use:
+//   - An option is written as `--name value` or `--name=value`, with one dash or two.
+//   - Names cannot be abbreviated, and `--` ends the options.
+//   - An option with a value consumes the next word, even if that looks like an option. It may be
+//     given only once, unless it is Repeatable.
 type Flags struct {
 	command  Command
 	About    string   // what the tool does, for --help

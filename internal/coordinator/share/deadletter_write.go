@@ -130,9 +130,10 @@ func (w *letterWriter) encode(letters ...letter) int {
 	return w.builder.Len()
 }
 
-// withOwnKey gives a letter a key, which a compacted topic requires. The key identifies the group
-// and the dead record, so compaction removes only duplicates of this letter. A null value becomes
-// empty, because it would otherwise be a tombstone.
+// withOwnKey sets the key of a record for the dead-letter topic, because a compacted topic requires
+// keys. The key consists of the group and the original record's partition and offset, so compaction
+// removes only duplicates. A null value is replaced by an empty one, so that the record is not a
+// tombstone.
 func (w *letterWriter) withOwnKey(l letter) letter {
 	l.key = fmt.Appendf(nil, "%s:%d", w.d.p.key.String(), l.offset)
 	if l.value == nil {

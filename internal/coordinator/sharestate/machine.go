@@ -118,9 +118,10 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	case *records.ShareSnapshot:
 		k := Key{r.Group, r.TopicID, r.Partition}
 		if e := m.entries[k]; isPartOf(r, e) {
-			// This snapshot record holds only a part of a state that was too large for one record,
-			// so it must not replace the state in e. But e may itself be incomplete, if the
-			// previous snapshot has been deleted from the log. So merge the snapshot into e.
+			// The state was too large for one record, so this snapshot holds only a part of it.
+			// Merge the snapshot into e. Replacing e would lose the other parts. Skipping the
+			// snapshot would be wrong too, because e is incomplete if the previous snapshot has
+			// been deleted from the log.
 			e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 			return
 		}

@@ -110,9 +110,11 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
 	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First):
-		// t.history shows only commits after these records, but it omits two kinds of aborts. An
-		// abort that fenced the producer is ruled out because the epoch is unchanged. An abort that
-		// sent no marker to this partition is ruled out by !d.MayBeSkipped.
+		// The producer's history lists only commits since the open transaction began, so the
+		// transaction was committed. The history omits two kinds of aborts, but neither can have
+		// happened:
+		//   - An abort that fenced the producer would have changed the epoch.
+		//   - An abort that sent no marker to this partition requires d.MayBeSkipped.
 		return RuledCommitV1, false
 	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
 		return RuledAborting, true
@@ -128,11 +130,11 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 }
 
 // commitsAsV2 reports whether the last transaction was committed with transaction version 2. It
-// cannot rely on t.history, which older coordinators do not store.
+// works without t.history, because older coordinators do not store that.
 //
 // If the cluster has transaction.version=0, the stored state does not say which version the client
-// used. The version is then inferred from the field t.stints, which only version 1 transactions
-// fill. If the field is empty, version 2 is assumed.
+// used. But only version 1 transactions fill t.stints. So version 2 is assumed if that field is
+// empty.
 func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
@@ -141,13 +143,14 @@ func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 }
 
 // ruleOnV1 decides whether a partition leader must commit, abort or keep open the records in d, for
-// transaction version 1. In that version a producer's transactions share an epoch. So the records
-// may belong to the current transaction, or to an earlier one whose marker the coordinator skipped.
+// transaction version 1. In that version, successive transactions of a producer have the same
+// epoch. So the records may belong to the current transaction, or to an earlier one for which the
+// coordinator sent no marker.
 //
-// A coordinator skips a marker only while the partition is missing from the metadata. So no marker
-// was skipped if the partition was in the metadata all the time, from when the records were written
-// until the current transaction added it (see Stint). The records then belong to the current
-// transaction, unless their marker was written and then lost.
+// A coordinator omits a marker only while the partition is missing from the metadata. So ruleOnV1
+// checks whether the partition went missing between two events: the write of the records, and the
+// partition's addition to the current transaction (see Stint). If it did not, the records belong to
+// the current transaction, unless their marker was written and then lost.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
@@ -160,10 +163,9 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	case !found: // the coordinator's own log may have lost the record that added the partition
 		return RuledAbort, true
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}:
-		// The current transaction includes a topic with the same name as the topic of the
-		// unfinished records, but with another id. The records may still belong to this
-		// transaction, because their topic may have been deleted and re-created while the
-		// transaction was running.
+		// The records were written to a topic with the same name as one in the current transaction,
+		// but with a different topic id. Abort them. They might still belong to the current
+		// transaction, if the topic was deleted and re-created while that transaction ran.
 		return RuledAbort, true
 	case t.state == Ongoing:
 		return RuledRunning, true

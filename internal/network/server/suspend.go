@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// Most of a connection's memory is the stack of its reader. So the reader of a quiet connection is
-// suspended between requests: it gives up its goroutine, and the poller resumes it on a worker when
-// bytes arrive or the connection closes. Suspending costs a few system calls, so the reader of a
-// busy connection keeps its goroutine. A reader also keeps its goroutine if the poller cannot watch
-// its socket.
+// Most of a connection's memory is the stack of the goroutine that reads it. So a quiet connection
+// is suspended between requests: it gives up that goroutine, and a shared poller watches its
+// socket. When bytes arrive or the connection closes, reading resumes on a worker goroutine.
+//
+// A busy connection is not suspended, because suspending costs a few system calls. Neither is a
+// connection whose socket the poller cannot watch.
 const (
 	// busyWaits is the number of times that data must arrive without a pause before a connection
 	// counts as busy. Only a busy connection keeps its goroutine between requests.
@@ -53,9 +54,9 @@ func (p *pace) noteArrival(now time.Duration) {
 // idle, it returns errNoRequest instead. The caller then hands the socket to the poller, which
 // watches it for new data.
 //
-// The poller cannot see data that is already buffered, but there is none. errNoRequest is returned
-// only after a read of the socket, and both the frame reader and TLS empty their buffers before
-// they read the socket.
+// The poller would miss bytes that this process has already buffered. But after errNoRequest all
+// buffers are empty: that error follows a read of the socket, and neither the frame reader nor TLS
+// reads the socket while it has buffered data.
 func (c *Conn) awaitRequest() error {
 	if c.socket == nil {
 		c.clearDeadline()

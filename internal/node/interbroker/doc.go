@@ -1,16 +1,18 @@
 // Package interbroker connects the parts of a broker with their counterparts on other brokers.
 //
 // [Links] keeps one connection to each broker, and opens it on demand. Responses on a connection
-// keep their order, so each purpose has its own Links, and a request that may wait at the other
-// broker uses a lane: a connection that carries one request at a time.
+// arrive in order, so a slow request delays those behind it. Each kind of traffic therefore has its
+// own Links. A request that may have to wait at the other broker uses a lane: a connection that
+// carries only one request at a time.
 //
 // [Transactions] carries the traffic between transaction coordinators and partition leaders:
 // markers, verifications, and two extensions of Kafka's protocol.
 //
-//   - A doubt is a transaction that is open in a log, and may have missed its marker. The leader
-//     asks all coordinators for a ruling: running, committed or aborted.
-//   - A deleted topic in the trash accepts no markers. So the coordinator stores the transaction's
-//     end, which is its outcome, in the metadata, for the case that the topic is restored.
+//   - A leader may have an open transaction whose marker could have been lost. This is called a
+//     doubt. The leader asks all coordinators for a ruling: running, committed or aborted.
+//   - No marker can be written to a topic in the trash, that is, a deleted topic that can still be
+//     restored. So the coordinator stores the transaction's outcome (its "end") in the cluster
+//     metadata, in case the topic is restored.
 //
 // The caller must Close each Links and each Transactions.
 package interbroker

@@ -44,9 +44,9 @@ func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error)
 		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", err)
 	}
 	defer b.mu.Unlock()
-	// The end of the metadata log is found by committing a write. Reuse another caller's result
-	// only if its write began after this call did. An earlier write could miss a record that was
-	// committed just before this call.
+	// A barrier finds the end of the metadata log by committing a write. Reuse the last barrier
+	// only if its write began after the current call did. An older barrier could miss a record that
+	// was committed just before the call.
 	if b.served >= call {
 		return b.last, nil
 	}

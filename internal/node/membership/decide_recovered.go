@@ -42,16 +42,16 @@ func formerVotersNotAsked(s *situation) *Finding {
 		s.statusOf(s.formerVoters()))
 }
 
-// formerVoterHasOwnQuorum detects a split brain after "gregor recover": a voter that the recovery
+// formerVoterHasOwnQuorum detects a split brain after `gregor recover`: a voter that the recovery
 // has removed belongs to another quorum, which does not include this node.
 //
-// That happens if two stopped nodes are recovered separately. Each becomes the only voter, and Raft
-// cannot choose between them. A starting node answers other nodes' questions about its quorum
-// before it asks them. So if the two can reach each other, at least one notices the conflict.
+// That happens if two stopped nodes are recovered separately, so that each becomes the only voter.
+// A starting node begins to answer Hello requests before it sends its own. So even if both start at
+// once, at least one notices the conflict, provided that they can reach each other.
 //
-// A former voter that still has its log from before the recovery is normally harmless, because it
-// switches to the recovered log when it learns of that log. It counts as a split brain only if it
-// is the only voter or the leader of its old quorum, because then it never switches.
+// A former voter that was not recovered itself is normally harmless, because it switches to the
+// recovered log. But if it is the only voter or the leader of its old quorum, it never switches,
+// and so counts as a split brain.
 func formerVoterHasOwnQuorum(s *situation) *Finding {
 	for _, p := range s.formerVoters() {
 		who, ok := s.heard(p.Addr)

@@ -28,8 +28,8 @@ const (
 	// mounted meanwhile.
 	surveyAgain = 2 * time.Second
 	// firstPoll and slowestPoll are the shortest and the longest interval at which a starting node
-	// checks whether it may continue. The node also checks whenever metadata is committed. That
-	// alone is not enough, because the check may run before the new metadata has been applied.
+	// checks whether it may continue. Each metadata commit triggers a check too. Polling is still
+	// needed, because the triggered check may run before the commit has been applied.
 	firstPoll, slowestPoll = 200 * time.Microsecond, 250 * time.Millisecond
 )
 
@@ -131,8 +131,9 @@ func (m *Member) joined(clusterID string) {
 // directory if that is new.
 func (m *Member) DirsLocked() error {
 	m.stateWriter = newStateWriter(m)
-	// SecondCluster records that this node once created a new cluster although an older one
-	// existed. The startup checks have passed, so that conflict is resolved.
+	// Clear the flag in gregor-node.json that says that this node once created a new cluster
+	// although an older one existed. The startup checks have passed, so the conflict between the
+	// two clusters is resolved.
 	m.stateWriter.change(func(state *NodeState) { state.SecondCluster = false })
 	if m.facts.Settings.ZooKeeper != nil {
 		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })

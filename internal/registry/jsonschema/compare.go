@@ -49,9 +49,9 @@ type answer struct {
 	level   int32 // the nesting depth in the document at which the pair was compared
 }
 
-// questionSteps is the number of steps that each new pair of subschemas is charged against the work
-// limit, schema.MaxSteps. The result for each pair is memoized, so the charge also caps the
-// memoized results at half a million.
+// questionSteps is the cost of comparing a new pair of subschemas. It counts against the work
+// limit, schema.MaxSteps. Each pair adds one memoized result, so this cost also limits the memoized
+// results to half a million.
 const questionSteps = 20
 
 type comparer struct {
@@ -82,8 +82,9 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	}
 	r, w := p.root, writer.(*parsed).root
 	if !top.require(r, w) && len(c.messages) == 0 {
-		// The schemas are incompatible, so there must be a message. If they are cyclic, there may
-		// be none yet, because each check leaves the explanation to the check of a subschema.
+		// The schemas are incompatible, but no message says why, so add a general one. This can
+		// happen with recursive schemas, where every check in the cycle leaves the explanation to
+		// the next.
 		top.refuseType(r.resolved(), w.resolved())
 	}
 	if err := how.Budget.Err(); err != nil {
@@ -95,14 +96,15 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 // decide reports whether the reader schema q.r accepts every document that the writer schema q.w
 // accepts. It memoizes the result.
 //
-// In a cyclic schema, the same pair can come up again while it is being compared. It is then
-// assumed to be compatible. If the comparison has descended into a property or item in between,
-// that is a valid induction over the depth of the document. Otherwise the schema contains itself
-// directly and is meaningless. In that case the assumption is made only if both nodes have the same
-// kind.
+// With recursive schemas, decide can reach a pair that it is still comparing:
+//   - If it got there through a property or an item, it assumes that the pair is compatible. That
+//     is a valid induction over the depth of the document.
+//   - Otherwise the schema contains itself directly, and is meaningless. The pair is then assumed
+//     compatible only if both schemas have the same kind.
 //
-// A wrong assumption can only make a pair look compatible. So "incompatible" is final. If an
-// assumption turns out wrong, the "compatible" results derived since are discarded.
+// If the pair turns out to be incompatible, the "compatible" results that were memoized during its
+// comparison are discarded. "Incompatible" results stay, because an optimistic assumption cannot
+// have caused them.
 func (c *comparer) decide(q question, level int32) bool {
 	if !c.Budget.Spend(1) {
 		return false

@@ -21,8 +21,8 @@ const (
 	// lease is how long Store.Recent may serve its cached state without asking the topic's leader
 	// again. It counts from the start of the read that produced the state.
 	//
-	// If a write must be visible on all brokers, its acknowledgement is delayed by the same time.
-	// When the client gets the response, every cached state without the write has expired.
+	// If a write must be visible on all brokers, the response to the client is delayed by one
+	// lease. By then, every state that was cached before the write has expired.
 	lease = 20 * time.Millisecond
 	// outageTimeout is how long reading the topic may fail or hang before Recent stops waiting, and
 	// returns the last known state.

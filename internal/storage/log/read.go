@@ -105,8 +105,8 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 	if i < 0 {
 		return Slice{}, errGone
 	}
-	// Compaction may remove the offset from its segment; then the next segment has the following
-	// records.
+	// If compaction has removed the rest of the segment from offset on, continue with the next
+	// segment.
 	for ; i < len(list) && list[i].base < limit; i++ {
 		below := i < len(list)-1 && list[i+1].base <= limit
 		slice, err := l.readSegment(list[i], offset, limit, below, maxBytes, atLeastOne)

@@ -59,16 +59,16 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	return nil
 }
 
-// settingAsideFile is an empty marker file. It exists while a truncation moves whole segments to a
-// -stray directory instead of deleting them.
+// settingAsideFile is an empty marker file. It exists during a truncation that must keep the
+// removed segments, by moving them to a -stray directory.
 //
-// A truncation first lowers the recovery point and removes producer snapshots. If the power fails
-// at that point, recovery mistakes the offset gaps of a compacted log for lost records. It would
-// normally delete the segments that follow a gap. If the marker file exists, it moves them to a
-// -stray directory.
+// The marker protects these segments in a power failure. A truncation begins by lowering the
+// recovery point and removing producer snapshots. After that, recovery can no longer tell the
+// offset gaps of a compacted log from lost records, and would delete the segments that follow a
+// gap. If recovery finds the marker, it moves them to a -stray directory instead.
 //
-// The power may fail again, so the file stays until a truncation has finished moving its segments,
-// or the broker has stopped cleanly.
+// The power may fail again, so the marker stays until a truncation has finished moving its
+// segments, or the broker has stopped cleanly.
 const settingAsideFile = "gregor-setting-aside"
 
 func (l *Log) markSettingAside() error {

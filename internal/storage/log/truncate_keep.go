@@ -13,17 +13,17 @@ import (
 )
 
 // A follower truncates the records that its leader lacks. If the leader's log is empty or outdated,
-// these can be committed records, of which the follower may hold the last copy. So records that may
-// be committed are not deleted, but moved to segment files in a separate directory.
+// some of these records might have been committed, and the follower may hold the last copy. So
+// possibly committed records are not deleted, but moved to segment files in a separate directory.
 //
-// Normally these are just the records below the high watermark. But after a crash, the high
-// watermark comes from a checkpoint that may be seconds old, so records above it may be committed
-// too. They are called "unconfirmed" until the high watermark passes them. If the metadata proves
-// that they were never committed, the follower deletes them with TruncateTo.
+// Normally that applies only to the records below the high watermark. But after a crash, the high
+// watermark comes from a checkpoint that may be seconds old. The records above it might have been
+// committed too, and are called "unconfirmed" until the high watermark passes them. If the metadata
+// proves that they were never committed, the follower deletes them with TruncateTo.
 
-// TruncateAndKeep is like TruncateTo, but if any removed record may be committed, it saves the
-// removed records in a separate directory. The given reason is shown to the operator. If the disk
-// has no room for the records, it returns ErrNoSpace and leaves the log unchanged.
+// TruncateAndKeep is like TruncateTo, but saves the removed records in a separate directory if any
+// of them might have been committed. The given reason is shown to the operator. If the disk has no
+// room for the records, it returns ErrNoSpace and leaves the log unchanged.
 func (l *Log) TruncateAndKeep(offset int64, reason string) error {
 	return l.truncateKeepingBelow(offset, reason, func() int64 { return max(l.highWatermark.Load(), l.unconfirmed.Load()) })
 }
@@ -45,8 +45,9 @@ func (l *Log) truncateKeepingBelow(offset int64, reason string, limit func() int
 	})
 }
 
-// Unconfirmed reports whether records above the high watermark may be committed, because the high
-// watermark comes from a checkpoint before a crash.
+// Unconfirmed reports whether some records above the high watermark might already have been
+// committed. That is possible after a crash, when the high watermark comes from an outdated
+// checkpoint.
 func (l *Log) Unconfirmed() bool { return l.unconfirmed.Load() > l.highWatermark.Load() }
 
 // truncateAndKeep truncates the log, and sets the removed records aside. It copies the tail of the

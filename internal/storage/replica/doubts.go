@@ -47,8 +47,8 @@ type Doubt struct {
 	mayCommit atomic.Bool
 }
 
-// errInDoubt is the retriable error that a producer gets while the leader checks whether its open
-// transaction has missed a marker; see Doubt.
+// errInDoubt is the retriable error that a producer gets while the leader checks whether the log
+// has missed the marker of that producer's open transaction; see Doubt.
 var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 
 // Settle lets the producer write again, after the leader has blocked it because a transaction
@@ -81,8 +81,8 @@ func (d *Doubt) Review() (isOpen bool) {
 }
 
 // WarnOfAbort logs, once, that the transaction is about to be aborted. Call it before writing the
-// marker: after a crash between the two steps, the transaction would otherwise be aborted without
-// any warning.
+// abort marker. In the opposite order, a crash could leave the transaction aborted without any
+// warning.
 func (d *Doubt) WarnOfAbort() {
 	if d.warned.Swap(true) {
 		return

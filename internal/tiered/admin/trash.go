@@ -32,9 +32,9 @@ func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tie
 	if len(unknown) == 0 {
 		return nil
 	}
-	// List the live topics both before and after the trash. A topic that moves into or out of the
-	// trash between two requests then appears in at least one response. A missed topic could lose
-	// its segments as orphans.
+	// List the live topics, then the topics in the trash, and then the live topics again. Even a
+	// topic that is deleted or restored between these requests appears in at least one list. If a
+	// topic were missed, its remote segments would look unused, and could be deleted.
 	err := c.findByID(ctx, cluster, unknown)
 	if err != nil {
 		return err

@@ -72,8 +72,8 @@ type Topic struct {
 	Replicas   int16             `json:"replication_factor"`
 	Settings   map[string]string `json:"settings,omitempty"` // explicit settings, without defaults
 	// Inherited contains the retention and durability settings that the topic inherits from the
-	// broker. File.TopicDefaults has the broker's defaults too, but older releases neither read nor
-	// write that field.
+	// broker. It overlaps with File.TopicDefaults, but is needed for older releases, which do not
+	// know File.TopicDefaults.
 	Inherited map[string]string `json:"inherited,omitempty"`
 	Tiered    bool              `json:"tiered,omitempty"`
 	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker noticed the topic's deletion
@@ -112,9 +112,9 @@ func (l *Log) HasSkipped(epoch int32) bool {
 	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
 }
 
-// HasGoneOnWithout looks at the record with the given offset in the remote segment s. It reports
-// whether, according to the backup l, the partition has since dropped that record. A record is
-// dropped if a restore omits it, or if an unclean leader lacks it.
+// HasGoneOnWithout reports whether the partition has discarded a record that is still in the remote
+// store, as after an unclean election or a restore. The record is the one at offset in the remote
+// segment s. The evidence is l, the partition's state in a backup.
 //
 // The result is true if the segment was uploaded before the backup was taken, and either:
 //   - l has a later leader epoch at that offset than the record, or

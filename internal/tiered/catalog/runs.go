@@ -128,9 +128,9 @@ func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool
 	}
 }
 
-// OutsideRuns quickly finds irregular segments: those that are not in the state CopyFinished, or do
-// not belong to the leader epoch history l. It skips the subtrees that contain only adjacent
-// regular segments, and yields everything else. So the result may include some regular segments.
+// OutsideRuns yields every segment that is not in the state CopyFinished, or does not belong to the
+// leader epoch history l. It may yield other segments too, so the caller must check each one. It is
+// fast because it skips whole subtrees of adjacent, finished segments that belong to l.
 func (v View) OutsideRuns(l Lineage) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.root.walk(func(n *node) bool { return n.digest.isRunOf(l) }, func(e *entry) bool { return yield(e.segment(v.partition)) })

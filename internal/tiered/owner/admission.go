@@ -110,10 +110,10 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 // checkAdmission verifies that this process got its write access to the remote store from its own
 // cluster, and not from a clone.
 //
-// A clone is a cluster started from copies of this cluster's disks. Its metadata may list this
-// process as a broker, so it may grant the request for access. But a clone that owns the store has
-// written its own token there. The check fails because this cluster's __remote_log_metadata lacks
-// that token.
+// A clone is a cluster started from copies of this cluster's disks. The clone's metadata may list
+// this process as a broker, so a clone that owns the store might grant it access. But
+// gregor/owner.json then refers to a record that only the clone's __remote_log_metadata has. So
+// checkAdmission looks for that record in this cluster.
 func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster) error {
 	a := &g.admission
 	if !a.hasApplied || !g.mayWrite(claim, cluster) || claim.Token == a.draft.token {
@@ -126,12 +126,12 @@ func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster
 	return err
 }
 
-// writeClaim replaces the remote store's ownership object with the wanted content.
+// writeClaim replaces gregor/owner.json with the wanted content.
 //
-// A failed write is retried at once only if it changes the object's token, as a takeover of the
-// store does. Before a takeover, this process has waited in vain for the previous owners to answer,
-// and giving up would restart that wait. The retry is a conditional write, so it cannot overwrite a
-// late answer.
+// It retries a failed write only if the Token field changes, as it does when this process takes
+// over the store. A takeover follows a long wait for the previous brokers to answer, and returning
+// an error would restart that wait. The retry is a conditional write, so it cannot overwrite a late
+// answer from those brokers.
 func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	for range takeoverTries {
 		err = write(ctx, g.Store, g.Prefix, wanted)
@@ -162,13 +162,13 @@ func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 // mustOutwaitRival reports whether this process must wait, and then check its write access again,
 // before it writes to the remote store.
 //
-// A process gets access by writing itself into the store's ownership object. Without conditional
-// writes, this process may have overwritten a rival that had just gained access. The rival keeps
-// writing until it reads the object again, which it must do within a fixed time, the lease. So the
-// wait lasts one lease.
+// A process gets access by adding itself to gregor/owner.json. If the store lacks conditional
+// writes, this process might have overwritten the entry of another process. That process keeps
+// using the store until it rereads the object, which it must do within a fixed time, the lease. So
+// the wait lasts one lease.
 //
-// No wait is needed if this process had access less than a lease ago, because no rival can finish a
-// takeover that fast.
+// No wait is needed if this process had access less than a lease ago, because no other process can
+// take over that fast.
 func (g *Guard) mustOutwaitRival() bool {
 	last := g.last.Load()
 	return objstore.LacksConditions(g.Store) &&
@@ -182,25 +182,24 @@ func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
 func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	a := &g.admission
 	if !errors.Is(err, objstore.ErrChanged) {
-		// This process takes over the remote store if the store's current writers stay silent for
-		// too long. Restart that timer, because this process has just tried to update the ownership
-		// object:
-		//   - If the update succeeded, the writers need time to see it.
-		//   - If it failed, the store may be failing for everybody, so their silence proves
-		//     nothing.
+		// This process has just tried to update gregor/owner.json. Restart the timer after which it
+		// would take over the store from brokers that do not answer:
+		//   - If the update succeeded, those brokers need time to see it.
+		//   - If it failed, the store may be failing for everybody, so they may be unable to
+		//     answer.
 		a.silence.restart()
 	}
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
 		a.nextApplication = time.Now().Add(backoff.Doubled(firstPause, longestPause, a.applications))
 	}
-	// This process has requested write access by writing to the remote store's ownership object,
-	// and the write seems to have lost a race. On a store without conditional writes, it may in
-	// fact have arrived, and been answered or overwritten at once.
+	// This process has tried to add its request for write access to gregor/owner.json, and got a
+	// conflict. If the store lacks conditional writes, the request might have been stored anyway,
+	// and then been answered or overwritten.
 	//
-	// So pause before the next request. No broker may write to the store while a request is
-	// pending, and immediate retries would keep one pending all the time. The pause is random, so
-	// that requests do not collide again.
+	// So pause before asking again. While a request is pending, no broker may write to the store,
+	// and immediate retries would block the brokers all the time. The pause is random, so that the
+	// requests of two processes do not collide again.
 	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
 		a.collisions++
 		pause := backoff.Doubled(firstPause, longestPause, a.collisions)
@@ -224,10 +223,10 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	case g.mayWrite(claim, cluster):
 		return claim.answered(g.Registered), nil
 	case g.mayWrite(claim, a.owned):
-		// The remote store identifies its owner partly by the topic id of __remote_log_metadata.
-		// This id has changed, for example because a script has deleted all topics. But this
-		// process had write access under the old id, so the store still belongs to this cluster.
-		// Record the new id.
+		// gregor/owner.json identifies the owning cluster partly by the topic id of
+		// __remote_log_metadata. That topic now has a new id, for example because a script has
+		// deleted all topics. This process had write access under the old id, so the store still
+		// belongs to this cluster. Record the new id.
 		claim.Cluster = cluster
 		claim.Since = time.Now()
 		return g.withNewToken(ctx, &a.draft, claim)
@@ -259,10 +258,10 @@ func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	return nil
 }
 
-// join returns the content that this process should write to the remote store's ownership object,
-// which lists the brokers with write access. Normally the new content adds a request for access,
-// which a listed broker must grant. If the listed brokers have stopped or do not answer, the new
-// content lists this process in their place.
+// join is called if this process lacks write access to the remote store. It returns the new content
+// for gregor/owner.json, the object that lists the brokers with access. Normally it adds a request
+// for access, which a listed broker must grant. If the listed brokers have stopped or do not
+// answer, it replaces them with this process.
 func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	if err := g.checkToken(ctx, claim); err != nil {
 		return Claim{}, err
@@ -270,10 +269,9 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	a := &g.admission
 	subject := claim.Version
 	if claim.HasWriters() {
-		// This process takes over the remote store if its request for write access stays unanswered
-		// for too long. The timer restarts whenever the subject variable changes. So use a constant
-		// here: the version of the ownership object changes each time that another process adds a
-		// request.
+		// A timer measures how long this process's request for write access has gone unanswered.
+		// The timer restarts whenever the subject variable changes, so make it a constant. With
+		// claim.Version as the subject, every request from another process would restart the timer.
 		subject = "the application"
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()

@@ -120,9 +120,9 @@ func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOpti
 	}
 	o, err := p.ownership(ctx)
 	if err == nil && o.Ours && options.Force {
-		// Rewrite owner.json in the remote store with an empty list of brokers that may write.
-		// Otherwise a broker could join that list only with the consent of a listed broker. A
-		// listed broker that is cut off from the controllers could keep the others out.
+		// With --force, empty the list of brokers with write access in the store's owner.json.
+		// While the list has entries, a broker can join it only if a listed broker agrees. So a
+		// listed broker that is cut off from the controllers could keep all others out.
 		err = p.writeClaim(ctx, o.Claim)
 	}
 	return o, err

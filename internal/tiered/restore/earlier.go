@@ -97,10 +97,11 @@ func (r *restorer) hasEarlierSegment(c *candidate) bool {
 	return false
 }
 
-// keepingAll adapts a topic's description from a later backup for a restore to the given time. It
-// is used if the backup of that time lacks the topic. The user may be undoing a deletion or too
-// short a retention. So keepingAll ignores a later deletion of the topic, and makes retention
-// unlimited.
+// keepingAll is used when a topic is restored to the given time, but the backup from that time
+// lacks the topic. It derives the topic's description from a later backup.
+//
+// The purpose of the restore may be to undo a deletion, or a retention that was set too short. So
+// the result ignores a later deletion of the topic, and has unlimited retention.
 func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	saved := &backup.Saved{Topic: later.Topic, Defaults: later.Defaults, GroupSettings: later.GroupSettings}
 	saved.Settings = map[string]string{}
@@ -114,12 +115,12 @@ func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 }
 
 // segmentsAt selects the remote segments for restoring a partition to the given time. The saved
-// argument is the backup of the log at that time, or nil. The results are:
+// argument holds the partition's offsets from the backup of that time, or is nil. The results are:
 //   - earlier: the segments that had been uploaded by then.
 //   - continuing: later segments that follow them without a gap or a truncation.
 //
-// The later segments are included because one time applies to all partitions. A healthy partition
-// should not lose records just because another partition needs an earlier time.
+// The operator chooses one time for all partitions, perhaps to undo damage in only one of them. The
+// later segments are included so that the healthy partitions lose no records.
 func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier, continuing []tiered.Segment) {
 	var later []tiered.Segment
 	for _, s := range slices.SortedStableFunc(slices.Values(all), resume.CompareNewest) {
@@ -174,9 +175,9 @@ func fillsHole(s tiered.Segment, others []tiered.Segment) bool {
 // follow the previous segment (last) without a gap. It must not overwrite records of that segment,
 // or of the log that the backup describes (saved). Both last and saved may be nil.
 func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
-	// Check only the records that had been uploaded (saved.Copied), and not the whole log
-	// (saved.End). It does not matter if a new leader has overwritten the rest, because no restore
-	// could recover those records.
+	// Reject s if it overwrites records that had been uploaded at the time of the backup (below
+	// saved.Copied). Overwriting later records does not matter, because no restore could recover
+	// those.
 	if saved != nil && replaces(s, saved.Copied, saved.LeaderEpoch) {
 		return false
 	}
@@ -185,8 +186,9 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 		// segments that existed at the time being restored.
 		return true
 	}
-	// Segments of different brokers may overlap, because replicas roll at different offsets. The
-	// same broker copies an offset twice only if it has lost track of the first copy.
+	// Allow an overlap only between segments that different brokers have uploaded. That is normal,
+	// because replicas roll at different offsets. If one broker has uploaded an offset twice, it
+	// must have lost track of its first upload.
 	joins := s.First == last.Last+1 || s.First <= last.Last && s.Broker != last.Broker
 	return joins && s.Last >= last.Last && resume.LastEpoch(s) >= resume.LastEpoch(*last) &&
 		!replaces(s, last.Last+1, resume.LastEpoch(*last))
@@ -202,10 +204,10 @@ func replaces(s tiered.Segment, end int64, epoch int32) bool {
 // segmentsOfTime returns the remote segments from which a partition is restored as it was at
 // Options.At.
 //
-// The user may be undoing a mistaken DeleteRecords. Segments that were uploaded after that request
-// carry the raised log start offset in their leader epochs. A restored log takes its start offset
-// from its last segment, so such a segment would hide the records again. These segments are left
-// out.
+// It leaves out the segments that were uploaded after a later DeleteRecords request, because the
+// user may be undoing that request. The leader epoch history in those segments begins at the raised
+// log start offset. A restored log takes its start offset from its last segment, so it would hide
+// the deleted records again.
 func (r *restorer) segmentsOfTime(ctx context.Context, source partitionSource) (segments []tiered.Segment, err error) {
 	earlier, continuing := segmentsAt(source.segments, r.At, source.saved)
 	hidesEarlier := func(last tiered.Segment) bool {

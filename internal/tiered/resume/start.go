@@ -26,11 +26,11 @@ func (a *attempt) keepStart() error {
 	return a.Replica.SettleStart(a.Log, a.local.Start, a.local.Start, nil)
 }
 
-// lowerStart lowers the log start offset, so that the log includes the remote segments that
-// directly precede it.
+// lowerStart lowers the log start offset, so that the log includes the remote segments directly
+// below that offset.
 //
-// An offset that lies inside the oldest remote segment stays unchanged. Somebody has probably
-// raised that offset on purpose, to delete the earlier records.
+// If the log start offset lies inside the oldest remote segment, it stays unchanged. Somebody has
+// probably raised it on purpose, to delete the earlier records.
 func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	segments := finished(view)
 	before, found := segmentBefore(segments, a.local)
@@ -46,8 +46,9 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	if err != nil {
 		return err
 	}
-	// The local log's start offset is suspected to be too high, and the backup in the remote store
-	// may have copied it. So trust the backup's start offset only if it is lower.
+	// The backup in the remote store has a log start offset too. But it might have been taken from
+	// this log, whose start offset is suspected to be too high. So use the backup's offset only if
+	// it is below the log's.
 	if saved < a.local.Start {
 		history.Start = max(history.Start, saved)
 	}
@@ -60,11 +61,11 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	return err
 }
 
-// raiseStart reconsiders a log start offset that was ignored when the log was opened. The offset
-// came from Kafka's checkpoint files, was higher than the log's own, and might have been wrong.
-// Accepting it must not delete any remote record, so raiseStart requires both of the following:
+// raiseStart decides whether to raise the log start offset to the value in Kafka's checkpoint
+// files. That value was ignored when the log was opened, because it might be wrong. Raising the
+// offset must not delete any remote record, so both of these must hold:
 //   - The remote log metadata records that segments were deleted.
-//   - Neither that metadata nor the remote store has a segment below the offset.
+//   - Neither that metadata nor the remote store has a segment below the new offset.
 func (a *attempt) raiseStart(ctx context.Context, view catalog.View) error {
 	start := a.Log.OverruledStart()
 	hasSegments := slices.ContainsFunc(finished(view), func(s tiered.Segment) bool { return s.First < start })

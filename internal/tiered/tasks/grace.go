@@ -46,9 +46,9 @@ type LateDeletions struct {
 type grace struct {
 	mu     sync.Mutex // no other lock is acquired while mu is held
 	wasOff bool       // this process has seen tiering disabled
-	// lastOld is when a replica of the partition was last seen to run Apache Kafka or an older
-	// release (LateDeletions.OldReplica). If that replica deleted remote segments, its deletion
-	// records may arrive even after it was upgraded.
+	// lastOld is when one of the partition's brokers was last seen running Apache Kafka or an older
+	// release (LateDeletions.OldReplica). The time matters because that broker's records that
+	// delete remote segments can be delayed, and arrive even after its upgrade.
 	lastOld time.Time
 	dueEnd  int64     // the segments below this offset are in their grace period
 	since   time.Time // start of the grace period
@@ -66,10 +66,10 @@ func (g *grace) noteOff() {
 	g.dueEnd = 0
 }
 
-// waitedEnd returns the offset below which local segments may be deleted now. Normally that is
-// dueEnd, below which the segments have exceeded local retention. But if tiering was disabled for a
-// while, another broker may still be deleting the remote copies. The local segments are then kept
-// for an extra grace period.
+// waitedEnd returns the offset below which local segments may be deleted now. Normally it returns
+// the dueEnd argument, which is what local retention allows. But if tiering was disabled and then
+// enabled again, another broker may still be deleting the remote copies. In that case the local
+// segments are kept for an extra grace period.
 func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -107,9 +107,10 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
-// commitLateDeletions waits until the records that have reached __remote_log_metadata for p are
-// committed and visible. They may include deletions of remote segments, which a leader that runs
-// Apache Kafka or an older release sends without prior notice.
+// commitLateDeletions waits until all records about p that have been appended to
+// __remote_log_metadata are committed and visible here. Some of them might delete remote segments.
+// If the leader runs Apache Kafka or an older release, nothing else warns this broker of those
+// deletions.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

@@ -48,9 +48,10 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 // given time. If so, and the metadata lists the topic as deleted, the caller deletes the remote
 // segments.
 //
-// Segments that a restore has recorded (broker id -1) do not count. A restore records its segments
-// before it creates the topic. Between these steps, the metadata may still list the topic id as
-// deleted, from an earlier read-only restore of the same topic.
+// Segments that a restore has recorded (broker id -1) do not count, or the caller could delete them
+// in the middle of the restore. A restore records its segments before it creates the topic. Until
+// then, the metadata may list the topic id as deleted, if the topic was once restored read-only and
+// then deleted.
 func hasCopySince(view catalog.View, since time.Time) bool {
 	for s := range view.All() {
 		if s.Broker >= 0 && s.State != tiered.DeleteStarted && s.EventMs >= since.UnixMilli() {

@@ -33,9 +33,9 @@ func (b *Balancer) watchMarks(image *metadata.Image) {
 	}
 }
 
-// markedImage returns the newest metadata image, provided that a balancing run has left its state
-// in the dynamic settings there. Otherwise it returns nil, and records that nobody is watching
-// anymore, so the calling goroutine must exit.
+// markedImage returns the newest metadata image if its dynamic settings contain the state of a
+// balancing run. Otherwise it returns nil, and clears b.watching. The awaitAbandoned goroutine,
+// which calls it, must then exit.
 func (b *Balancer) markedImage() *metadata.Image {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -109,10 +109,10 @@ func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 		return nil
 	}
 	if onlyOurs && slices.Equal(s.inLogDirs(next), s.logDirs()) {
-		// The decommission has now cordoned all directories, so write "*" instead of a list. After
-		// this broker has stopped, the setting must be deleted through another broker, which allows
-		// that only for "*" (see ForgetCordon). The deletion loses no cordon that the operator has
-		// set, because there is none.
+		// All directories are now cordoned, and none of them by the operator. Write "*" instead of
+		// a list, so that the setting can be deleted after this broker has stopped. That request
+		// must go through another broker, which accepts it only if the value is "*" (see
+		// ForgetCordon).
 		return append(changes, setCordon(allDirs))
 	}
 	return append(changes, s.cordonOf(next))
@@ -200,9 +200,9 @@ func CanCordon(features map[string]int16) bool {
 	return features[metadata.MetadataVersionFeature] >= metadata.LevelCordonedDirs
 }
 
-// Cordon keeps new replicas away from a running broker. The requestor must be connected to that
-// broker. Cordon sets only cordoned.log.dirs. Unlike a decommission (Execute), it adds no settings
-// that record who set the cordon, so a later ForgetCordon leaves nothing behind.
+// Cordon keeps new replicas away from a running broker, by setting cordoned.log.dirs. The requestor
+// must be connected to that broker. Unlike a decommission, Cordon writes no other settings, so
+// ForgetCordon undoes it completely.
 func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	return alter(ctx, broker, id, []request.ConfigEdit{setCordon(allDirs)})
 }

@@ -53,15 +53,15 @@ func (m *model) differencesOf(p int32) *Differences {
 	return m.topics[m.partitions[p].topic].differences
 }
 
-// harmOn checks whether a replica of partition p on broker b could lose records. It compares the
-// retention settings of b with those of the brokers that hold p now. If b is less safe than one of
-// them, it returns the setting and that broker's id.
+// harmOn checks whether placing a replica of partition p on broker b could lose records. It
+// compares b's retention settings with those of the brokers that hold p now. If b would keep less
+// data than one of them, it returns the setting and the other broker's id.
 //
 // One replica with a shorter retention is enough to lose records. If it ever becomes the leader,
-// the followers delete the records that it has deleted.
+// the followers adopt its log start offset.
 //
-// When a failed replica must be replaced, b is not compared with the followers that stay. Matching
-// the leader is enough to keep all the records that the partition keeps today.
+// The check is weaker when a failed replica must be replaced: b is not compared with the remaining
+// followers. Matching the leader is enough to keep the records that the partition keeps today.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
 	if d == nil {
@@ -100,8 +100,9 @@ func (m *model) isRepair(p int32) bool {
 }
 
 // isBarred reports whether the settings of broker b, such as a shorter retention, rule out a
-// replica of p on b. A replica that is already there may normally stay. But if the replication
-// factor is being lowered, it must not be kept in preference to a replica with safer settings.
+// replica of p on b. Normally only new replicas are ruled out. But if the replication factor is
+// being lowered, an existing replica on b is ruled out too, so that the safer replicas are the ones
+// kept.
 func (m *model) isBarred(p int32, b *broker) bool {
 	harm, _ := m.harmOn(p, b)
 	return harm != nil && (m.partitions[p].factor < m.partitions[p].slots || indexOfBroker(m.given(p).Replicas, b.id) < 0)

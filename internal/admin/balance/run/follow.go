@@ -104,7 +104,8 @@ func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, erro
 
 // followBrokers discards the queued replica moves if the set of running brokers has changed since
 // the plan was made. A broker counts as gone only after it has been down for Options.WaitTimeout.
-// If it merely restarts, the moves of a new plan without it would have to be undone later.
+// Without that delay, a mere restart would lead to a new plan that leaves the broker out, and those
+// moves would have to be undone later.
 func (r *runner) followBrokers(f *facts, now time.Time) {
 	r.up = f.up
 	outdated := false

@@ -128,9 +128,9 @@ func brokersUp(metadata *kmsg.MetadataResponse) map[int32]bool {
 // observe polls only the partitions of the given moves, so its cost does not grow with the cluster.
 // A broker that fails to describe its logs is omitted from facts.disks.
 func (c Client) observe(ctx context.Context, moves []*move) (*facts, error) {
-	// Read the list of reassignments before the metadata. If a move is not in the list, it has then
-	// ended before the metadata is read. So the metadata shows the move's result, unless the
-	// broker's metadata lags.
+	// Read the ongoing reassignments first, and the metadata second. A move that is no longer
+	// listed has therefore ended before the metadata is read. So the metadata shows the move's
+	// result, unless the broker lags behind the controller.
 	reassignments, err := c.reassignments(ctx)
 	if err != nil {
 		return nil, err

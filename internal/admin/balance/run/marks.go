@@ -118,8 +118,9 @@ func formatBrokers(label string, brokers []int32) string {
 }
 
 // parseMarks extracts the state of balancing runs from the names of the cluster-wide settings. It
-// accepts a name only if formatting the parsed value gives the same name again. So it ignores the
-// formats of later releases, and everything that it has parsed can be deleted by name.
+// accepts a name only if formatting the parsed value reproduces that name. This check skips the
+// formats of later releases. It also ensures that the name can be rebuilt when the setting must be
+// deleted.
 func parseMarks(shared settings) *marks {
 	m := &marks{}
 	for _, name := range sortedKeys(shared) {

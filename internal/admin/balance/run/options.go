@@ -131,8 +131,8 @@ type Result struct {
 var (
 	// ErrCancelled says that somebody else has cancelled or changed a move of the run.
 	ErrCancelled = errors.New("somebody else has cancelled the moves")
-	// ErrBusy says that another run is alive, or has taken over. That run looks after the moves and
-	// the throttles.
+	// ErrBusy means that another balancing run is active, or has taken over from this one. The
+	// other run is then responsible for the replica moves and their throttles.
 	ErrBusy = errors.New("another run is moving replicas in this cluster; wait for it to finish, or stop it with --cancel")
 	// ErrStalled reports that moves made no progress, and were cancelled.
 	ErrStalled = errors.New("the moves make no progress")

@@ -53,8 +53,8 @@ func (e *eventLoop) sendOne(m *pb.Message) error {
 		Messages: [][]byte{data}, Offsets: []Offsets{at},
 	}
 	if etcd.IsResponseMsg(m.GetType()) {
-		// A voter is identified by its node id and directory id. Use the directory id from the
-		// node's request, because the voter set may still list an older one.
+		// Address the response to the directory id that the other node sent in its request. The
+		// voter set may still list an older directory id for that node.
 		e.shared.mu.Lock()
 		r.ToDirectory = e.shared.directoryIDs[r.To]
 		e.shared.mu.Unlock()

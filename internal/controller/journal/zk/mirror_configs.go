@@ -193,9 +193,11 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	return nil
 }
 
-// gather recursively reads the znodes below parent into the found map. It skips the children of a
-// topic's or broker's config znode, if the want map says that this znode stays. Other programs may
-// keep children there, and the caller would delete them if they were in the found map.
+// gather recursively reads the znodes below parent into the found map. The caller deletes those
+// that are not in the want map.
+//
+// Other programs may store their own znodes below the config znode of a topic or broker. To protect
+// these, gather does not descend into such a config znode if it is in the want map.
 func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error {
 	names, err := w.s.children(w.ctx, parent)
 	if err != nil {

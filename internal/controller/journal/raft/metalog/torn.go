@@ -69,9 +69,9 @@ func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 // lostSector reports whether a disk sector between the file positions pos and next contains only
 // zeros.
 //
-// The first sector is examined only from pos on, which may leave just a few bytes. A batch with the
-// given base offset should start there. Zeros that match the leading bytes of that offset are
-// expected, and do not count.
+// The first sector is examined only from pos on, which may be just a few bytes. A batch should
+// start at pos, beginning with its base offset in big-endian order. The leading bytes of that
+// offset are normally zero, so they do not count as a lost sector.
 func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	var zeros, sector [sectorBytes]byte
 	begin := binary.BigEndian.AppendUint64(nil, uint64(offset))
