@@ -81,8 +81,8 @@ func DeleteRecordsRefusal(topic string) string {
 // settings on the brokers, before and after the change.
 //
 // A setting may have no safe value, for example cleanup.policy if one broker deletes and another
-// compacts. Pins then returns the setting's name in undecided. It takes the override from
-// before[0], provided that the value there is valid.
+// compacts. The second result then names that setting. Its override gets the value from before[0],
+// if that value is valid.
 func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 	// A broker never compacts a tiered topic, even if compact is its default policy. So ignore the
 	// entries that combine tiering with compaction.

@@ -41,9 +41,9 @@ func newResolver(static map[string]string, reader *timedReader, layers ...map[st
 	r.providers, r.err = providersOf(static, newProviderFiles(reader.begin()))
 	for _, props := range layers {
 		for name, text := range props {
-			// Apache Kafka may have stored a config provider's settings as dynamic broker settings.
-			// They may be stricter than those in the properties file, so silently using the file's
-			// settings would be unsafe.
+			// gregor configures config providers only from the properties file, but Apache Kafka
+			// may have stored dynamic settings for one. Fail if they differ from the file, because
+			// the dynamic settings may be the stricter ones.
 			if IsProviderKey(name) && !repeatsProvider(static, name, text) {
 				r.err = fmt.Errorf("%s was set at run time, and differs from the properties file; put it there, or delete it", name)
 			}

@@ -58,10 +58,11 @@ type replicaLog struct {
 
 // hasMoreThan reports whether l is more complete than the other log.
 //
-// The log that ends in the later leader epoch wins, even if it is shorter. The leader of that epoch
-// had all records committed before its election, so the winning log has them too. The extra records
-// of the longer log were therefore uncommitted at that election. A still later leader may have
-// committed them without writing a record of its own; isOverruled handles that exception.
+// The log that ends in the later leader epoch wins, even if it is shorter. Suppose that log A ends
+// in epoch 5, and the longer log B in epoch 4. The leader of epoch 5 had all records committed
+// before its election, so A has them, and B's extra records were uncommitted then. B could still
+// have committed them later, by leading epoch 6 without appending anything. isOverruled handles
+// that exception.
 //
 // A log whose records were all deleted may have no known epoch. In that case only the offsets are
 // compared.
@@ -154,22 +155,22 @@ func (c *partitionChange) trustedLastLeader() int32 {
 }
 
 // isOverruled reports whether another candidate's log proves that log l ends with uncommitted
-// records. The id argument is the broker that has l.
+// records. The id argument is the broker that has l. Call that broker A, and the other candidate B.
 //
-// The proof uses a replica that had all committed records, that is, one that the metadata does not
-// mark as behind. Suppose that its log and l have different records at the same offset. Then l is
-// uncommitted from that offset on, however late its last epoch is. There is no proof in these
-// cases:
-//   - l merely extends the other log.
-//   - l ends in or after the last leader's epoch. The metadata may then be older than the logs.
+// B must be a replica that had all committed records, so the metadata must not mark it as behind.
+// If A and B have different records at the same offset, A's records are uncommitted from there on,
+// even if they have a later epoch. There is no proof in these cases:
+//   - A's log merely extends B's.
+//   - A's log ends in or after the last leader's epoch. The metadata may then be older than the
+//     logs.
 //
-// If the other log is not known to be intact, it may be an old copy that itself ends with
-// uncommitted records. The proof then has two more conditions:
-//   - The broker that has l is marked as behind.
-//   - The other log reaches the last epoch in which that broker helped to commit records.
+// If B's log is not known to be intact, it might have been restored from a backup, and itself end
+// with uncommitted records. Two more conditions must then hold:
+//   - A is marked as behind.
+//   - B's log reaches the last epoch in which A helped to commit records.
 //
-// They are enough, because records of an earlier epoch that conflict with l can be committed only
-// while the broker that has l is outside the ISR.
+// These conditions are enough, because B's conflicting records can have been committed only while A
+// was outside the ISR.
 func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(broker int32) bool) bool {
 	// The last leader's epoch is at most this value, because losing the leader began a new epoch.
 	lastLedEpoch := c.old.LeaderEpoch - 1
@@ -274,9 +275,10 @@ func (c *partitionChange) electMostComplete() int32 {
 		}
 	}
 	if anyLost && bestLog.filling {
-		// A replica's log is lost, and the best remaining log belongs to a new replica that may
-		// never have caught up. The new replica may have been copying from the lost log. So elect
-		// only a replica that did catch up, and that has at least as many records as the new one.
+		// One replica's log is lost, and the best remaining log belongs to a new replica that was
+		// still catching up. It may have copied only part of the lost log, so it must not be
+		// elected. Elect another replica if that one did catch up, and has at least as many
+		// records. Otherwise wait.
 		finished := c.mostComplete(func(id int32) bool { return !c.logOf(id).filling })
 		if finished == none || bestLog.hasMoreThan(c.logOf(finished)) {
 			return none
@@ -363,17 +365,18 @@ func (c *partitionChange) electLive() int32 {
 // It also decides whether the metadata keeps naming the replica as the last leader. The last leader
 // can be elected while other replicas are down, which is safe only if its log is intact.
 //
-// The decision is written to the metadata log, so that neither a controller failover nor another
-// restart of the broker undoes it. A restart that loses nothing does not bring back the records
-// that an earlier power failure has lost.
+// The decision is written to the metadata log, so that it survives a controller failover and
+// further restarts of the broker. Otherwise a broker could lose records in a power failure, restart
+// cleanly once more, and look intact again.
 func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) {
 	id := start.broker
 	c.unclean = id
 	switch hasDir := start.hasDir(c.old.Dir(id)); {
 	case !start.reports:
 		// This broker does not report where its logs end, so its log cannot be compared with
-		// others. Follow Kafka's rule: if it was the last leader, it is elected again. If it
-		// recreates the replica in another directory, assignDir rules out that election.
+		// others. Follow Kafka's rule: if it was the last leader, it is elected again. The
+		// exception is a replica that the broker recreates in another directory, which assignDir
+		// handles.
 		c.staysInISR = hasDir
 	case !hasDir:
 		c.notLast = id

@@ -9,17 +9,17 @@ import (
 
 // Before a partition leader commits records that a replica outside the ISR lacks, it asks the
 // controller to mark that replica as behind (metadata.Departure). A controller of Apache Kafka or
-// of an older release sees only an unchanged ISR in the request. It accepts the request, and marks
-// nothing. If the previous controller may have run such software, a new controller begins by
-// marking every replica that may have missed commits.
+// of an older release accepts the request, but marks nothing. If the previous controller might have
+// been one of those, a new controller begins by marking every replica that might have missed
+// commits.
 //
-// The features in a node's registration show which software the node ran. An upgrade of the
-// previous controller's node cannot have hidden this evidence yet, because only an active
-// controller can replace a registration.
+// The new controller reads from the nodes' registrations which software they ran. This works even
+// if the previous controller has just been upgraded. Its old registration is still there, because
+// no controller has been active to replace it.
 
-// markMissedDepartures returns the records that set Departure.Behind on replicas outside the ISR
-// that may have missed commits. A previous controller that ran Apache Kafka or an older release did
-// not set this flag.
+// markMissedDepartures makes up for a previous controller that ran Apache Kafka or an older
+// release. Those do not record when a replica outside the ISR misses commits. The returned records
+// set that flag, Departure.Behind, on every replica that might have missed some.
 func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	if allKeepDepartures(m.hard.image) {
 		return nil
@@ -42,10 +42,9 @@ func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	return records
 }
 
-// allKeepDepartures reports whether every node that could have been the previous controller
-// supports metadata.Departure. That entry tracks whether a replica outside the ISR has missed
-// commits. Brokers are checked as well as controllers, because with ZooKeeper any broker can be the
-// controller.
+// allKeepDepartures reports whether the previous controller is sure to have recorded which replicas
+// outside the ISR have missed commits (metadata.Departure). That is so if every node supports this
+// feature. Brokers count as well, because with ZooKeeper any broker can be the controller.
 func allKeepDepartures(image *metadata.Image) bool {
 	for c := range image.Controllers() {
 		if c.Features[logreport.Feature].Max < logreport.ProgressLevel {
@@ -57,7 +56,8 @@ func allKeepDepartures(image *metadata.Image) bool {
 			return false
 		}
 	}
-	// Apache Kafka's controllers register only since the release that added directory ids. With an
-	// older metadata.version, there may be unregistered controllers.
+	// The loop over the controllers has seen only the registered ones. Apache Kafka's controllers
+	// register only since the release that added directory ids. With an older metadata.version, one
+	// of them could have been missed, so return false.
 	return image.HasDirectories()
 }

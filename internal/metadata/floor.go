@@ -2,9 +2,9 @@ package metadata
 
 const (
 	floorsBeginMs = 1_767_225_600_000 // 2026-01-01
-	// maxFloorMs caps the time since floorsBeginMs, from which [Floor] computes its result, at 34
-	// years. Even if the clock is far ahead, an epoch that starts at that result has half of its
-	// range left.
+	// maxFloorMs, about 34 years, caps the elapsed time that [Floor] uses. Without the cap, a clock
+	// that is far ahead could make an epoch start near overflow. With it, half of the epoch's range
+	// is always left.
 	maxFloorMs = 1000 << 30
 )
 
@@ -13,16 +13,17 @@ const (
 const ProducerIDsPerSecond = 100_000
 
 // ProducerIDMargin is the number of producer ids that a cluster skips after it has lost metadata,
-// because the lost records may have allocated blocks of ids. Not only producers use up blocks: a
-// broker also allocates one when it needs a write to find the end of the metadata log.
+// because the lost records may have allocated blocks of ids. The margin must also cover blocks that
+// no producer uses: a broker allocates a block as a dummy write, to find the end of the metadata
+// log.
 const ProducerIDMargin = 1_000_000_000
 
 // Floor returns a safe starting value for a counter that must never repeat, such as an epoch, when
 // its highest value may have been lost.
 //
 // The value is derived from the wall clock, and rises by perSecond every second. The counter must
-// rise more slowly than that. A later result is then above all values issued so far, whether a
-// controller or `gregor recover` made the earlier call.
+// rise more slowly than that. The result is then above all values issued so far, even if the
+// counter has been restarted from Floor before.
 func Floor(perSecond, nowMs int64) int64 {
 	return min(nowMs-floorsBeginMs, maxFloorMs) * perSecond / 1000
 }

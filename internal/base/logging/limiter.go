@@ -46,8 +46,8 @@ type Limiter struct {
 	reporting sync.Mutex
 }
 
-// LeftOut counts the suppressed log lines of one kind from one client. If a suppressed line is
-// later logged again, it carries its own count of repetitions, and LeftOut omits them.
+// LeftOut counts the suppressed log lines of one kind from one client. It does not include
+// repetitions that a later line with the same text has already reported.
 type LeftOut struct {
 	Source  Source
 	Class   string

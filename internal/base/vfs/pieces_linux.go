@@ -41,9 +41,10 @@ func isWritten(fd int, position int64) bool {
 // it in steps of RemovalBytes. It does not truncate a file that somebody can still read, through an
 // open descriptor or another hard link.
 //
-// sendfile may have queued cached pages of the file in a socket. A truncation changes their content
-// only if it cuts through a folio (a group of pages). These steps never do: with 4 KB pages, a
-// folio is aligned and at most 2 MB large, so none crosses a multiple of RemovalBytes.
+// A socket may still hold cached pages of the file from sendfile, and their content must not
+// change. A truncation changes it only if the new size falls inside a folio, a group of pages that
+// the kernel caches together. That cannot happen here. With 4 KB pages, a folio is aligned and at
+// most 2 MB large, so every multiple of RemovalBytes is a folio boundary.
 func (o OS) RemoveInPieces(name string) error {
 	fd, err := openDescriptor(name, os.O_RDWR|unix.O_NOFOLLOW, 0)
 	if err != nil {

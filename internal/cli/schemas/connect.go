@@ -37,11 +37,11 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	return client.Registry(props, warnings)
 }
 
-// inheritSecurity reuses the TLS and SASL settings for brokers for the connection to the schema
-// registry. It fails if there are settings to reuse, but the registry's URL does not use HTTPS.
+// inheritSecurity applies the tool's Kafka TLS and SASL settings to its connection to the schema
+// registry. It fails if there are such settings, but the registry's URL does not use HTTPS.
 //
-// If bootstrap.servers is set and lacks the registry's host, inheritSecurity reuses nothing and
-// prints a warning. So the password is not sent to another machine.
+// The password must not be sent to a machine that is not a broker. So if bootstrap.servers is set
+// and lacks the registry's host, inheritSecurity only prints a warning.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])

@@ -20,10 +20,10 @@ type Direct struct {
 	AfterPublished func(limit time.Duration, then func())
 }
 
-// directTimeout caps the timeout of a request that a client sends directly to a controller. Up to
-// half of the time is spent waiting for the broker on the same node to apply the change. If that
-// broker's disk hangs, every request waits that long. Operators turn to the controller in just that
-// situation, so the timeout is short.
+// directTimeout caps the timeout of a request that a client sends directly to a controller. The
+// request waits for up to half of this time for the broker on the same node to apply the change.
+// The timeout is short, because operators need the controller when the broker's disk hangs, and
+// every request then waits the full half.
 const directTimeout = 8 * time.Second
 
 // Do implements Controller.

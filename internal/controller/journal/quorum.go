@@ -86,10 +86,10 @@ type VoterChange struct {
 	// Upgrade raises kraft.version to 1, which stores the configured voters in the log. Add and
 	// Remove imply Upgrade.
 	Upgrade bool
-	// AckWhenWritten makes an Add return once the leader has written the change (KIP-1186). An
-	// Apache Kafka controller that adds itself stops fetching until it gets the response. The
-	// leader therefore cannot wait for that controller's next fetch, or for a commit that may need
-	// its acknowledgement.
+	// AckWhenWritten makes the leader respond to an Add as soon as it has written the change,
+	// without waiting for the commit (KIP-1186). An Apache Kafka controller that adds itself stops
+	// fetching until it gets the response. The commit may need that controller's next fetch, so
+	// waiting could deadlock.
 	AckWhenWritten bool
 }
 

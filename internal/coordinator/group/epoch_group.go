@@ -52,9 +52,9 @@ type groupSoft struct {
 	// expressions is the state of each regular expression that a consumer group subscribes to.
 	expressions map[string]*expression
 
-	// ledgerFor saves work in a share group's heartbeats, which search for partitions whose share
-	// state must be initialized or deleted. It holds the versions of the topics and subscriptions
-	// at the last search that found nothing. The search is skipped until they change.
+	// ledgerFor lets a share group's heartbeats skip the search for partitions whose share state
+	// must be initialized or deleted. When a search finds nothing, ledgerFor remembers the versions
+	// of the topics and subscriptions. The next search runs only after these versions have changed.
 	ledgerFor inputs
 	// checkMs is when a share group next checks that its initialized partitions still have state.
 	checkMs int64

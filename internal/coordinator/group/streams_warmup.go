@@ -42,10 +42,10 @@ const (
 )
 
 // warmupOffsetIntervalMs is the interval at which a member with a warm-up task is asked to report
-// its offsets. The reports travel in heartbeats, so they are never more frequent than those.
+// its offsets. The member sends them in heartbeats, so the heartbeat interval is a lower limit.
 //
-// The interval is short for the sake of clients that do not know their own lag. They cannot tell
-// when they have caught up, so the coordinator learns it only from their next periodic report.
+// The interval is short because some clients do not know their own lag, and so cannot announce that
+// they have caught up. The coordinator finds out only from their next periodic report.
 const warmupOffsetIntervalMs = 500
 
 func warmupsIn(sorted assign.Tasks) assign.Tasks {

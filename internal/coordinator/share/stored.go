@@ -39,7 +39,8 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 		return r.State, nil
 	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch:
 		// The request had an old leader epoch, but this broker may still be the leader in the new
-		// epoch. So return errStale rather than ErrNotLeader.
+		// epoch. So return errStale, which makes the next request load the share partition again,
+		// rather than ErrNotLeader.
 		return s, errStale
 	case r.Err == kerr.FencedLeaderEpoch:
 		return s, replica.ErrNotLeader
@@ -185,13 +186,13 @@ func (p *partition) write(changes sharestate.State) error {
 // It returns nil if the acquisition locks and delivery counts in memory are still valid. Otherwise
 // the partition must be loaded again.
 //
-// They are invalid if another broker has acted as the leader in between. Every leader reads the
-// state before it acts, and that read fences all earlier epochs. So continueIn reads the state
-// twice:
+// The state in memory is invalid if another broker, B, has acted as the leader in an epoch between
+// the old and the new one. Every leader reads the stored state before it acts, and that read fences
+// all earlier epochs. So continueIn detects B in three steps:
 //
-//  1. It reads in the old epoch. Success proves that no other leader has acted so far.
-//  2. It reads in the new epoch. From then on, no leader in between can store anything.
-//  3. It compares the results, which differ if such a leader stored something between the reads.
+//  1. It reads in the old epoch. This fails if B has already acted.
+//  2. It reads in the new epoch. This fences B.
+//  3. It compares the results, which differ if B stored something between the two reads.
 func (p *partition) continueIn(leaderEpoch int32) error {
 	before, err := p.ask(sharestate.Read, p.leaderEpoch, sharestate.State{})
 	if err != nil {

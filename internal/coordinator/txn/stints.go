@@ -65,14 +65,14 @@ func (s Stint) putAt(encoded []byte, i int) {
 	binary.BigEndian.PutUint32(encoded[i*stintBytes+4:], uint32(s.Since))
 }
 
-// followNewTopics handles topics that were deleted and recreated after the transaction added their
-// partitions. The transaction stores a Stint (a topic id checksum and a leader epoch) for each
-// partition. When a leader of the new topic verifies the transaction, the producer is about to
-// write there. So followNewTopics replaces the old topic's Stint with that of the new topic.
+// followNewTopics handles a topic that was deleted and recreated while a transaction included it.
+// For each partition, the transaction stores a Stint: a topic id checksum and a leader epoch. When
+// a leader of the new topic verifies the transaction, the producer is about to write to the new
+// topic. So followNewTopics replaces the old topic's Stint with the new topic's.
 //
-// The coordinator also uses the Stint when a leader asks for the outcome of an earlier transaction
-// whose marker is missing (see ruleOnV1). Replacing the Stint cannot change that answer, because
-// the leader verifies no transaction of the same producer until it has the answer.
+// The old Stint is no longer needed. The coordinator uses it to tell a leader the outcome of a
+// transaction whose marker is missing (see ruleOnV1). A leader gets that answer before it verifies
+// any transaction of the same producer.
 func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return

@@ -49,9 +49,9 @@ func (s *Security) nodeServer(l config.Listener) *tls.Server {
 // watch starts the certificate monitor. It also polls the key stores and trust stores of the
 // inter-broker and controller listeners, until stopWatching is called.
 //
-// Other listeners check their files only when a client connects. Nodes rarely reconnect, so they
-// could miss a step of a certificate rotation. That matters because each new version of a store is
-// validated against the previous version.
+// Other listeners reload these files only when a client connects. That is not enough here, because
+// nodes rarely reconnect. A listener could miss one step of a certificate rotation, and then refuse
+// the next, because it validates each new store against the one that it loaded last.
 func (s *Security) watch() {
 	s.Certificates.Start()
 	s.mu.Lock()

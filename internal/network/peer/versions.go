@@ -34,8 +34,8 @@ func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool {
 }
 
 // LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without
-// tiered storage. A version that predates GregorTag is recognized by its lack of
-// CreateDelegationToken, which every Apache Kafka broker with tiered storage supports.
+// tiered storage. The oldest versions do not identify themselves as gregor. They are told apart
+// from Apache Kafka by their lack of the CreateDelegationToken API.
 func (c *Conn) LacksTiering() bool {
 	if c.gregor {
 		return !c.tiering
@@ -44,8 +44,9 @@ func (c *Conn) LacksTiering() bool {
 	return !isApache
 }
 
-// IsApacheController reports whether the peer is an Apache Kafka controller. A gregor version that
-// predates GregorTag cannot be mistaken for one, because it does not support Vote.
+// IsApacheController reports whether the peer is an Apache Kafka controller: it supports Vote, and
+// does not identify itself as gregor. The oldest gregor versions do not identify themselves either,
+// but they do not support Vote.
 func (c *Conn) IsApacheController() bool {
 	_, votes := c.versions[int16(kmsg.Vote)]
 	return votes && !c.gregor

@@ -113,9 +113,10 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 			continue
 		}
 		if own := t.image.Partition(ident.TransactionsTopic, shard); own == nil || own.Leader != t.nodeID {
-			// This broker is no longer the transaction's coordinator, so it must not store the
-			// commit or abort. The new coordinator may already have completed the transaction. What
-			// this broker stores would then be applied to the producer's next transaction.
+			// This broker is no longer the transaction's coordinator, so it must not send the
+			// commit or abort to the controller. The new coordinator might already have completed
+			// the transaction. A late commit or abort from this broker would then be applied to the
+			// producer's next transaction.
 			return present, true
 		}
 		end := logreport.TxnEnd{
@@ -131,16 +132,16 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 	return present, wait
 }
 
-// DelaysWrites implements txn.Trash. It reports whether a producer's next transaction must wait
-// because its previous transaction has written to a topic that is now deleted.
+// DelaysWrites implements txn.Trash. It reports whether a producer's next transaction, T2, must
+// wait because its previous transaction, T1, has written to a topic that is now deleted.
 //
-// The commit or abort of the previous transaction was stored in the metadata, and not as a marker
-// in the log. A leader that has not yet learned of the deletion thus still considers that
-// transaction open. Before transaction version 2, both transactions have the same producer epoch,
-// so the leader would add the new records to the previous one.
+// The commit or abort of T1 was stored in the metadata, and not as a marker in the log. A partition
+// leader that has not yet learned of the deletion still considers T1 open. Before transaction
+// version 2, T1 and T2 have the same producer epoch, so the leader would take the records of T2 for
+// part of T1.
 //
-// The wait ends when the leader has reported its open transactions. If that takes longer than
-// listTimeout, the stored commit or abort is marked as uncertain, which also ends the wait.
+// The wait ends when the leader has learned of the deletion and reported its open transactions. If
+// that takes longer than listTimeout, the outcome of T1 is marked as uncertain, and T2 may proceed.
 func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.TopicPartition) (wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -194,12 +195,12 @@ func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPar
 	return false
 }
 
-// store queues a transaction's commit or abort, to be sent to the controller. The caller must hold
-// mu.
+// store queues the commit or abort of a transaction that wrote to a deleted topic, so that the
+// controller saves it in the metadata. The caller must hold mu.
 //
-// A controller of an older release ignores the request, but the transaction does not wait forever.
-// Once the metadata shows a node of an older release, the partition gets the flag EndsLost, and
-// nothing more has to be stored for it.
+// The transaction cannot complete until its outcome is saved, and a controller of an older release
+// never saves it. The wait still ends: once the metadata shows a node of an older release, the
+// partition gets the flag EndsLost, which means that outcomes are no longer saved for it.
 func (t *trashEnds) store(end logreport.TxnEnd) {
 	if !t.unanswered[end] {
 		t.unanswered[end] = true

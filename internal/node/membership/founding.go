@@ -28,8 +28,8 @@ const youngCluster = time.Minute
 // founding is the state of a process that has created a new cluster as its only voter.
 type founding struct {
 	at time.Time
-	// inventedID is true if this node has generated the cluster id. The operator has then not
-	// confirmed that the cluster is new.
+	// inventedID is true if this node has generated the cluster id itself. It means that no
+	// operator has confirmed that a new cluster is intended.
 	inventedID bool
 	// callers receives the nodes of an older cluster that connect. It has a capacity of one.
 	// Dropping an entry is harmless, because the node connects again.

@@ -92,9 +92,10 @@ func (g *Registration) Register(ctx context.Context) error {
 		// block.
 		req.IncarnationID = last.IncarnationID
 	} else {
-		// Store the incarnation before the controller can commit it. Otherwise a kill right after
-		// the commit would leave a registration in the metadata that no directory records, and the
-		// next start would conclude that all directories were restored from a backup.
+		// Write the incarnation id to the log directories before sending the request. Otherwise the
+		// broker could be killed after the controller has registered it, but before it has stored
+		// the id. At the next start it would not recognize its own registration, and would conclude
+		// that its directories were restored from a backup.
 		g.onAttempt(req.IncarnationID)
 	}
 	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
@@ -262,11 +263,13 @@ func (g *Registration) hasEnded() bool {
 // sharesEpoch reports whether the metadata assigns this broker's epoch to another incarnation.
 //
 // A broker epoch is an offset in the metadata log, so two different logs can assign the same epoch.
-// For example, reformatted voters begin a new log, this broker registers there, and a surviving
-// voter then brings the old log back.
+// For example, reformatted voters begin a new log, and this broker registers there at offset 10. A
+// surviving voter then brings the old log back, in which an earlier incarnation registered at
+// offset 10.
 //
-// The controller cannot detect the mix-up, because a heartbeat carries no incarnation id. This
-// process would inherit the other incarnation's ISR memberships or its controlled shutdown.
+// This process would then inherit the other incarnation's ISR memberships or its controlled
+// shutdown. The broker must detect the mix-up itself, because heartbeats give the controller no
+// incarnation id.
 func (g *Registration) sharesEpoch() bool {
 	image := g.image()
 	b, last := image.Broker(g.id), g.last.Load()

@@ -8,7 +8,7 @@
 // The console is an ordinary Kafka client with the visitor's credentials. It never uses the
 // broker's own identity.
 //
-// No client can block the health checks. A port keeps 100 connections, and each further connection
-// evicts an idle or old connection of the host that has the most. A port serves 100 requests at
-// once, and 16 per connection; /health and /ready are exempt.
+// No client can block the health checks. A port keeps at most 100 connections. To admit another, it
+// closes an idle or old connection of the host with the most connections. A port serves 100
+// requests at once, and 16 per connection; /health and /ready are exempt from these two limits.
 package monitoring

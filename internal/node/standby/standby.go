@@ -129,11 +129,10 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 // that Kafka has unlocked the log directories, and the second opens the listeners. After an error,
 // the call must be repeated later.
 //
-// The listeners must open between two events:
-//   - After all Apache Kafka brokers have stopped. Otherwise each of their attempts at a controlled
-//     shutdown would wait 30 seconds for a response.
-//   - Before the metadata is imported, because a controller fences a broker whose address refuses
-//     connections.
+// The listeners must not open before all Apache Kafka brokers have stopped. A Kafka broker could
+// otherwise send its controlled shutdown request here, and wait 30 seconds for a response. But they
+// must open before the metadata is imported, because a controller fences a broker whose address
+// refuses connections.
 func (s *Standby) takePlace(ctx context.Context, v *config.Values, m *zk.Migration, freeze int64, self *zk.Standby) (err error) {
 	if self.Released == 0 {
 		if self.Clean, err = releasedByApache(s.o.Disk, v.LogDirs()); err == nil {

@@ -55,9 +55,10 @@ func (s *survey) checkNewSettings(n *node, text string) error {
 	return nil
 }
 
-// checkDynamicListeners returns an error if any broker has dynamically configured listeners, which
-// would hide the controller listener. It checks the brokers of all machines, because the setting
-// cannot be removed once the migration has made the metadata in ZooKeeper read-only.
+// checkDynamicListeners returns an error if any broker has dynamically configured listeners. They
+// would override the properties file, to which the migration adds the controller listener. It
+// checks all brokers now, not only the local ones. Later the migration makes the metadata in
+// ZooKeeper read-only, and the setting could no longer be removed.
 func checkDynamicListeners(image *metadata.Image) error {
 	for b := range image.Brokers() {
 		for _, key := range []string{"listeners", protocolMapKey} {

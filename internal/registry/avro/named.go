@@ -22,9 +22,9 @@ func (p *parser) reference(text, space string) *node {
 	if n.kind != kindUndefined {
 		return n
 	}
-	// Fall back to the name without a namespace, as the Java library does. Since Avro 1.12, the
-	// fallback does not match a record type whose definition is still being parsed. Allow that
-	// match only in schemas that the registry has already stored.
+	// Fall back to the name without a namespace, as the Java library does. Since Avro 1.12, a
+	// record type cannot be found this way from inside its own definition. Enforce this rule for
+	// new schemas, but not for schemas that the registry has already stored.
 	if plain := p.named[name{simple: text}]; plain != nil && plain.kind != kindUndefined && (p.stored || !plain.isOpen()) {
 		return plain
 	}

@@ -18,8 +18,8 @@ import (
 const (
 	readTimeout  = 5 * time.Second
 	writeTimeout = 15 * time.Second
-	// fallbackDelay is how long a read waits for the current state before it tries the last known
-	// state. It is shorter than readTimeout, by which time some clients have given up.
+	// fallbackDelay is how long a read waits for the registry's current state before it tries the
+	// last known state. It is shorter than readTimeout, because some clients do not wait that long.
 	fallbackDelay = time.Second
 )
 

@@ -174,10 +174,11 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 }
 
 // restoreStart handles segments that an operator has removed and then put back. The start argument
-// is the log start offset from before the removal. Applying it again keeps deleted records deleted.
+// is the log start offset from before the removal. restoreStart applies it again, so that already
+// deleted records in these segments do not reappear.
 //
 // With tiered storage, restoreStart does nothing. The argument is then only the local log start
-// offset, and the log start offset is read from the file gregor-remote-part.
+// offset, and the real log start offset is read from the file gregor-remote-part.
 func (l *Log) restoreStart(start, firstBase int64) {
 	if firstBase < start && !l.remote.possible.Load() {
 		l.o.LogStartOffset = max(l.o.LogStartOffset, start)
@@ -208,12 +209,12 @@ func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 }
 
 // ListSegments lists the segments of a closed log. A clean shutdown saves the list, so that the
-// next start can detect removed segments. The needed result is false, and the list is not saved, in
-// two cases:
-//   - The log has only one segment. Without it, the whole log counts as missing anyway.
-//   - The file gregor-remote-part, which records that the log has remote segments, could not be
-//     written. From a saved list without this file, the next start would conclude that the log has
-//     none.
+// next start can detect removed segments. In two cases the second result is false, and the list is
+// not saved:
+//   - The log has only one segment. If that is removed, the whole log counts as missing anyway.
+//   - The log has remote segments, but the file that says so, gregor-remote-part, could not be
+//     written. If the next start found the list but not that file, it would conclude that there are
+//     no remote segments.
 func (l Maintenance) ListSegments() (list logfile.SegmentList, needed bool) {
 	list.Start = l.LocalStartOffset()
 	for _, s := range *l.segments.Load() {

@@ -16,21 +16,20 @@ const syncPoll = 5 * time.Millisecond
 // syncing. A single slow sync may only have waited behind the sync of another replica.
 const maxSlowSyncs = 2
 
-// joinSync syncs the log of a replica that a reassignment adds, before the replica joins the ISR.
-// Joining completes the reassignment, and the old replica is deleted. Without the sync, a power
-// failure of the new broker could lose records that had been on disk for months.
+// joinSync flushes the log of a new replica to disk before the replica joins the ISR in a
+// reassignment. Joining completes the reassignment, and the old replica is deleted. Without the
+// flush, a power failure of the new broker could lose records that had been on disk for months.
 //
-// If the reassignment keeps one of the old replicas, one sync is enough, because that replica also
-// has the records that arrive after the sync. Otherwise the new follower syncs before every fetch
-// until it is in the ISR. The reason is that any fetch can cause it to be added to the ISR, even if
-// it loses power right afterwards.
+// If the reassignment keeps one of the old replicas, one flush is enough, because that replica has
+// the records that arrive later. Otherwise the new follower flushes before every fetch until it is
+// in the ISR, because any fetch may be the one that makes it join.
 //
-// The syncs slow the follower down, but it can still reach the high watermark. The leader stops
-// advancing the high watermark for a follower that is only one fetch behind, for at most
-// replica.lag.time.max.ms. If two syncs take longer than that limit, the follower stops syncing.
+// The flushes slow the follower down, but it can still catch up. The leader holds the high
+// watermark back for a follower that is only one fetch behind, for at most replica.lag.time.max.ms.
+// If two flushes in a row each take over a third of that time, the follower stops flushing.
 type joinSync struct {
-	// hasSynced is true once the whole log has been on disk at some moment after the leader's first
-	// fetch response. Only the fetcher goroutine accesses it.
+	// hasSynced becomes true the first time that the whole log is on disk, but not before the
+	// leader has answered a fetch. Only the fetcher goroutine accesses it.
 	hasSynced bool
 	running   atomic.Bool
 	slowSyncs atomic.Int32 // slowSyncs counts consecutive slow syncs.

@@ -137,12 +137,12 @@ func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.R
 var ErrCopyLost = errors.New("the store has lost records")
 
 // verifyRemoteCopies checks that the object store contains the records that this follower will not
-// keep locally. There are two kinds of such records:
+// keep locally:
 //   - Records on the leader's disk that the follower is about to skip. If the store lacks any, the
-//     result is ErrCopyLost. The follower must fetch them, because a reassignment may remove the
-//     other replicas as soon as this one is in sync.
-//   - Records in the follower's own log. If the store lacks any, state.LacksBelow is raised, so
-//     that they are moved aside instead of being deleted.
+//     result is ErrCopyLost, and the follower must fetch them after all. Otherwise they would be
+//     lost when a reassignment removes the other replicas.
+//   - Records that the follower is about to drop from its own log. If the store lacks any,
+//     state.LacksBelow is raised, so that the records are moved aside instead of being deleted.
 func verifyRemoteCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierStart, state *log.RemoteState) error {
 	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.Offset-at.Skipped, at.Offset)
 	if err != nil {
@@ -231,16 +231,16 @@ func (m *Manager) mayHaveLastCopies(l *log.Log) bool {
 	return m.o.Tier != nil && l.Config().Tiering.Enabled && l.EndOffset() > l.LocalStartOffset()
 }
 
-// deleteOnceCopied removes a log, but keeps its files until their copies have been verified in the
-// object store.
+// deleteOnceCopied takes a log out of service. Its files are deleted later, once its uploaded
+// segments have been found in the object store.
 func (m *Manager) deleteOnceCopied(name ident.TopicPartition) error {
 	defer m.reviewSetAside()
 	return m.o.Dirs.SetAside(name, logdirs.ReasonAwaitsCopies)
 }
 
 // setLastCopiesAside handles the tiered logs of replicas that were reassigned to other brokers. It
-// removes these logs, but keeps their files until the records have been verified in the object
-// store. It returns the names of all other logs, which can be deleted at once.
+// takes these logs out of service, but keeps their files until their records have been found in the
+// object store. It returns the names of all other logs, which can be deleted at once.
 func (m *Manager) setLastCopiesAside(removed []ident.TopicPartition) (others []ident.TopicPartition) {
 	for _, name := range removed {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)

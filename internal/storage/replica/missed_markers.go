@@ -51,11 +51,11 @@ func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 }
 
 // beginEpoch stores the start offset of a leader epoch. If the topic was deleted and restored, it
-// also writes the transaction markers that the log missed meanwhile. It returns the transactions
-// that may have missed a marker, but whose outcome is unknown.
+// also writes the transaction markers that the log missed while the topic was deleted. It returns
+// the transactions that may have missed a marker, but whose outcome is unknown.
 //
-// It must run before any client appends, because a new record would become part of its producer's
-// old transaction.
+// It must run before any client appends. Without the marker, a producer's new records would become
+// part of its old transaction.
 func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, error) {
 	// List the open transactions first, because that looks up the leader epochs in which they
 	// began. If the log has no records, AssignEpoch discards all earlier epochs.

@@ -55,8 +55,8 @@ func (c *Cluster) brokers() []int32 {
 	return slices.Compact(ids)
 }
 
-// fileAt returns the file of a broker that was current at a time, or nil if the store has no file
-// that old.
+// fileAt returns the version of a broker's backup file that was current at the given time. It
+// returns nil if the remote store has no version that old.
 func (c *Cluster) fileAt(ctx context.Context, store objstore.Store, prefix string, broker int32, at time.Time) (f *File, err error) {
 	g, found := c.series[broker].at(at)
 	latest := c.fileOf(broker)

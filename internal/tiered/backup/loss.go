@@ -49,8 +49,8 @@ func (l *Loss) HasRecordsOf(topic ID) bool {
 	return l.Unknown || slices.ContainsFunc(l.Logs, func(lost LostLog) bool { return lost.Topic == topic })
 }
 
-// Disowns reports whether a remote segment contains lost data, and so is not part of the current
-// log.
+// Disowns reports whether a remote segment contains records that the partition lost in the data
+// loss l. If so, the segment is not part of the current log.
 //
 // The segment's leader epoch alone cannot tell, because epochs are reused after the metadata was
 // restored from an older copy. So Disowns also checks that the segment was uploaded before the
@@ -84,16 +84,16 @@ func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bo
 }
 
 // include is called for each piece of lost data, with the time at which that piece was last backed
-// up. It keeps the latest of these times in l.Before. The backup of that time has all the lost
-// data, because it still contained the pieces that were saved earlier.
+// up. It keeps the latest of these times in l.Before. Restoring the backup as of l.Before therefore
+// brings back all the pieces.
 func (l *Loss) include(savedAt time.Time) {
 	if savedAt.After(l.Before) {
 		l.Before = savedAt.Truncate(time.Millisecond)
 	}
 }
 
-// findLoss compares the partitions that a broker leads with the latest files of all brokers. It
-// returns nil if nothing is lost.
+// findLoss compares the partitions that a broker leads with the latest backup files of all brokers.
+// It returns nil if the partitions still have everything that was backed up.
 func findLoss(files []*File, now *Observation, started time.Time) *Loss {
 	l := &Loss{Started: started}
 	l.addLogs(bestLogs(files), now)

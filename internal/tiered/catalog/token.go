@@ -32,10 +32,9 @@ func (t Token) String() string {
 // No real topic can have this name, because of the colon.
 const tokenTopic = "gregor:owner"
 
-// TokenPartition invents a topic partition for a [Token] record. Every record in
-// __remote_log_metadata names a topic partition, which determines where the record is stored. The
-// result makes the record go to the partition whose number is the home argument. n is the partition
-// count of __remote_log_metadata.
+// TokenPartition invents a topic partition to put into a [Token] record. The topic partition in a
+// record determines which partition of __remote_log_metadata stores the record. TokenPartition
+// picks one that maps to partition number home, out of n partitions.
 func TokenPartition(home, n int32) tiered.Partition {
 	p := tiered.Partition{Topic: tokenTopic}
 	copy(p.TopicID[:], tokenTopic)

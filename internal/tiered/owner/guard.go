@@ -131,9 +131,9 @@ func (g *Guard) pauseAfter(err error) time.Duration {
 // cluster becomes the owner. Call Allow immediately before each write or deletion.
 //
 // The result is cached for a period called the lease, which starts when Allow begins to read
-// owner.json. The maximum lease is stored in owner.json itself, so it does not depend on this
-// broker's settings. A cluster that takes the prefix over for a restore waits for one lease. After
-// that, Allow is certain to fail in the old cluster.
+// owner.json. A cluster that takes the prefix over for a restore waits for one lease, after which
+// Allow is certain to fail in the old cluster. Both clusters know the maximum lease, because it is
+// stored in owner.json.
 func (g *Guard) Allow(ctx context.Context) error {
 	asked := time.Now()
 	cluster := g.Cluster()

@@ -149,8 +149,8 @@ func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Durati
 	c.evict(&c.spent, func(*page) bool { return !fits() })
 	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
 	// As a last resort, evict parked pages, which are reserved for slow or waiting consumers.
-	// Normally a page must first outlive its reservation. But do not wait if the new download can
-	// never fit beside the parked pages. Waiting could deadlock, because their consumers may need
+	// Normally only expired reservations are given up. But if the new download can never fit beside
+	// the parked pages, evict them early. Waiting could deadlock, because their consumers may need
 	// downloads that are queued behind this one.
 	c.evict(&c.parked, func(p *page) bool {
 		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)

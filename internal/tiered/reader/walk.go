@@ -16,24 +16,24 @@ const largeBatchBytes = 2 * maxRunBytes
 // errNotCached stops a walk at bytes that are not in the cache.
 var errNotCached = errors.New("the bytes are not in the cache")
 
-// walk iterates over the cached batches of a segment. The caller need not hold Reader.mu, and must
-// close the walk.
+// walk iterates over the cached batches of a remote segment. The caller need not hold Reader.mu,
+// and must close the walk.
 //
-// Every batch is verified before it is served. If the segment has block checksums, its pages were
-// verified on arrival. Segments from Aiven's plugin have no block checksums, and a batch's own
-// checksum omits three fields, which are checked as follows:
+// Every batch is verified before it is served. If the segment has block checksums, its data was
+// verified when it was downloaded. Segments from Aiven's plugin have only the batches' own
+// checksums, which omit three fields. These fields are checked as follows:
 //
-//   - A wrong length makes the checksum fail. Skipped batches are verified too, because a wrong
-//     record count could hide the wanted offset.
-//   - The leader epoch is compared with the segment's epochs, which the catalog has compared with
-//     the log's epochs.
-//   - A base offset that is too low overlaps the previous batch. A base offset that is too high
-//     looks like a gap left by compaction, but makes the batch overlap the next batch or exceed the
-//     segment. So after a gap the next header is checked too.
+//   - The length: if it is wrong, the checksum is computed over the wrong bytes, and fails.
+//   - The leader epoch: it is compared with the epochs in the segment's metadata.
+//   - The base offset: if it is too low, the batch overlaps the previous batch. If it is too high,
+//     it looks like a gap left by compaction. So after a gap, the walk checks that the batch ends
+//     before the next batch begins, and within the segment.
 //
-// The first batch after a seek has no known predecessor. So a seek lands on a batch that ends below
-// the wanted offset, and that batch is never served. If the index is wrong, the data at that
-// position is not a batch or ends too late.
+// Even skipped batches are verified, because a wrong record count could hide the wanted offset.
+//
+// The first batch after a seek cannot be compared with a previous batch, and so must not be served.
+// A seek therefore aims at a batch that ends below the wanted offset. If it finds anything else
+// there, the index is wrong.
 type walk struct {
 	r        *Reader
 	segment  *segment
@@ -214,8 +214,8 @@ func (w *walk) bad(cause error) error {
 	return withNextReadable(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
 }
 
-// spendPassed lets the cache evict the pages that the walk has passed, beginning at the given
-// position. The caller holds mu.
+// spendPassed lets the cache evict the pages of the remote segment that w has finished reading. The
+// from argument is the byte position at which to begin. The caller holds mu.
 func (w *walk) spendPassed(from int64) {
 	after := w.position / pageSize
 	if w.atEnd() {

@@ -141,8 +141,8 @@ type Partition struct {
 	Bytes    int64     `json:"bytes"`
 	Newest   time.Time `json:"newestRecord,omitzero"`
 
-	// Missing is the number of offsets after End that the partition had at the last backup, or
-	// Unknown. What was produced after that backup is missing too.
+	// Missing counts the offsets after End that existed at the last backup, but cannot be restored.
+	// It may be Unknown. Records produced after that backup are not counted.
 	Missing int64 `json:"missingOffsets"`
 	// MissingBefore counts the offsets below Start that the partition still had at the last backup.
 	// Retention may have deleted their records after that backup.

@@ -27,8 +27,8 @@ func (h *history) state() *subjects.State {
 // have assigned.
 //
 // A cluster may have assigned up to schemaIDMargin ids that no backup shows. The margin is added
-// once per cluster. The clusters may have been restored from the same backup one after another,
-// each skipping the margins of its predecessors, without ever backing up a schema.
+// once per cluster. For example, cluster B was restored from cluster A's backup, and skipped one
+// margin. B may then have used a second margin without backing up any schema.
 func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int32 {
 	if len(sources) == 0 && len(clusters) > 0 && !slices.ContainsFunc(clusters, mayHaveGivenIDs) {
 		return nil

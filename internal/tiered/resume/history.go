@@ -97,12 +97,12 @@ func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segmen
 	return newer
 }
 
-// savedStartOf returns the highest log start offset that the backup files record for p. It ignores
-// offsets that belong to a log which has diverged from the given history.
+// savedStartOf returns the highest log start offset that the backup files record for p. The history
+// argument has the leader epochs of the log in question. Offsets that were saved for a diverged log
+// are ignored.
 //
-// Each offset is saved with the epoch of the leader that saved it. That leader cannot have deleted
-// records of a later epoch. So if the history has a later epoch just below the offset, the offset
-// belongs to a diverged log.
+// For example, the leader of epoch 3 saved the start offset 100, but in history, offset 99 has
+// epoch 5. That leader cannot have deleted a record of epoch 5, so its log was a different one.
 func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
 	for _, f := range files {
@@ -141,7 +141,8 @@ func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 // firstUnsaved returns the first local offset, at or after the given one, that is not safely in the
 // remote store. A record is safe if a remote segment contains it, and both of these hold:
 //   - isStored returns true for the segment.
-//   - Up to that record, the segment's leader epochs agree with both given lineages.
+//   - Up to that record, the segment has the same leader epochs as the two logs that the history
+//     and local arguments describe.
 func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64, isStored func(tiered.Segment) bool) int64 {
 	end := from
 	for s := range view.From(local, from) {

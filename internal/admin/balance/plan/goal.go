@@ -18,18 +18,19 @@ type Goal struct {
 	// Successors maps a broker in Empty to the broker that takes over its replicas where possible,
 	// regardless of racks.
 	Successors map[int32]int32
-	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it
-	// such a goal is refused.
+	// FewerRacks allows emptying a broker or log directory even if a partition then spans fewer
+	// racks than before. By default the planner refuses that.
 	FewerRacks bool
-	// Partial applies when a broker or directory is to be emptied, but a replica could only go to
-	// brokers whose settings would harm it. If Partial is set, that replica stays where it is.
-	// Otherwise the goal is refused. Partial must not be combined with ReplicationFactor.
+	// Partial allows a broker or directory to be emptied only partly. A replica stays where it is
+	// if all possible targets have unsafe settings for it, such as a shorter retention. Without
+	// Partial, the goal is refused in that case. Partial must not be combined with
+	// ReplicationFactor.
 	Partial bool
-	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker
-	// are the first choice.
+	// EmptyDirs are the directories that must keep no replica. Their replicas preferably move to
+	// other directories of the same broker.
 	EmptyDirs []DirName
-	// Fill lists brokers that receive their share of the replicas and leaders. Filling moves no
-	// replicas to other brokers.
+	// Fill lists brokers that should receive replicas and leaderships until they have their fair
+	// share. No replicas are moved to other brokers for this purpose.
 	Fill []int32
 	// Relieve moves replicas off nearly full disks. Even implies Relieve.
 	Relieve bool

@@ -46,9 +46,9 @@ type MessageResponse struct {
 	Version   int16
 	ErrorCode int16
 	Text      string // Text describes the error, for the sender's log.
-	// VotersOffset is -1 unless the requesting node is missing from the responding node's committed
-	// voter set. In that case it is the log offset of that voter set, and tells the requesting node
-	// that it is not a voter.
+	// VotersOffset tells the requesting node that it is not a voter. It is the log offset of the
+	// responding node's committed voter set, if that set lacks the requesting node. Otherwise it is
+	// -1.
 	VotersOffset int64
 }
 

@@ -121,8 +121,8 @@ type voterReport struct {
 	lacking   bool
 }
 
-// noteReport records the state of a message's sender. r is nil if the message came without a
-// report.
+// noteReport records what the sender of a Raft message has said about its own log. r is nil if the
+// message came without this information.
 func (e *eventLoop) noteReport(m *pb.Message, r *Report) {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) == nil {
@@ -185,12 +185,12 @@ func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	}
 }
 
-// missingMark runs on the leader. It looks in the leader's log for the batch that a voter has
-// reported as committed. It returns that batch if it is missing, and the zero Mark otherwise.
+// missingMark runs on the Raft leader. Each voter tells the leader about a batch that it knows to
+// be committed. missingMark returns the given voter's batch if the leader's log lacks it, and the
+// zero Mark otherwise.
 //
-// The voter cannot check this by fetching the batch, because the leader may have replaced it by a
-// snapshot. The check may read a file, so it is skipped for voters that already replicate from this
-// leader.
+// The leader does this check because a voter cannot fetch a batch that a snapshot has replaced. The
+// check may read a file, so it is skipped for voters that already replicate from this leader.
 func (e *eventLoop) missingMark(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {

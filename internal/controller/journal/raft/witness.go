@@ -13,18 +13,19 @@ import (
 // voter is down, these two would elect a leader that lacks committed records.
 //
 // Brokers help to prevent this. While a broker knows no Raft leader, it keeps reporting its newest
-// committed batch to the controllers. The broker is then called a witness. A voter that has not had
-// a leader since its start supports a candidate only if the candidate has every reported batch. The
-// same rule applies to the voter's own candidacy. The voter still requests pre-votes, because the
-// responses tell it if it was removed from the quorum, or if the metadata was recovered.
+// committed batch to the controllers. The broker is then called a witness. From its start until it
+// first has a leader, a voter votes only for a candidate that has the batches of all witnesses. If
+// no voter has lost entries, this rule blocks no election, because Raft then elects only a voter
+// that has all committed batches anyway.
 //
-// If no voter has lost entries, the rule blocks no election: Raft then elects only a voter that has
-// all committed batches anyway.
+// A voter that lacks a witness's batch does not vote for itself either. It still requests
+// pre-votes, because the responses tell it if it was removed from the quorum, or if the metadata
+// was recovered.
 //
-// Blocking an election helps only while an absent voter may still bring the missing batch. So
-// witnesses are ignored once all voters have been present for deferTicks without electing a leader.
-// An ignored witness may be left over from an earlier cluster with the same id. In any case it
-// refuses to follow a leader that lacks its batch.
+// Blocking an election helps only while an absent voter may still bring the missing batch. The
+// batch may never come, for example if the witness is left over from an earlier cluster with the
+// same id. So witnesses are ignored once all voters have been present for deferTicks without
+// electing a leader. An ignored witness still refuses to follow a leader that lacks its batch.
 
 // Witness is another node of this cluster that has contacted this voter within the last few
 // seconds. It reports a batch that it knows to be committed. A restarted voter avoids electing a
@@ -94,12 +95,10 @@ func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
-// tickWitnesses handles a clock tick while this voter rejects candidates that lack a batch that
-// other nodes report as committed. There are two cases:
-//   - All voters have been heard from. It counts the tick towards the timeout that ends the
-//     rejections.
-//   - Some voter is still absent. It warns periodically if this voter's own log lacks a reported
-//     batch.
+// tickWitnesses handles a clock tick on a voter that has just started. For a limited time, this
+// voter rejects any candidate that lacks a batch which other nodes know to be committed. The tick
+// counts towards the time limit only if all voters have been heard from. While one is absent,
+// tickWitnesses instead warns periodically if this voter's own log lacks a committed batch.
 func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return
@@ -131,10 +130,12 @@ func (e *eventLoop) noteFollower(r *replica) {
 	e.followedByAllIn.Store(epoch)
 }
 
-// MayLackRecords reports whether this leader might lack committed records. That can happen if a
-// voter that was restored from a backup helped to elect it, and no other node reported the missing
-// records. The result becomes false once every voter has accepted the leader's entries. It stays
-// true if a voter had an empty log at the election, because such a voter accepts any leader.
+// MayLackRecords reports whether this leader might lack committed records. A leader can lack them
+// if it was elected with the vote of a node that was restored from a backup.
+//
+// The result becomes false once every voter has accepted the leader's entries. It stays true if a
+// voter had an empty log at the election. That voter accepts any leader's entries, so its
+// acceptance proves nothing.
 func (m *Member) MayLackRecords() bool {
 	e, _ := m.current()
 	if e == nil {

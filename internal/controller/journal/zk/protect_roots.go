@@ -18,8 +18,8 @@ import (
 
 func isRoot(p string) bool { return p == adminPath || p == configsPath }
 
-// ownedRoot identifies the genuine /admin or /config by its creation zxid. The zero value means
-// that no check is needed.
+// ownedRoot holds the creation zxid of the znode /admin or /config, to detect that an unauthorized
+// client has recreated the znode. The zero value means that no check is needed.
 type ownedRoot struct {
 	path    string
 	created int64
@@ -157,10 +157,10 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 		found, err = s.getACL(ctx, root)
 	}
 	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
-		// The ACL lets anybody write to this znode, so its content cannot be trusted. Do not fix
-		// the ACL yet, because it is the only sign of the problem. First erase the creation zxid
-		// that is recorded below /gregor. The next attempt then treats the znode as replaced by an
-		// unauthorized client.
+		// The ACL lets anybody write to this znode, so its content cannot be trusted. Record that
+		// by erasing the znode's creation zxid, which is saved below /gregor. The next attempt then
+		// treats the znode as replaced by an unauthorized client. The ACL must not be fixed before
+		// this write, because the open ACL is the only other sign of the problem.
 		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})
 	}
 	var stat *gozk.Stat

@@ -38,9 +38,9 @@ func (c *Copy) relationTo(d *Directory) relation {
 	case c.has(seen):
 		return confirmed
 	case image.Offset() < seen.Offset:
-		// This copy of the metadata log ends before seen, the last batch that the directory's node
-		// applied. If the copy nevertheless has a later epoch or timestamp than that batch, it has
-		// diverged.
+		// seen is the last metadata batch that the owner of this log directory applied. The
+		// metadata log c ends at a lower offset. If c nevertheless has a later epoch or timestamp
+		// than seen, it has diverged.
 		if image.Epoch() > seen.Epoch || c.LastData().TimestampMs > seen.TimestampMs {
 			return forked
 		}
@@ -136,9 +136,8 @@ func rank(e Evidence) []*Copy {
 }
 
 // isBlankFork reports whether this copy of the metadata log looks as if reformatted controllers had
-// written it. The signs are that the copy has no trace of any topic, and that it contradicts the
-// metadata that some node has applied. If no log directory has a partition, there are no other
-// signs.
+// written it. That is so if the log has no trace of any topic, and contradicts the metadata that
+// some node has applied. This check works even if no log directory has a partition.
 func (c *Copy) isBlankFork(e Evidence) bool {
 	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
 	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })

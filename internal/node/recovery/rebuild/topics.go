@@ -237,9 +237,10 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	inBase := newest
 	for _, id := range sortedIDs(logs) {
 		for _, l := range logs[id] {
-			// The metadata that the recovery starts from may give this topic name a different id
-			// than the log has. If that metadata is at least as new as what the log's broker has
-			// seen, the log belongs to an older topic of the same name.
+			// The metadata that the recovery starts from may have a different id for this topic
+			// name than the log has. One of the two topics has then replaced the other. The log's
+			// topic is the older one if that metadata includes everything that the log's broker had
+			// seen.
 			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
 			servedMs := l.CreatedMs
 			if !l.Stray && !l.dir.Seen.IsZero() {
@@ -303,8 +304,8 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 // lower and the partition numbers have no gaps.
 func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
 	// The disks may show fewer partitions than are configured, because the highest-numbered
-	// partitions are on brokers whose directories were not read. near is the largest shortfall that
-	// this plausibly explains.
+	// partitions are on brokers whose directories were not read. The constant near is how many
+	// partitions can plausibly be missing for this reason.
 	const near = 10
 	present := map[int32]bool{}
 	for _, l := range logs {

@@ -72,9 +72,9 @@ func samePath(a, b string) bool { return filepath.Clean(a) == filepath.Clean(b) 
 
 // takeDirs locks the directories that are not locked yet, and reads their meta.properties.
 //
-// A missing directory is created only if the create callback returns true. The node may still
-// refuse to start, and a new, empty directory would then be in the way when the operator puts the
-// real one back.
+// A missing directory is created only if the create callback returns true. Directories should not
+// be created while the node may still refuse to start. A new, empty directory would be in the way
+// when the operator puts the missing one back.
 func (d *Dirs) takeDirs(create func(*logDir) bool) error {
 	for _, dir := range d.dirs {
 		if dir.offline() != nil {
