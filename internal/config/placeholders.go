@@ -9,9 +9,9 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// If no provider replaces a ${...}, Kafka keeps the text, so the placeholder itself becomes the
-// password. gregor treats a security setting with such a placeholder as having no value, and
-// refuses the start or the dynamic change.
+// Suppose that a password is set to ${...}, and no config provider replaces this placeholder. Kafka
+// then uses the literal text as the password. gregor instead treats an unreplaced placeholder in
+// any security setting as a missing value. It refuses to start, or rejects the dynamic change.
 
 // literalKeysKey is the setting that lists the settings whose values are literal, even if they look
 // like placeholders.
@@ -43,9 +43,9 @@ func (k *Key) isOfListeners() bool {
 // jaasValue matches the value of an option in a login configuration.
 var jaasValue = regexp.MustCompile(`=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
 
-// placeholderIn returns an error if name is a security setting whose value still contains a ${...}
-// placeholder after the config providers have been applied. The providers are defined in the static
-// map.
+// placeholderIn returns an error if the named setting concerns security, and its text contains a
+// ${...} placeholder that no config provider has replaced. The static argument holds the properties
+// that define the providers.
 func placeholderIn(static map[string]string, name, text string) error {
 	k := keyOf(name)
 	if k == nil || !k.isSecurity() || !strings.ContainsAny(text, "${") || slices.Contains(splitList(static[literalKeysKey]), name) {
@@ -190,7 +190,7 @@ func (v *Values) listenersInUse() []Listener {
 	return append(all, v.httpsListeners()...)
 }
 
-// The listener names for the TLS settings of the HTTP ports, as in
+// The HTTP ports take their TLS settings from these listener names, as in
 // listener.name.web.ssl.keystore.location.
 const (
 	WebListener      = "WEB"

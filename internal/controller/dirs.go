@@ -116,10 +116,9 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}
 	if old := at.p.Dir(b.ID); neverReports(b) && old != dir && !old.IsReserved() && !b.IsOnlineDir(old) {
-		// The replica's old directory is gone, and the broker has created the replica anew. This
-		// broker does not report its log end offsets, so the controller cannot tell how many
-		// records are missing. The broker must therefore not be elected for having been the last
-		// leader.
+		// The replica's old directory is gone, and its broker has created the replica anew. That
+		// broker does not report log end offsets, so the controller cannot tell how many records
+		// are missing. So do not fall back to this replica as the partition's last known leader.
 		c.notLast = b.ID
 	}
 	c.dir = func(id int32) metadata.UUID {

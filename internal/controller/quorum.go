@@ -40,9 +40,9 @@ func (c *Controller) handleQuorumRequest(ctx context.Context, req kmsg.Request, 
 	case !c.Active():
 		done(Refusal(req, kerr.NotLeaderForPartition))
 	default:
-		// Each request has its own goroutine, because the journal may wait for the disk before it
-		// answers. Such requests are rare, and refused while another change is running. All of them
-		// end when the journal is closed.
+		// Handle the request in its own goroutine, because the journal may wait for the disk. These
+		// goroutines do not pile up: quorum requests are rare, and a change of the voters is
+		// refused while another one is running. They all end when the journal is closed.
 		c.inBackground(req, done, func() {
 			if r, ok := req.(*kmsg.DescribeQuorumRequest); ok {
 				done(describeQuorum(r, q))

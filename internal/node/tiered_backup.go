@@ -42,8 +42,9 @@ func (p *tieredParts) startBackup(ctx context.Context) {
 	p.background.Go(func() { p.resumer.Run(ctx) })
 }
 
-// saveSoon triggers an update of the backup in the remote store. It is called after records were
-// deleted, so that neither a recovery nor a restore brings them back.
+// saveSoon triggers an update of the backup in the remote store. It is called after records of a
+// tiered topic were deleted. With an outdated backup, a recovery or a restore would bring those
+// records back.
 func (t *tiering) saveSoon() {
 	if p := t.running(); p != nil {
 		p.backup.Wake()

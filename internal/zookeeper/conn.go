@@ -24,8 +24,9 @@ const (
 	// also closes silent connections.
 	handshakeTimeout = 10 * time.Second
 
-	// lingerTimeout is how long a finished connection waits for the client to close it. Otherwise a
-	// reset could destroy the last answers.
+	// lingerTimeout is how long the server waits, after its last answer, for the client to close
+	// the connection. If the server closed it at once, a TCP reset could make the client lose
+	// answers.
 	lingerTimeout = time.Second
 
 	// softBacklogBytes is the amount of unsent answers above which a connection's further requests
@@ -317,8 +318,8 @@ func (c *conn) write() {
 	}
 }
 
-// halfClose tells the client that no more data follows. The reader closes the connection when the
-// client has closed it, or after lingerTimeout.
+// halfClose tells the client that no more data follows. The goroutine that reads requests closes
+// the connection fully when the client has closed its end, or after lingerTimeout.
 func (c *conn) halfClose() {
 	if tcp, ok := c.net.(interface{ CloseWrite() error }); !ok || tcp.CloseWrite() != nil {
 		c.close()

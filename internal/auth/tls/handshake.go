@@ -21,8 +21,8 @@ type serverHandshake struct {
 	// session ticket, and verify sets it for the next ticket.
 	issuers    []*x509.Certificate
 	clientCert *x509.Certificate // the client's certificate, verified or not
-	// checkedAfterwards is true if the caller of the handshake checks the client's signature scheme
-	// at the end.
+	// checkedAfterwards is true if runHandshake will check the client's signature scheme when the
+	// handshake has ended. Otherwise the VerifyConnection callback checks the scheme.
 	checkedAfterwards bool
 	// selfTest is true if the node is only trying its own settings in an in-memory handshake.
 	selfTest bool

@@ -97,12 +97,13 @@ func ReadSmall(fsys FS, name string) ([]byte, error) {
 	return nil, ErrNotSmall
 }
 
-// SyncAbove syncs all ancestors of dir, so that dir survives a power failure. An earlier process
-// may have created the path, and been killed before it could sync.
+// SyncAbove syncs all ancestors of dir, so that dir survives a power failure. This is needed even
+// if dir already existed: an earlier process may have created it, and been killed before the sync.
 //
-// SyncAbove stops without an error at an ancestor that this user may not open. It also stops at a
-// file system that is read-only or cannot sync, such as a container's image. The earlier process
-// cannot have created anything there.
+// SyncAbove stops without an error at an ancestor in which the earlier process cannot have created
+// anything:
+//   - This user lacks permission to open the ancestor.
+//   - Its file system is read-only or cannot sync, such as a container's image.
 func SyncAbove(fsys FS, dir string) error {
 	for dir = filepath.Clean(dir); filepath.Dir(dir) != dir; dir = filepath.Dir(dir) {
 		switch err := fsys.SyncDir(filepath.Dir(dir)); {

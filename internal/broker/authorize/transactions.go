@@ -55,8 +55,8 @@ func addPartitionsError(req *kmsg.AddPartitionsToTxnRequest, of func(topic strin
 	return resp
 }
 
-// OnTransactions requires Describe on each transactional id. The answer leaves out the topics that
-// the client may not describe.
+// OnTransactions authorizes DescribeTransactions. It requires Describe on each transactional id.
+// The response leaves out the topics that the client may not describe.
 func OnTransactions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DescribeTransactionsRequest)
 	kept, denied := response.Split(req.TransactionalIDs, func(id *string) bool { return c.May(toDescribe, transactionals, *id) })

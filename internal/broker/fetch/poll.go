@@ -73,8 +73,8 @@ func (p *poll) connectionClosed() {
 	}
 }
 
-// start marks the poll as fully registered, and resumes the request if an event has already ended
-// the poll.
+// start is called once the long poll has subscribed to all events that can end it. If one of these
+// events has already happened, start resumes the Fetch request.
 func (p *poll) start(timer Timer) {
 	p.mu.Lock()
 	p.timer = timer

@@ -62,9 +62,11 @@ type Request interface {
 	DropConn(reason string)
 }
 
-// Access identifies the permissions of a client: requests with equal values may read the same
-// topics. It grants nothing, since every partition that is read is authorized. When the value
-// changes, a session reads its idle partitions again, in order to report new denials.
+// Access lets a fetch session notice that its client's permissions may have changed. Requests with
+// equal Access values may read the same topics. When the value changes, the session reads even its
+// idle partitions, in order to report those that are now denied.
+//
+// An Access grants nothing by itself: every read of a partition is authorized separately.
 type Access struct {
 	Principal, Host string
 	ACLs            any // a comparable value that changes whenever the ACLs change

@@ -120,9 +120,9 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	switch {
 	case p.removed:
 	case s.isFollower() && answer.ErrorCode != 0:
-		// After an error, the leader may not have recorded the follower's fetch offset. An Apache
-		// Kafka follower need not send that offset again. So treat the offset stored in the session
-		// as new on the next fetch.
+		// After an error, this leader may not have recorded the follower's progress. In an
+		// incremental fetch, an Apache Kafka follower need not repeat its fetch offset. So handle
+		// the next fetch as if the follower had sent the offset again.
 		p.newPosition = true
 		s.markChanged(p)
 	case p.hasChanges(answer) || in.awaitsTier:
@@ -135,9 +135,9 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	}
 }
 
-// noteRead remembers that the client may not read this partition, or that a read from the remote
-// tier is pending or has failed. A long poll reuses that result when it reads again for the same
-// request. The caller holds the session's mutex.
+// noteRead saves the error of a read if the client is not authorized for the partition, or if a
+// read from the remote tier is pending or has failed. A long poll reuses the saved error when it
+// reads again for the same request. The caller holds the session's mutex.
 func (p *sessionPartition) noteRead(in *part, requestNo int) {
 	p.watch.awaitsTier = in.awaitsTier
 	p.refusal = nil

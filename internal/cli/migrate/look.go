@@ -145,9 +145,9 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
 			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
-				// The ApiVersions response lacks gregor's tagged field, so this is Apache Kafka 3.9
-				// or later. gregor's first release lacks that field too, but does not support
-				// CreateDelegationToken.
+				// This is Apache Kafka 3.9 or later, because it supports DescribeQuorum v2 and does
+				// not send gregor's tagged field. The test for CreateDelegationToken rules out
+				// gregor's first release, which has neither the tagged field nor that API.
 				m.Program = apache
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld

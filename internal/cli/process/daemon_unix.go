@@ -60,8 +60,8 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 	defer ready.Close()
 	rest := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "-daemon" || a == "--daemon" })
 	cmd := exec.Command(self, append([]string{command}, rest...)...)
-	// Override argv[0]. If the executable is named after a Kafka script, that name would select the
-	// command.
+	// Set argv[0] to gregor. If it were the name of a Kafka script, the child would choose its
+	// command by that name, and not by the first argument.
 	cmd.Args[0] = filepath.Join(filepath.Dir(self), "gregor")
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = []*os.File{told}

@@ -46,7 +46,8 @@ func Command() tool.Command {
 }
 
 // Rewrite converts a kafka-run-class command line to the equivalent gregor command line. It returns
-// argv unchanged for other commands, for invalid arguments, and for a tool with -daemon.
+// argv unchanged if the command is not kafka-run-class, has invalid arguments, or starts a tool in
+// the background (-daemon).
 func Rewrite(argv []string) []string {
 	args := argv
 	if len(args) > 1 && isNamed(args[0], tool.Command{Name: "gregor"}) {

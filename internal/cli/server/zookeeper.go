@@ -59,8 +59,8 @@ const (
 	zookeeperBadConfig  = 2
 )
 
-// ZookeeperStartCommand returns the command zookeeper-server-start. It calls serve before the
-// server starts.
+// ZookeeperStartCommand returns the command zookeeper-server-start. Before the server starts, the
+// command calls the serve callback, which applies process-wide settings.
 func ZookeeperStartCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "zookeeper-server-start", Script: "zookeeper-server-start", Summary: "Start a ZooKeeper server from a properties file.",

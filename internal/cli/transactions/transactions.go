@@ -94,8 +94,8 @@ func (f *options) list(ctx context.Context) error {
 	return nil
 }
 
-// ask asks every broker for the transactions it coordinates, and puts them in the order of their
-// ids.
+// ask sends ListTransactions to every broker, and returns the transactions sorted by transactional
+// id.
 func (f *options) ask(ctx context.Context, req *kmsg.ListTransactionsRequest) ([]listedTransaction, error) {
 	var all []listedTransaction
 	for _, shard := range f.client.RequestSharded(ctx, req) {
@@ -205,8 +205,9 @@ func (f *options) describeID(ctx context.Context, id string) (describedTransacti
 	return describedTransaction{}, errors.New("the coordinator has left the id out of its answer")
 }
 
-// forceTerminate fences the producer of a transactional id, as a new producer with that id does:
-// its open transaction is aborted. The timeout is the one that Kafka's tool uses.
+// forceTerminate sends InitProducerId for a transactional id, like a new producer. That fences the
+// current producer, and aborts its open transaction. The request has the same transaction timeout
+// as in Kafka's tool.
 func (f *options) forceTerminate(ctx context.Context) error {
 	id := f.id.Value()
 	for {

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/zookeeper/secure"
 )
 
-// newDialer returns a dialer with the zookeeper.ssl.* settings from file, which is optional, and
-// the JVM options from the environment.
+// newDialer returns a dialer that uses the JVM options from the environment. If a properties file
+// is given, the dialer also uses its zookeeper.ssl.* settings.
 func newDialer(file string) (*secure.Dialer, error) {
 	var props map[string]string
 	if file != "" {

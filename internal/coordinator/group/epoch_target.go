@@ -29,8 +29,8 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	hash := m.stateHash(g)
 	configs := m.assignmentConfigs(g)
 	// Replacing a static member with its new instance takes several records. If a failover loses
-	// the last record, the new member has no target assignment. The hash of the assignor's inputs
-	// does not reveal this, so check whether there are fewer targets than members.
+	// the last record, the new member has no target assignment, although the hash is unchanged. So
+	// also trigger a new assignment if there are fewer targets than members.
 	incomplete := g.targetEpoch >= g.epoch && len(g.target) < len(g.members)
 	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))

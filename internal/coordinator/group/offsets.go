@@ -103,8 +103,8 @@ func (m *Machine) setOffset(position int64, p place, to *offset) {
 	m.uncommitted = append(m.uncommitted, change{position, p, s, to})
 }
 
-// removeIfEmpty removes a slot without an offset, and the topic and group entries that become
-// empty.
+// removeIfEmpty removes a partition's entry from m.offsets if it has neither an offset nor a
+// pending change. If that leaves the map of the topic or group empty, the map is removed too.
 func (m *Machine) removeIfEmpty(p place) {
 	of := m.offsets[p.group]
 	if s := of.get(p.topic, p.partition); s == nil || s.changes > 0 || s.visible != nil {
@@ -162,10 +162,12 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 		if !mark.Commit {
 			continue
 		}
-		// The order of the offset records decides which offset wins, and not the order of the
-		// markers. Compaction keeps only the last record of a key, so any other rule would give a
-		// different result after compaction and a reload. The offset therefore keeps the position
-		// of its record, although it becomes visible only when the marker is committed.
+		// Several transactions may commit an offset for the same partition. The offset whose record
+		// is last in the log wins, whichever marker comes last. Compaction keeps only that record,
+		// so any other rule would give a different result after a reload.
+		//
+		// setOffset gets the marker's position, because the offset becomes visible with the marker.
+		// o.position is then set back to the record's position, for later comparisons.
 		if s := m.offsets[p.group].get(p.topic, p.partition); s == nil || s.latest == nil || s.latest.position < o.position {
 			written := o.position
 			m.setOffset(position, p, o)

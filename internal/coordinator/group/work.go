@@ -23,8 +23,8 @@ type Work struct {
 	// some.
 	Reset bool
 	Check []SharePartition // partitions whose state must be verified; never combined with other work
-	// checker is the group that asked for Check. The pointer is only compared, to detect that the
-	// group has been deleted and created again.
+	// checker is the group whose partitions are listed in the Check field. The pointer is only
+	// compared, to detect that the group has been deleted and created again.
 	checker *epochGroup
 
 	// Create lists the internal topics of a streams group that the controller must create.

@@ -30,9 +30,9 @@ type prunedLog struct {
 	epoch        int32
 	deleteBefore func(offset int64)
 	from         int64 // the log end before the last round of snapshots; earlier records are obsolete
-	// to is where the log would end if only the last set of snapshots had been appended since the
-	// offset in the from field. If the log is longer, there have been updates, and new snapshots
-	// are needed.
+	// The to field equals the from field plus the number of snapshot records that the last pruning
+	// wrote. If the log ends beyond this offset, updates have been appended, and new snapshots are
+	// needed.
 	to int64
 }
 
@@ -110,12 +110,12 @@ func (s *Service) prune() {
 		if end <= l.to {
 			continue
 		}
-		// The next call deletes everything before l.from, so advance it only when all snapshots are
-		// committed.
+		// The next call deletes everything before l.from. So advance l.from only when all snapshots
+		// are committed.
 		//
-		// l.to must count only the snapshot records. If it were the new log end, updates that were
-		// appended meanwhile would look like snapshots. They would never be pruned if the log then
-		// became idle.
+		// The next call also skips this log unless it ends beyond l.to. So l.to counts only the
+		// snapshot records, and is not simply the new log end. Otherwise updates that were appended
+		// between the snapshots would never be pruned if the log then became idle.
 		if written, ok := s.snapshotAll(partition); ok {
 			l.from, l.to = end, end+int64(written)
 		}

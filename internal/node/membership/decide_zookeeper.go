@@ -118,9 +118,11 @@ func differencesOf(current, known *metadata.Image, nowMs int64) (differences []s
 	return differences
 }
 
-// definitionsOf returns the name and the value of each configuration, ACL, user, quota and valid
-// delegation token in the first image. It omits the configurations of topics that the second image
-// lacks. Values may be secret, so only the names may be shown to the operator.
+// definitionsOf lists the configurations, ACLs, users, quotas and valid delegation tokens in the
+// first image. It omits the configurations of topics that the second image lacks.
+//
+// The result maps a description, such as `user "alice"`, to the item's content. The content may be
+// secret, so show only the description to the operator.
 func definitionsOf(image, known *metadata.Image, nowMs int64) map[string]string {
 	all := map[string]string{}
 	for resource, values := range image.Configs() {

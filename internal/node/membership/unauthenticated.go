@@ -69,8 +69,8 @@ func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Resp
 			return nil
 		}
 		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-		// An invalid token is detected one message before the login is refused. Report it only
-		// once.
+		// OAUTHBEARER detects an invalid token in one step, but refuses the login only in the next
+		// step. Do not report the same failure twice.
 		reported := c.exchange.Terms().Problem != nil
 		answer, user, err := c.exchange.Next(req.SASLAuthBytes)
 		if problem := cmp.Or(c.exchange.Terms().Problem, err); problem != nil && !reported {

@@ -4,9 +4,9 @@ import (
 	"gregor/internal/config"
 )
 
-// SingleNode adapts the defaults for a node without process.roles and zookeeper.connect: the
-// internal topics of a single node cannot have the three replicas that are the default in a
-// cluster.
+// SingleNode lowers the default replication factor and minimum ISR of the coordinators' topics to 1
+// on a standalone node, which cannot hold three replicas. A node is standalone if neither
+// process.roles nor zookeeper.connect is set.
 func SingleNode(v *config.Values) (*config.Values, error) {
 	if v.Has("process.roles") || v.OnZooKeeper() {
 		return v, nil

@@ -84,8 +84,8 @@ func tiering(v *config.Values) log.Tiering {
 }
 
 // keepForever overrides the settings of __remote_log_metadata, so that its records are synced at
-// once and never expire. Brokers delete a local segment once this topic lists its remote copy, so
-// losing a record would lose the segment.
+// once and never expire. Brokers delete a local segment once this topic lists its remote copy. If
+// that record were lost, no broker would know of the only remaining copy.
 func keepForever(c *log.Config) {
 	c.FlushMessages = 1
 	c.RetentionMs = -1

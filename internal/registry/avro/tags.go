@@ -48,8 +48,8 @@ func (s *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	return p.text(s.root)
 }
 
-// recordsOf returns the records reachable from root in breadth-first order, without entering the
-// skipped types.
+// recordsOf returns the Avro record types that are reachable from root, in breadth-first order. It
+// does not enter the types listed in the skipped argument.
 func recordsOf(root *node, skipped []*node) []*node {
 	seen := setOf(skipped)
 	var records []*node
@@ -71,8 +71,8 @@ func recordsOf(root *node, skipped []*node) []*node {
 	return records
 }
 
-// recordIndex finds records by full name or by simple name. An ambiguous simple name means the
-// record nearest to the root.
+// recordIndex finds Avro record types by full name or by simple name. If several types have the
+// same simple name, it finds the one nearest to the root of the schema.
 type recordIndex map[name]*node
 
 func indexRecords(records []*node) recordIndex {

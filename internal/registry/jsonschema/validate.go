@@ -166,8 +166,8 @@ func (v *validator) checkAlternatives(n *node, value *jsontree.Value) *mismatch 
 	return mismatchAt(value, "is %s that fits none of its alternatives (%s)", value.Kind, n)
 }
 
-// checkUnevaluated applies unevaluatedItems or unevaluatedProperties to the children of value that
-// are not in v.evaluated[first:].
+// checkUnevaluated applies unevaluatedItems or unevaluatedProperties to the items or properties
+// that no subschema has accepted yet. The accepted ones are listed in v.evaluated[first:].
 func (v *validator) checkUnevaluated(n *node, value *jsontree.Value, first int) *mismatch {
 	limit, children := n.unevaluatedItems, value.Items
 	if value.Kind == jsontree.Object && n.unevaluatedProperties != nil {

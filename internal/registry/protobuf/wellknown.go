@@ -26,8 +26,8 @@ func (f *field) hasNullAsValue() bool {
 	return !f.isRepeated() && (f.typ.fullName == nullValueName || f.typ.fullName == googlePrefix+"Value")
 }
 
-// packedType returns the message that the URL of an Any names, or nil. The URL is only a name, and
-// is never opened.
+// packedType returns the message type for the type URL of a google.protobuf.Any, or nil. The URL is
+// only a name, and is never opened.
 func (s *symbols) packedType(url string) *message {
 	return s.definition("." + url[strings.LastIndexByte(url, '/')+1:]).message
 }

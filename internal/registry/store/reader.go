@@ -49,9 +49,9 @@ type reader struct {
 	// reader has handled. After each unclean election, the registry skips a range of schema ids,
 	// because lost records may have used them.
 	skippedFor int32
-	// The cluster metadata has a list of the highest schema ids, which the reader checks against
-	// the schemas topic. The compared field points to the first element of the list that was
-	// checked last, so that an unchanged list is not checked again.
+	// The cluster metadata has a slice of the highest schema ids, which the reader checks against
+	// the schemas topic. To avoid checking the same slice twice, the reader keeps the address of
+	// its first element in this field.
 	compared *metadata.SchemaID
 
 	// state is the registry's content as of the last time that the reader reached the end of the

@@ -18,14 +18,14 @@ type verifiedRanges struct {
 	// transactional is true once a transactional batch has been written to the segment, or found in
 	// it.
 	transactional atomic.Bool
-	// spans lists the byte ranges that have been verified, sorted and merged. It covers only the
-	// part of the file before verifiedRanges.from. segment.mu guards it.
+	// spans lists the byte ranges that have been verified, sorted and merged. It omits the trusted
+	// end of the file, which begins at the position in the from field. segment.mu guards it.
 	spans   []span
 	damaged []*Damage // damaged ranges, ascending; guarded by the segment's mu
 	holes   bool      // the indexes were built without the damaged batches; guarded by the segment's mu
 
-	// published is a copy of the damaged field for readers that must not wait for segment.mu. That
-	// lock may be held during disk I/O.
+	// published is a copy of verifiedRanges.damaged that can be read without segment.mu. Some
+	// readers must not wait for that lock, because it may be held during disk I/O.
 	published atomic.Pointer[[]*Damage]
 }
 

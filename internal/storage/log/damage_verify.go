@@ -80,9 +80,9 @@ func (l *Log) VerifyDamage() {
 	}
 }
 
-// checkRange returns nil if intact batches exactly fill the damaged range. It does not read the
-// neighbouring batches, so it checks offsets against the bounds of d, and epochs against the log's
-// leader epochs.
+// checkRange rereads d, a byte range that is recorded as damaged. It returns nil if intact batches
+// exactly fill the range. Their offsets must lie within the bounds of d, and their epochs must
+// match the log's leader epochs. The batches outside the range are not read.
 func (l *Log) checkRange(s *segment, d *Damage) error {
 	s.mu.Lock()
 	f, err := s.acquireUnused()

@@ -23,8 +23,8 @@ type knownPosition struct{ atomic.Int64 }
 // Measure returns the exact number of bytes that a fetch without a size limit could read between
 // the two offsets. It returns the constant Plenty if the fetch has no reason to wait for more.
 //
-// If mayBlock is false, Measure returns ok=false instead of waiting for a lock or the disk. That is
-// rarely necessary near the end of the log.
+// Measure may have to wait for a lock or the disk, though rarely for offsets near the end of the
+// log. If mayBlock is false, it returns ok=false instead of waiting.
 func (g *Gauge) Measure(l *Log, offset, limit int64, mayBlock bool) (bytes int64, ok bool) {
 	if offset >= limit {
 		return 0, true

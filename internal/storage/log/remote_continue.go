@@ -178,9 +178,11 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 		l.addSnapshot(state.End)
 	}
 	l.remote.overruled.Store(0)
-	// l.remote.doubted means that the log start offset could be too high. The new state replaces
-	// that offset, so clear the flag. But keep the flag if the log is merely truncated to its start
-	// offset or below, because a truncation does not confirm the offset.
+	// l.remote.doubted means that the log start offset could be too high. Clear the flag, because
+	// state.Start replaces that offset.
+	//
+	// The exception is a truncation to the old start offset or below, which runs this code too. A
+	// truncation does not show that the start offset is right.
 	if state.End > min(state.Start, l.start.Load()) {
 		l.remote.doubted.Store(false)
 	}

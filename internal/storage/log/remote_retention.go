@@ -23,8 +23,9 @@ type SeenCopies struct {
 	Until     time.Time // Until is when the check expires, compared with time.Now.
 }
 
-// DueEnd returns the offset below which local segments can be deleted as soon as their remote
-// copies have been checked. Nothing is due unless the result is above the local start offset.
+// DueEnd returns the offset below which local segments have expired and have been uploaded. They
+// can be deleted once the caller has checked that the remote store really has them. If there are no
+// such segments, the result is at most the local start offset.
 func (l *Log) DueEnd() int64 { return min(l.remote.due.Load(), l.Copied()) }
 
 // FirstSegmentEnd returns the end offset of the segment that contains the local start offset.
@@ -67,7 +68,7 @@ func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	if err := l.secureBoundaries(list[:n+1]); err != nil && !logio.IsNoSpace(err) {
 		return 0, err
 	}
-	// secureBoundaries ran without mu and may have taken long, so takeTiered checks again that the
+	// The syncs above ran without mu and may have taken long. So takeTiered checks again that the
 	// segments may be deleted.
 	snapshots, taken := l.takeTiered(cfg, n, seen)
 	if !taken {
@@ -181,9 +182,9 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	return nil
 }
 
-// takeTiered removes the first n segments from the list, and returns the offsets of their
-// snapshots. It does nothing if the configuration has changed since the segments were counted, or
-// if they are no longer known to be uploaded.
+// takeTiered removes the n oldest segments from the log's segment list, and returns the offsets of
+// the producer snapshots that become obsolete. It does nothing if cfg is no longer the log's
+// configuration, or if the segments are no longer known to be uploaded.
 func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64, taken bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -222,9 +223,11 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 }
 
 // ExpiredEnd returns the offset below which the local segments have expired under retention.ms and
-// retention.bytes. It starts at the from argument, and assumes that all earlier records have
-// expired. Only sealed segments below the high watermark count. It stops at a segment whose age
-// cannot be read; the upload of that segment reports the error.
+// retention.bytes. It assumes that all records below the from argument have expired. Only sealed
+// segments below the high watermark count.
+//
+// A segment whose age cannot be read does not expire by time. The read error is ignored here,
+// because uploading the segment will report it.
 func (l *Log) ExpiredEnd(cfg *Config, from, nowMs int64) int64 {
 	list := *l.segments.Load()
 	first := floor(list, from)

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Retention by time deletes a segment when its largest timestamp is old enough, and only from the
-// start of the log. So one record from next year keeps its segment, and all after it, for a year.
-// min.compaction.lag.ms keeps them from compaction in the same way.
+// Retention by time deletes segments from the start of the log, each when its largest timestamp is
+// old enough. So a single record that is dated a year ahead keeps its segment and all later
+// segments for an extra year. With min.compaction.lag.ms, it delays their compaction as well.
 
 const (
 	// A future timestamp causes a warning if it is ahead of the clock by more than a threshold. The

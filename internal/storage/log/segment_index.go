@@ -53,8 +53,8 @@ func (s *segment) writeIndexes(sync bool) error {
 	return nil
 }
 
-// saveIndexes writes new entries of an active segment without a sync: after a crash the indexes are
-// rebuilt.
+// saveIndexes writes the active segment's new index entries to the index files. It does not sync
+// them, because the indexes are rebuilt after a crash.
 func (s *segment) saveIndexes() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

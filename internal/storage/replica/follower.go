@@ -31,8 +31,8 @@ type follower struct {
 	dir metadata.UUID
 
 	joinSync joinSync
-	// A follower may empty its log and skip the records that are in the remote store. tierOffset is
-	// the offset that it wanted to skip to, or 0 if it has skipped nothing.
+	// A follower may empty its log and jump ahead, past the records that are in the remote store.
+	// tierOffset is the offset that was requested for the last jump, or 0 if there was no jump.
 	tierOffset int64
 
 	// skipsNothing stops the follower from skipping the records that should be in the remote store.
@@ -52,10 +52,10 @@ func (f *follower) lockLog() (l *log.Log, release func(), err error) {
 		return nil, nil, errDiskHung
 	}
 	f.p.roleMu.RLock()
-	// The fetcher learns of role changes asynchronously, so it may deliver a response of the old
-	// leader after this replica has begun to lead, or to follow another broker. That response could
-	// append records that the new leader lacks, or truncate committed records. The check under
-	// roleMu refuses it.
+	// This replica may have become the leader, or begun to follow another broker. The fetcher
+	// learns of that asynchronously, so it can still deliver a response from the old leader. Refuse
+	// the response. It could append records that the new leader lacks, or truncate committed
+	// records.
 	if !f.IsCurrent() {
 		f.p.roleMu.RUnlock()
 		return nil, nil, errRoleEnded
@@ -102,9 +102,9 @@ func (f *follower) Position() (fetcher.Position, error) {
 	return fetcher.Position{Offset: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Dir: f.dir}, nil
 }
 
-// AppendFetched appends the records that the leader sent for the follower's position, if any, and
-// takes over the leader's high watermark and log start. With flush.messages=1 the records are on
-// disk when it returns, because the next fetch tells the leader that this replica has them.
+// AppendFetched appends the fetched records, if any, and adopts the leader's high watermark and log
+// start offset. With flush.messages=1 it also syncs the records before it returns. The sync cannot
+// wait, because the next fetch acknowledges the records to the leader.
 func (f *follower) AppendFetched(records []byte, highWatermark, leaderStart int64) error {
 	err := f.append(records, highWatermark, leaderStart)
 	if err == nil {
@@ -294,8 +294,8 @@ func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 }
 
 // RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below that
-// offset. Nothing is set aside, because retention or DeleteRecords on the leader has deleted
-// everything below leaderStart on purpose.
+// offset. It keeps no backup of the records, because the leader has deleted them on purpose, by
+// retention or DeleteRecords.
 func (f *follower) RestartAtLeaderStart(leaderStart int64) error {
 	l, release, err := f.lockLog()
 	if err != nil {

@@ -39,9 +39,9 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	// Tell the controller the replica's new directory. But if the replica has lost its log, the
-	// metadata must keep showing it as lost until a leader has answered one of its fetches. In that
-	// case noteAnswer reports the directory later.
+	// Tell the controller the replica's new directory. The exception is a replica that is being
+	// copied again after it has lost its log. The metadata must show that replica as lost until a
+	// leader answers one of its fetches. noteAnswer then reports the directory.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
@@ -53,8 +53,8 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 // log is replacing the old log. It tells the controller that the replica is already on the hung
 // disk, so that the controller elects another leader.
 //
-// The early report is safe in a crash. The broker restarts with the old log, unless the move had
-// already renamed the old log for deletion.
+// This is safe even if the broker crashes before the move is complete. The broker then restarts
+// with the old log, unless the move had already renamed the old log for deletion.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
@@ -68,8 +68,8 @@ func (m *Manager) reportStuckSwitch(p *Partition) {
 
 // loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
 func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
-	// Lock out changes between leader and follower. They load p.log several times, so the log must
-	// not disappear halfway through.
+	// Keep the replica from becoming a leader or a follower during this call. The code for a role
+	// change reads p.log several times, so the log must not disappear halfway through.
 	defer m.lockReplica(p)()
 	if p.log.Load() == l && !p.role.Load().gone {
 		p.noteOffline(why)

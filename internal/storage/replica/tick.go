@@ -83,8 +83,8 @@ func (m *Manager) Close() {
 }
 
 // Tick does the periodic work: it shrinks and expands ISRs, retries requests to the controller, and
-// starts repairs. It returns the time until the next call is due. A Manager calls Tick itself
-// unless it is Inline.
+// starts repairs. It returns the time until the next call is due. The Manager calls Tick itself,
+// except in simulations, which set the Inline option.
 func (m *Manager) Tick() time.Duration {
 	now := m.now()
 	t := &m.ticker

@@ -34,8 +34,8 @@ func (v View) Chunks() iter.Seq[[]byte] {
 	}
 }
 
-// beginChunk resets e, writes the chunk header for segments with the topic name of p, and returns
-// the header's size.
+// beginChunk resets e, writes a chunk header to it, and returns the header's size. The header
+// contains the partition p, whose topic name applies to all segments in the chunk.
 func (v View) beginChunk(e *codec.Encoder, p tiered.Partition) int {
 	e.B = e.B[:0]
 	writePartition(e, p)
@@ -56,8 +56,8 @@ func (s *State) Load(chunk []byte) error {
 		state = &partitionState{View: View{partition: p}}
 		s.keep(state)
 	}
-	// Merge this chunk's record of deleted segments with what earlier chunks said about the
-	// partition. The chunks can differ: if a topic id has had several names, older releases saved
+	// Each chunk says how much of the partition has been deleted. Merge that with the values from
+	// earlier chunks, which can differ: if a topic id has had several names, older releases saved
 	// the deletions separately for each name.
 	state.deleted = d.Bool() || state.deleted
 	ends := codec.ReadArray(d, func(d *codec.Decoder) epochEnd {

@@ -221,10 +221,12 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	return nil
 }
 
-// endTransactions ends the transactions whose markers were lost. No coordinator knows these
-// transactions, so they would block read_committed consumers forever. If the store does not record
-// a commit, the transaction is aborted, because an abort can never expose records that must stay
-// hidden.
+// endTransactions ends the transactions that are still open in the restored partitions because
+// their markers were lost. No coordinator knows them, so they would block read_committed consumers
+// forever.
+//
+// A transaction is committed only if the remote store shows that it was committed. Otherwise it is
+// aborted, because an abort can never expose records that must stay hidden.
 func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition) error {
 	return inventory.InParallel(ctx, len(partitions), changesAtOnce, func(ctx context.Context, i int) error {
 		p := partitions[i]

@@ -32,9 +32,9 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 			marks = append(marks, s)
 		}
 	}
-	// A notice is an entry in the segment catalog that warns the other replicas of a coming
-	// deletion. Marking the notice itself as deleted tells them that all segments have been marked.
-	// So the notices must be written after the segments.
+	// A notice is a dummy segment in the remote log metadata that warns the other replicas of a
+	// coming deletion. When a notice becomes DeleteStarted, they conclude that all real segments
+	// have reached that state. So the notices must come last.
 	marks = append(marks, openNotices(f.view)...)
 	marks = append(marks, notice)
 	if err := t.record(ctx, tiered.DeleteStarted, marks...); err != nil {
@@ -44,9 +44,12 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 	return nil
 }
 
-// giveNotice announces in the segment catalog that the partition's remote segments will be deleted.
-// It then checks the current metadata, and reports whether tiering is still disabled. If so,
-// deleting is safe: should tiering be enabled again later, the replicas will find the announcement.
+// giveNotice announces in the remote log metadata that the partition's remote segments will be
+// deleted. It then checks the latest cluster metadata, and reports whether tiering is still
+// disabled for the topic.
+//
+// After a true result the segments may be deleted. Even if tiering is enabled again later, the
+// replicas learn of the deletion from the announcement.
 func (t *Tasks) giveNotice(ctx context.Context, p *partition, f facts, notice tiered.Segment) (isOff bool, err error) {
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, notice) })
 	if err != nil {

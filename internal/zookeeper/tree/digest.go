@@ -10,8 +10,8 @@ import (
 // DigestCalculator.DIGEST_VERSION).
 const digestVersion = 2
 
-// procSubtree is not included in the digest, because ZooKeeper used to change quota nodes without a
-// transaction.
+// procSubtree is the prefix of the znodes that the digest leaves out. They include the quota nodes,
+// which ZooKeeper used to change without a transaction.
 const procSubtree = "/zookeeper/"
 
 // digestOf returns a node's part of the digest: a CRC-32 of path, data and stat. The path of the

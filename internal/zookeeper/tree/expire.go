@@ -6,11 +6,13 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// Expired returns the sorted paths of nodes that the server may delete: containers whose last child
-// was deleted, and childless nodes whose TTL has passed since their last change. If neverUsedMs is
-// positive, it includes containers that are older than that and never had a child
-// (znode.container.maxNeverUsedIntervalMs). The server creates a DeleteContainerRequest for each
-// path, like ZooKeeper's ContainerManager.
+// Expired returns the sorted paths of the childless nodes that the server may delete:
+//   - containers whose last child was deleted
+//   - nodes whose TTL has passed since their last change
+//   - containers that never had a child and are older than neverUsedMs, if that argument is
+//     positive (znode.container.maxNeverUsedIntervalMs)
+//
+// The server creates a DeleteContainerRequest for each path, like ZooKeeper's ContainerManager.
 func (t *Tree) Expired(nowMs, neverUsedMs int64) []string {
 	var paths []string
 	for n := range t.containers {

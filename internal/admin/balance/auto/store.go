@@ -26,9 +26,9 @@ func (w *worker) storeStates() {
 	}
 }
 
-// storeReplacements saves, for each broker, how many times the balancer has replaced its replicas.
-// The counts are stored in a dynamic setting. A failed update is retried after the next check of
-// the cluster.
+// storeReplacements saves, for each broker, the number of outages in which the balancer moved its
+// replicas to other brokers. The counts are stored in a dynamic setting. A failed update is retried
+// after the next check of the cluster.
 func (w *worker) storeReplacements() {
 	settings := w.settings()
 	var counts, stored map[int32]int
@@ -46,8 +46,9 @@ func (w *worker) storeReplacements() {
 	_ = w.store(run.AnyBroker, replacedKey, strings.Join(entries, ","))
 }
 
-// storedReplacements returns how many times each broker's replicas were replaced, according to the
-// dynamic setting that stores these counts. It skips malformed entries.
+// storedReplacements returns, for each broker, the number of outages in which the balancer moved
+// its replicas to other brokers. It reads the counts from a dynamic setting, and skips malformed
+// entries.
 func storedReplacements(image *metadata.Image) map[int32]int {
 	counts := map[int32]int{}
 	for entry := range strings.SplitSeq(image.Config(metadata.BrokerConfig, "")[replacedKey], ",") {

@@ -110,8 +110,9 @@ func (m *model) improve() {
 }
 
 // wasWorthwhile reports whether the current iteration of the search has improved the balance enough
-// to keep its moves. A slightly better spread of bytes does not count. Partition sizes change all
-// the time, so a cluster that cannot be fully balanced would get a new plan every minute.
+// to keep its moves. A slightly better spread of bytes does not count. If it did, a cluster that
+// cannot be fully balanced would get a new plan every minute, because partition sizes keep
+// changing.
 func (m *model) wasWorthwhile(before score) bool {
 	if m.hasDemandedMoves {
 		return true

@@ -156,10 +156,12 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if broker == allBrokers {
 		return l.marker.write(ctx, edits...)
 	}
-	// Each throttle rate that a run sets has a mark: a cluster-wide setting that says that the rate
-	// is the run's, and stores the operator's original rate. One request cannot change a mark and a
-	// per-broker rate atomically. So write the new marks, then change the rates, and then delete
-	// the old marks. After a crash at any point, the current rate still has its mark.
+	// For each throttle rate that the balancer sets, it stores a mark in a cluster-wide setting.
+	// The mark shows who has set the rate, and saves the operator's original rate.
+	//
+	// One request cannot change a mark and a per-broker rate atomically. So write the new marks,
+	// then change the rates, and then delete the old marks. After a crash at any point, the current
+	// rate still has its mark.
 	err = l.client.editBroker(ctx, allBrokers, all.newMarks)
 	if err != nil {
 		return err
@@ -229,13 +231,14 @@ func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, rea
 	})
 }
 
-// editLists reads the throttled-replicas lists of the moves' topics, passes them to the callback,
-// and applies the edits that it returns.
+// editLists reads the throttled-replicas lists of the moves' topics, and passes them to the decide
+// callback. It applies the edits that the callback returns.
 //
-// The next call must not read stale lists, or it could leave an entry behind, or delete a list that
-// has just gained an entry. So editLists waits until the broker shows the edits. They may never
-// appear, if the request failed or another tool changed the same list. In that case the next call
-// first makes the broker catch up with the metadata.
+// editLists then waits until reading the lists shows the edits. Otherwise the next call could read
+// stale lists, and leave an entry behind or delete a list that is still needed.
+//
+// The edits may never show up, if the request failed or another tool changed the same list. The
+// next call then begins by waiting until the broker that it reads from has current metadata.
 func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[string]settings) request.ConfigEdits) error {
 	if len(moves) == 0 {
 		return nil

@@ -12,8 +12,8 @@ import (
 type copyProgress struct {
 	total  int64 // total is the size to reach. It grows while producers write.
 	copied int64
-	// closest is the smallest number of remaining bytes seen so far. It is valid only if measured
-	// is set.
+	// closest is the lowest number of bytes that this move has ever had left to copy. It is valid
+	// only if the measured field is true.
 	closest  int64
 	measured bool
 	advanced time.Time // advanced is when the move last made progress.
@@ -61,8 +61,9 @@ type rateMeter struct {
 	advanced        time.Time
 	stage           stage // stage is how far the current stall has escalated.
 	// Halfway through the stall timeout, all stalled replica moves but one are cancelled.
-	// writtenAtHalfTime is the producers' write rate just before that. The throttle suggested to
-	// the operator must cover this rate, because the next run starts several moves again.
+	// writtenAtHalfTime is the rate at which producers wrote to the moving partitions just before
+	// that. It is used to suggest a higher throttle to the operator. A later measurement would
+	// cover only one move, but the next run will start several again.
 	writtenAtHalfTime int64
 }
 
@@ -166,7 +167,8 @@ func (p *rateMeter) timeForMoves(moves int) time.Duration {
 
 // escalate decides how to react to replica moves that make no progress. The reaction grows in
 // stages, from a warning to the cancellation of the moves. escalate returns the next stage if it is
-// due, and otherwise the constant flowing. The moves argument must exclude blocked moves.
+// due. Otherwise it returns the stage named "flowing", which needs no reaction. The moves argument
+// must exclude blocked moves.
 func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration) stage {
 	if len(moves) == 0 {
 		p.advance(now)

@@ -27,8 +27,8 @@ type guard struct {
 	// itself restarts with the commit index of the snapshot.
 	committed int64
 	// uncertain is normally 0. If the node started without knowing how much of its log was
-	// committed, it is the log end offset at startup. Any record below it may be committed, so the
-	// log is backed up before a leader overwrites one.
+	// committed, this field is the log end offset at startup. Any record below that offset might
+	// have been committed, so the log is backed up before a leader overwrites such a record.
 	uncertain int64
 	aside     asideCopier
 	ticks     int // ticks counts the ticks since the engine started.
@@ -40,9 +40,9 @@ type guard struct {
 	refused         map[int32]*refusedLeader
 	reports         map[int32]voterReport
 
-	// allHeardTicks counts the ticks since this node has heard from every voter. After a start, the
-	// node votes only for candidates that have all batches which other nodes report as committed.
-	// It drops that condition when the count reaches deferTicks, at the latest.
+	// After a start, this node votes for a candidate only if it has all batches that other nodes
+	// report as committed. allHeardTicks limits how long this rule applies. It starts counting once
+	// every voter has been heard from, and the rule ends at the latest when it reaches deferTicks.
 	allHeardTicks int
 
 	// outsiderTerm suppresses repeated warnings about the leader of a separate quorum. It is that
@@ -80,12 +80,13 @@ const (
 	refusalTicks = 2 * electionTicks
 	// reminderTicks is the interval at which a warning is repeated.
 	reminderTicks = 30 * electionTicks
-	// deferTicks is how long a restarted voter holds up elections because another node reports
-	// committed records that the candidates lack.
+	// deferTicks is how long a restarted voter refuses to vote for candidates that lack records
+	// which another node reports as committed.
 	deferTicks = 5 * electionTicks
 	// idleHeartbeats is the number of consecutive heartbeats after which a follower assumes that it
-	// has the leader's whole log; a leader with more entries would have sent an append. It applies
-	// only to leaders of older releases, which send no Report.
+	// has the leader's whole log. A leader with more entries would have sent an append instead.
+	// This guess is needed only for leaders of older releases, which do not report their high
+	// watermark.
 	idleHeartbeats = 3
 )
 
@@ -183,14 +184,14 @@ func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	return true, nil
 }
 
-// isOutsider reports whether a message comes from a separate quorum and must be dropped. Raft would
-// answer it with this node's epoch, the other quorum would elect a leader in the next epoch, and
-// the two leaders would depose each other forever.
+// isOutsider reports whether a message comes from a separate quorum and must be dropped. Otherwise
+// Raft would answer with this node's epoch, which makes the other quorum elect a leader in the next
+// epoch. The leaders of the two quorums would then depose each other forever.
 //
 // An unknown sender is normally accepted, because it may be a new voter that this node has not
 // heard of yet. It counts as an outsider only in two cases:
 //   - This node is the leader and the only voter.
-//   - The sender's epoch dates from before gregor recover rebuilt this log.
+//   - The sender's epoch dates from before `gregor recover` rebuilt this log.
 func (e *eventLoop) isOutsider(m *pb.Message) bool {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) != nil {
@@ -338,8 +339,9 @@ func (e *eventLoop) tickGuard() {
 	}
 }
 
-// noteLeader updates guard.leader from an admitted message. confirms is true if the message proves
-// that the leader has every batch that this node knows to be committed.
+// noteLeader records the leader's term and high watermark from a message that has passed the
+// guard's checks. The confirms argument is true if the message proves that the leader has every
+// batch that this node knows to be committed.
 func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	l := &e.guard.leader
 	if m.GetTerm() != l.term {
@@ -355,8 +357,9 @@ func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 			l.committed, l.ownEpoch = at.Report.HighWatermark, true
 		}
 	case m.GetType() == pb.MsgHeartbeat:
-		// Raft caps a heartbeat's commit index at the follower's last acknowledged entry. It is the
-		// leader's real high watermark only if the follower has caught up.
+		// The commit index in a heartbeat may be below the leader's high watermark, because Raft
+		// caps it at the last entry that this follower has acknowledged. So use it only after
+		// several heartbeats without an append, when this follower has presumably caught up.
 		l.idle++
 		if l.idle >= idleHeartbeats {
 			l.committed = max(l.committed, at.Commit)
@@ -394,9 +397,9 @@ func (e *eventLoop) leaderCommitted() int64 {
 	return e.guard.leaderCommitted
 }
 
-// publishLeader passes the current leader to the handler, and updates the status. It is called when
-// a message has shown that the leader's log is valid, or has raised the leader's high watermark.
-// Such a message does not always produce a Raft Ready, which would trigger the usual update.
+// publishLeader passes the current leader to the handler, and updates the status. This normally
+// happens when the Raft library produces a Ready. But even without a Ready, a message can prove the
+// leader's log valid, or raise its high watermark. publishLeader covers these cases.
 func (e *eventLoop) publishLeader() {
 	if !e.isLeader && e.visibleLeader() != e.guard.handlerLeader {
 		e.revokeLead()
@@ -441,9 +444,9 @@ func (e *eventLoop) mayVoteFor(m *pb.Message, at Offsets) bool {
 	return e.guard.refused[nodeID(m.GetFrom())] == nil && !e.contradicts(subject(m, at)) && !e.senderContradicts(at.Report)
 }
 
-// admitsSnapshot reports whether a leader's snapshot may replace the log. If the log may contain
-// committed records that the snapshot lacks, admitsSnapshot first sets a copy aside, and returns
-// false if the copy fails.
+// admitsSnapshot reports whether a leader's snapshot may replace the local log. If the log might
+// contain committed records that the snapshot lacks, admitsSnapshot first makes a backup of the
+// log. It returns false if the backup fails.
 func (e *eventLoop) admitsSnapshot(c metalog.Checkpoint) bool {
 	switch {
 	case e.log.IsRecovered(c):

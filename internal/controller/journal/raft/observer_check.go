@@ -38,16 +38,17 @@ type leaderCheck struct {
 	// probes lists the committed batches that must still be fetched from the current leader, to
 	// check that its log contains them.
 	probes []metalog.BatchID
-	// hasSeen is true if the local log lacks a batch that this node once saw committed, and the
-	// current leader has shown that it has that batch.
+	// hasSeen matters only if the local log has lost a batch that this node once saw committed. It
+	// is true once the lost batch has been found in the current leader's log.
 	hasSeen bool
 	// shared is true if a batch of the current leader has matched a local batch by timestamp or
 	// checksum, and not merely by offset and epoch.
 	shared bool
 	passed bool
 
-	// round is incremented each time a leader passes the check, which cancels the scheduled
-	// warnings about a missing leader. The fields below are reset at the same time.
+	// round is incremented each time a leader's log is found to match the local log. The increment
+	// cancels the scheduled warnings about a missing leader. The fields below are reset at the same
+	// time.
 	round     int
 	reminding bool
 	// differs describes how the log of the last rejected leader differed, and differsIn is that
@@ -165,10 +166,11 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
 		c.hasSeen = true
-		// The leader has a batch that this node once saw committed, but that is missing from the
-		// local log. If the local log is merely too short, fetching will fix that. But it has
-		// diverged, and must be replaced, if it already reaches the batch's offset, or has a later
-		// epoch than the batch.
+		// The local log lacks a batch that this node once saw committed, and the leader has that
+		// batch. If the local log is merely too short, fetching will fix it. But in two cases the
+		// local log has diverged, and must be replaced:
+		//   - It already reaches the batch's offset.
+		//   - It has a later epoch than the batch.
 		if e.log.EndOffset() > c.seen.Offset || e.log.IDAt(probe.End).Excludes(probe) {
 			return e.startOver(to, differsAt(probe))
 		}
@@ -250,9 +252,9 @@ func (e *Observer) warnOfOtherLog(how string) {
 		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
-// warnOfSnapshot warns once that this observer has rejected a leader on suspicion alone. The two
-// logs cannot be compared, because the leader has replaced the batches by a snapshot. But an
-// earlier leader with the same epoch had a diverged log.
+// warnOfSnapshot warns once that this observer has rejected a leader without proof that the
+// leader's log has diverged. The leader has only a snapshot in place of the batches to compare. It
+// is suspect because it has the same epoch as an earlier leader whose log did diverge.
 //
 // The suspicion may be wrong: two sets of controllers that continued from the same backup often
 // reach the same epoch. The operator can clear the rejection by restarting this node.
@@ -333,8 +335,8 @@ func (e *Observer) startOver(to target, how string) error {
 	return nil
 }
 
-// startReminding schedules periodic warnings that explain what the observer is waiting for, until a
-// leader passes the check.
+// startReminding schedules periodic warnings that explain what the observer is waiting for. They
+// stop when the observer finds a leader whose log matches its own.
 func (e *Observer) startReminding() {
 	if !e.check.reminding && !e.check.passed {
 		e.check.reminding = true
@@ -404,9 +406,9 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 		return nil
 	}
 	if set.Version > 0 && !e.lacksSeenRecords.Load() {
-		// The fetched log shows that this node is now a voter. Normally a Raft message from the
-		// leader tells it first, but none has arrived, perhaps because this node's address has
-		// changed.
+		// The fetched log shows that this node is now a voter. Normally the node learns this
+		// earlier, from a Raft message of the leader. No such message has arrived, perhaps because
+		// this node's address has changed.
 		e.o.added()
 		return nil
 	}
@@ -414,9 +416,9 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 	if err != nil {
 		return err
 	}
-	// This node had lost records, so it may have lost its last vote as well, which fetching does
-	// not bring back. Set the Joining flag in the quorum-state file before the node becomes a
-	// voter. The flag keeps it from voting twice in one epoch.
+	// This node had lost records, so it may also have forgotten its last vote. Fetching has
+	// restored the records, but not the vote. So set the Joining flag in the quorum-state file
+	// before the node becomes a voter. The flag keeps it from voting twice in one epoch.
 	state.Joining = new(int32)
 	if err := state.Write(e.o.FS, e.dir); err != nil {
 		return err

@@ -131,8 +131,8 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	return nil
 }
 
-// compareSnapshot is like compare, but for a leader that offers a snapshot instead of the requested
-// batches.
+// compareSnapshot checks the local log against the end offset and epoch of the leader's snapshot c.
+// It is called when the leader offers that snapshot instead of the requested batches.
 func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpoint) error {
 	t, id := e.takeover, metalog.IDOfEnd(c.End, c.Epoch)
 	switch {

@@ -177,8 +177,8 @@ func (e *Engine) ObserverFetched(id int32, dir journal.DirectoryID, offset, nowM
 		o = &replica{lastCaughtUpMs: -1}
 		e.shared.observers[key] = o
 	}
-	// An observer that has reached the high watermark of its previous fetch counts as caught up at
-	// the time of that fetch (KIP-595).
+	// o.end is the high watermark at the time of the observer's previous fetch. If the observer has
+	// now reached o.end, it counts as caught up as of that previous fetch (KIP-595).
 	switch {
 	case offset >= e.shared.status.Committed:
 		o.lastCaughtUpMs = nowMs

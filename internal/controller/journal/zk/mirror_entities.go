@@ -34,8 +34,8 @@ func entitiesAmong(sets ...map[string][]byte) subtrees {
 // copiedEntities is what the controller tracks while it copies the settings of users and brokers
 // from the metadata to their znodes. It is reset at each controller election.
 type copiedEntities struct {
-	// touched contains the znodes that a tool has written. They are compared with the metadata the
-	// next time that the controller updates the znodes.
+	// touched contains the config znodes that a tool such as kafka-configs has written. The
+	// controller checks their content the next time that it copies the metadata to ZooKeeper.
 	touched subtrees
 	spared  unannounced
 	erased  erasedCredentials
@@ -50,13 +50,13 @@ type copiedEntities struct {
 	usersCreated int64 // the zxid of the creation of usersPath
 
 	stuck map[requestZnode]bool // the change notifications that could not be applied
-	// newAndUnreadable contains the config znodes that the controller may not read, if their user
-	// or broker has no settings in the metadata yet. The change notifications for these znodes stay
-	// pending until the znodes become readable.
+	// newAndUnreadable contains config znodes of users and brokers that have no settings in the
+	// metadata yet. An ACL keeps the controller from reading these znodes, so their change
+	// notifications stay pending until they become readable.
 	newAndUnreadable subtrees
 	// corrected contains the config znodes that the controller has rewritten from the metadata,
-	// after an ACL had denied it access for a while. Changes by tools to these znodes are still
-	// ignored for some time; see trustAgain.
+	// after an ACL had locked the controller out for a while. If a tool changes one of these
+	// znodes, the change is ignored until distrustAfterCorrection has passed.
 	corrected map[string]correction
 }
 
@@ -95,12 +95,13 @@ func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string
 	return entities, err
 }
 
-// leaveOutNewAndUnreadable makes this update skip the config znodes that a tool has created for new
-// users or brokers, but that the controller may not read.
+// leaveOutNewAndUnreadable makes the controller skip some config znodes while it copies the
+// metadata to ZooKeeper. A tool has created these znodes for new users or brokers, with an ACL that
+// denies the controller read access.
 //
-// The controller normally applies the values of such a znode once it becomes readable. But if the
-// user or broker has received settings in the metadata by now, the znode is marked so that its
-// values are not applied.
+// Once a skipped znode becomes readable, its values are normally added to the metadata. But if the
+// metadata by now has its own settings for the user or broker, this function marks the znode so
+// that its values are ignored.
 func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	for p := range w.m.entities.newAndUnreadable {
 		w.leftOut[p] = true
@@ -115,8 +116,10 @@ func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 }
 
 // compareAllEntities decides which config znodes of users and brokers may be overwritten with the
-// values from the metadata. It examines every user and broker that appears in the metadata, below
-// /config, or below baselinesPath.
+// values from the metadata. It examines the users and brokers from three sources:
+//   - the metadata
+//   - the znodes below /config
+//   - the znodes below baselinesPath, where the controller notes the values that it already knows
 func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[string][]byte) error {
 	e := &w.m.entities
 	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
@@ -148,11 +151,12 @@ func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[st
 //   - want: the data according to the metadata
 //   - distrusted: the znodes in which changes by tools are ignored
 //
-// A tool first writes a znode, and then creates a change notification. If a trusted znode has
-// changed and its notification may still arrive, the znode is removed from both maps, so that it is
-// not overwritten.
+// A tool such as kafka-configs first writes a znode, and then creates a change notification. So a
+// changed znode must not be overwritten while its notification may still arrive. compareEntities
+// removes it from the found and want maps, unless it is distrusted.
 //
-// For all other znodes, compareEntities prepares to update the controller's record of their values.
+// For each remaining znode, compareEntities prepares an update of its baseline, the companion znode
+// in which the controller notes the values that it has already seen.
 func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want map[string][]byte) error {
 	if w.m.store.Write == nil {
 		return nil
@@ -190,20 +194,20 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 	return nil
 }
 
-// baselineOp returns the ZooKeeper operations that update b to the wanted values. b is the
-// controller's record of the values that it knows in the config znode of a user or broker.
+// baselineOp returns the ZooKeeper operations that store the wanted values in b. A baseline is a
+// companion of a config znode, in which the controller notes the values that it has already seen.
 //
-// The operations must tolerate a concurrent write to that record. The goroutine that handles client
-// requests may add a tool's values to it; see overtaking.record.
+// The operations must tolerate a concurrent write to the baseline, because the goroutine that
+// handles client requests also adds values to it; see overtaking.record.
 func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirrorOp {
 	// The config znode is about to be overwritten. b is the controller's record of that znode's
 	// values. Rewrite b even if it seems up to date, so that no old value stays in it.
 	if !actual.equal(wanted) {
 		return b.rewrite(w.s, wanted)
 	}
-	// The config znode needs no change, but b, the controller's record of its values, may need one.
-	// Make that update conditional on the config znode being unchanged. The znode was read before
-	// b, so b may already describe a newer write by a tool.
+	// The config znode needs no change. But b, in which the controller notes the values that it has
+	// seen there, may be outdated. Update b only if the config znode is still as it was read. A
+	// tool may have written the znode since then, and b may already reflect that write.
 	o := b.update(w.s, wanted)
 	switch {
 	case len(o.ops) == 0:

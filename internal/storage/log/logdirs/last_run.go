@@ -67,14 +67,16 @@ type dirHistory struct {
 	unrecovered map[string]bool
 }
 
-// PreviousBrokerEpoch returns the broker epoch of the last stop if that was clean (KIP-966), else
-// -1. It was clean if all directories have markers with that epoch, and no log is missing or
-// shorter than it was.
+// PreviousBrokerEpoch returns the broker epoch at the last stop, or -1 if the stop was unclean
+// (KIP-966). A stop counts as clean if all log directories have a clean shutdown file with the same
+// epoch, and no log has since been removed or shortened.
 func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
 
 // IntactSince returns the earliest broker epoch since which the logs have provably lost nothing, or
-// -1. The process may have been killed any number of times since. But the machine has not rebooted,
-// no file has been replaced by a copy, and no log is missing, torn or shortened.
+// -1. Killing the process does not count as a loss. These events do:
+//   - The machine has rebooted.
+//   - A file has been replaced by a copy.
+//   - A log is missing, torn or shortened.
 func (d *Dirs) IntactSince() int64 { return d.last.intactSince }
 
 // SetBrokerEpoch records the epoch of the broker's registration. The next start uses it to tell the
@@ -127,9 +129,9 @@ func (d *Dirs) evaluateLastRun(unclean bool) {
 	if r := d.dirs[0].lastRun; r != nil {
 		since = r.since
 	}
-	// The broker tells the controller only once, for all its replicas, that it has lost nothing.
-	// The controller may then elect any of them. So if a single directory has lost records or was
-	// restored from a backup, the last stop counts as unclean for the whole broker.
+	// A clean stop is reported to the controller for the broker as a whole, not per log directory.
+	// The controller may then elect any of the broker's replicas. So the last stop counts as
+	// unclean if even one directory has lost records or was restored from a backup.
 	for _, dir := range d.dirs {
 		whole := !unclean && dir.offline() == nil && !dir.changed.Load() && !d.hasBroken(dir)
 		if !whole || !dir.clean || dir.stopEpoch != stopEpoch {

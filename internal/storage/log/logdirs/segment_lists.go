@@ -25,8 +25,8 @@ import (
 // overdueEpochs tracks the logs of a directory that could not store their leader epochs.
 type overdueEpochs struct {
 	mu sync.Mutex
-	// logs is the number of logs with unsaved epochs. A deleted log keeps counting until the next
-	// start.
+	// logs is the number of logs that could not write their leader-epoch-checkpoint. A log that has
+	// since been deleted is still counted until the next start.
 	logs int
 	// withdrawn is true if logfile.SegmentListFile was removed because some logs have unsaved
 	// leader epochs. The file is created again when all epochs are saved.

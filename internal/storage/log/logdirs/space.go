@@ -17,15 +17,17 @@ import (
 )
 
 // On a completely full disk, the broker cannot write the metadata log, committed offsets or
-// checkpoints, and cannot even delete topics to free space. So part of the disk is reserved for
-// these writes. While less than the reserve is free, both leaders and followers refuse clients'
-// records.
+// checkpoints. It cannot even delete topics to free space. So part of each disk is kept as a
+// reserve, and writes are refused in stages as the disk fills:
 //
-// Clients also cause the writes of the group coordinators, which could use up the reserve. So the
-// "last part" of the reserve is kept for the writes that lead to free space: the metadata, the list
-// of remote segments, transaction markers, and the small files of the logs. The transaction
-// coordinator may use half of the last part, but not more, because clients can begin any number of
-// transactions.
+//  1. When only the reserve is left, leaders and followers refuse clients' records.
+//  2. When only the "last part" of the reserve is left (lastPartBytes), the group coordinators may
+//     no longer write. Otherwise their clients could use up the reserve.
+//  3. When half of the last part is left, the transaction coordinator may no longer write, because
+//     clients can begin any number of transactions.
+//
+// The rest is kept for the writes that help to free space: the metadata, the list of remote
+// segments, transaction markers, and the small files of the logs.
 
 const (
 	// spaceInterval is how often the free space of a directory is checked.
@@ -44,9 +46,8 @@ type dirSpace struct {
 	// lastPart is true if the disk is so full that it only accepts writes that help to free space,
 	// such as metadata records; see lastPartBytes.
 	lastPart atomic.Bool
-	// lastHalf is true if the disk is almost completely full. The last free bytes of a disk
-	// (lastPartBytes) are reserved for writes that help to free space, and less than half of them
-	// is left.
+	// The last free bytes of a disk (lastPartBytes) are reserved for writes that help to free
+	// space. lastHalf is true if more than half of these bytes are used up.
 	lastHalf        atomic.Bool
 	writtenSince    atomic.Int64 // bytes written since the last check of the free space
 	checkAfterBytes atomic.Int64 // checkAfterBytes is the value of writtenSince that triggers a check.
@@ -54,8 +55,8 @@ type dirSpace struct {
 
 	fullSince time.Time   // when noSpace was set; guarded by spaceMu
 	staysFull atomic.Bool // staysFull is true once noSpace has been set for Options.HangTimeout.
-	// exhausted is true if the disk has stayed full (see staysFull), and its reserved space is used
-	// up too.
+	// exhausted is true if the disk has been full for Options.HangTimeout, and even the space
+	// reserved for internal writes is used up.
 	exhausted atomic.Bool
 }
 

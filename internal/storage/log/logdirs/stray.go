@@ -27,8 +27,8 @@ func strayOf(dir *logDir, path string, note logfile.AsideNote) strayLog {
 
 // MarkStray closes a log that the metadata does not assign to this node, and renames its directory
 // to -stray. The metadata itself may be wrong, so the files are kept, and Restore can bring them
-// back. Stray logs are looked up by topic id, because their name may be shortened, or be reused by
-// a later topic.
+// back. Restore finds the log by its topic id, because the topic's name may be shortened in the
+// directory name, or be reused by a later topic.
 //
 // MarkStray returns ErrNotFound if there is no such log. After a temporary error, the log may still
 // be open.
@@ -36,8 +36,8 @@ func (d *Dirs) MarkStray(topic string, partition int32) error {
 	return d.SetAside(ident.TopicPartition{Topic: topic, Partition: partition}, logfile.ReasonStray)
 }
 
-// SetAside is like MarkStray, but records a reason for the operator, and Restore does not bring the
-// log back.
+// SetAside is like MarkStray, but records the given reason for the operator. Restore does not bring
+// the log back, unless the reason is logfile.ReasonStray or logfile.ReasonTrash.
 func (d *Dirs) SetAside(name ident.TopicPartition, reason string) error {
 	defer d.moving.lock(name)()
 	d.mu.Lock()
@@ -75,8 +75,9 @@ func (d *Dirs) setAside(reason string, names ...ident.TopicPartition) error {
 	return d.removeWith(names, func(l *removedLog) error { return d.writeNote(l, reason) })
 }
 
-// removeWith unregisters logs and renames their directories. prepare must choose the new name of
-// each log; if it fails, that partition is skipped. The locks in Dirs.moving are held.
+// removeWith unregisters logs and renames their directories. The prepare callback must choose the
+// new name of each log. If the callback fails, that partition is skipped. The partitions' locks in
+// Dirs.moving are held.
 func (d *Dirs) removeWith(names []ident.TopicPartition, prepare func(*removedLog) error) error {
 	d.PrepareReplacing(names...)
 	var errs []error
@@ -289,9 +290,11 @@ func (d *Dirs) strayLoneFuture(name ident.TopicPartition) error {
 	return d.retire(f.dir, []removedLog{l})
 }
 
-// bringBack renames a stray log to its normal name, and registers it as broken, so that the caller
-// can reopen it. The log's offsets are checkpointed before the rename; otherwise the log would
-// serve deleted records after a crash. The partition's lock in Dirs.moving is held.
+// bringBack renames a stray log to its normal name. It lists the log in d.broken, among the logs
+// that are not open, so that the caller can reopen it. The partition's lock in Dirs.moving is held.
+//
+// The log's offsets are checkpointed before the rename. Otherwise a crash could lose the log start
+// offset, and the log would serve deleted records.
 func (d *Dirs) bringBack(key ident.TopicPartition, s strayLog) error {
 	note, err := logfile.ReadAsideNote(d.fs, s.path)
 	if err != nil {

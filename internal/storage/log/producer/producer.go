@@ -44,8 +44,8 @@ func addSequence(sequence, delta int32) int32 {
 	return int32((int64(sequence) + int64(delta)) & math.MaxInt32)
 }
 
-// entry is the state of one producer id in one log. An append changes a copy, which replaces the
-// original after the write.
+// entry is the state of one producer id in one log. An append works on a copy of the entry. The
+// copy replaces the original only after the batch has been written.
 type entry struct {
 	id               int64
 	epoch            int16 // -1 if unknown

@@ -7,8 +7,8 @@ import (
 
 // Settings are the settings that decisions depend on.
 type Settings struct {
-	// IntervalMs is how long the cluster must be stable before an action. It is also the unit of
-	// the pauses between attempts.
+	// IntervalMs is how long the cluster must be stable before the balancer acts. The pauses
+	// between its attempts are multiples of this value.
 	IntervalMs    int64
 	DeadBrokerMs  int64
 	DeleteDelayMs int64 // how long the old copy of a replica stays on its disk after a move
@@ -46,8 +46,9 @@ type Observation struct {
 	Reassigned bool     // Reassigned is set if a reassignment began or ended since the last observation.
 }
 
-// Policy holds the history on which decisions are based. Every broker keeps a Policy, because any
-// broker may become responsible. All times must come from a monotonic clock.
+// Policy holds the history of the cluster on which automatic balancing bases its decisions. Only
+// one broker runs the balancing, but every broker keeps a Policy, so that it can take over. All
+// times must come from a monotonic clock.
 type Policy struct {
 	self    int32
 	brokers []*broker // brokers is sorted by id.
@@ -132,9 +133,9 @@ func (b *broker) observe(now Broker, share int) {
 		b.leaveAlone = now.State == Emptied || b.leaveAlone && b.State != Emptied
 	}
 	if now.Replaced != b.Replaced {
-		// Replaced is the number of outages in which the broker's replicas were moved away. Prefer
-		// this count from the metadata to the one in memory. This code may be running on the broker
-		// that was down, and so may have missed the moves.
+		// now.Replaced comes from the metadata, and counts the outages in which the broker's
+		// replicas were moved away. It overrides the count in memory, which may be too low: this
+		// process may belong to the broker that was down, and so may have missed the moves.
 		isNews := now.Replaced > b.replacements
 		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
 		b.replacements = now.Replaced

@@ -22,8 +22,8 @@ func ReportAside(fsys vfs.FS, logger *slog.Logger, name, why string) {
 			"otherwise stop the controllers, and give it to gregor recover --config FILE with --from")
 }
 
-// AsideName returns a unique path for setting the log in dir aside. The caller appends the suffix
-// "-stray", so that both Apache Kafka and gregor treat the directory as a stray partition, which
+// AsideName returns a unique path for a backup of the metadata log in dir. The caller appends the
+// suffix "-stray". Both Apache Kafka and gregor then treat the backup as a stray partition, which
 // they neither open nor delete.
 func AsideName(dir string) string {
 	var id [16]byte
