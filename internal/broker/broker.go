@@ -51,7 +51,7 @@ type Options struct {
 	// KRaftVersion returns the level of the feature kraft.version. If it is nil, the level is 0.
 	KRaftVersion func() int16
 	// CheckSecurity returns an error if the open listeners cannot work with a changed
-	// configuration. nil: no check.
+	// configuration. If it is nil, the check is skipped.
 	CheckSecurity func(*config.Values) error
 	// Logins is the login state that all servers of the node share. If it is nil, each listener
 	// loads its own keys when a login needs them.

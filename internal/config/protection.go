@@ -62,9 +62,9 @@ func checkProtection(v *Values) error {
 	return nil
 }
 
-// overlooked detects a security setting that Kafka would ignore because of its listener prefix, and
-// returns the name that would work. It returns "" if the setting takes effect, or if ignoring it
-// changes nothing.
+// overlooked detects a security setting that Kafka would ignore because its listener prefix is not
+// in lower case, or is not allowed for this key. It returns the name that would work. It returns ""
+// if the setting takes effect, or if ignoring it changes nothing.
 func (v *Values) overlooked(name string) (meant string) {
 	k := listenerOverride(name)
 	if k == nil {

@@ -138,8 +138,8 @@ func isID(s string) bool {
 	return err == nil && n >= 0
 }
 
-// offsetReset allows latest, earliest, or by_duration: with an ISO 8601 duration that is not
-// negative (KIP-1106).
+// offsetReset allows "latest", "earliest" and "by_duration:D", where D is an ISO 8601 duration that
+// is not negative (KIP-1106).
 func offsetReset(v any) string {
 	s := v.(string)
 	if s == "latest" || s == "earliest" {

@@ -117,9 +117,9 @@ func (m *machine) apply(records []metadata.Record, lastOffset int64, epoch int32
 // shareTopics makes the machine use the committed image's topics instead of its own copies. The
 // machine's indexes stay valid.
 //
-// Two images with the same offset and epoch reflect the same records, because each epoch has one
-// writer. The metadata log may drop records that this machine has written. But Follow then discards
-// the machine before other records are committed in their place.
+// Comparing the images' offsets and epochs is enough, because each epoch has one writer. If the
+// metadata log drops records of this machine, the machine is discarded before other records are
+// committed at their offsets.
 func (m *machine) shareTopics(committed *metadata.Image) {
 	if own := m.hard.image; committed.Offset() == own.Offset() && committed.Epoch() == own.Epoch() {
 		m.hard.image, m.sharedAt = own.WithTopicsOf(committed), own.Offset()

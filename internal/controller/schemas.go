@@ -18,8 +18,8 @@ import (
 
 const cleanupPolicyKey = "cleanup.policy"
 
-// guardSchemas returns an error if topic stores the cluster's schemas. rule follows the topic's
-// name in the message, as in "cannot be deleted".
+// guardSchemas returns an error if the topic stores the cluster's schemas. The error message begins
+// with the topic's name and the rule argument, as in "_schemas cannot be deleted".
 func (m *machine) guardSchemas(topic string, code *kerr.Error, rule string) *apiError {
 	use := schemausage.Of(m.hard.image, topic)
 	if use == nil {

@@ -110,9 +110,9 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	return nil
 }
 
-// settingsAfterTrash returns the settings of a topic that is restored from the trash. If the
-// request changes no setting, the old settings are not validated again. Otherwise a change to the
-// cluster since the deletion could block the restore.
+// settingsAfterTrash returns the settings of a topic that is restored from the trash. It validates
+// them only if the request changes a setting. A plain restore must succeed even if changes to the
+// cluster have made the old settings invalid.
 func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *metadata.TrashedTopic) (map[string]string, *apiError) {
 	settings := old.SettingsAs(t.Topic)
 	if len(t.Configs) == 0 {

@@ -54,5 +54,5 @@
 //     download.
 //   - One for the store of the schemas from its first use, and one for each connection to the
 //     registry.
-//   - One each for the cleaner, the scrub, and heartbeats.
+//   - One each for the log cleaner, the periodic check of the logs for damage, and heartbeats.
 package node

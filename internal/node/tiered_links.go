@@ -153,9 +153,9 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 // deletedTopics returns the topics that a metadata change deletes, and whose remote segments must
 // therefore be deleted.
 //
-// It returns nil if the change comes from loading a snapshot. A topic that the snapshot lacks may
-// have been deleted before this cluster became the owner of the remote store. The background tasks
-// of tiered storage handle that case.
+// It returns nil if the change comes from loading a snapshot, which does not show when a topic was
+// deleted. The deletion could date from before this cluster owned the remote store. The background
+// tasks of tiered storage decide about those topics instead.
 func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
 	if delta.FromSnapshot() {
 		return nil

@@ -141,9 +141,11 @@ func (f *file) fitting(size int64, lines [][]byte) int {
 	return len(lines)
 }
 
-// appendTo writes lines in one call, and returns the number of complete lines written. whole is the
-// number of bytes written up to the last newline, or -1 if nothing was written. If the file ends
-// with an incomplete line, appendTo first adds a newline, so that the next event stays readable.
+// appendTo writes the lines with one Write call. If the file ends with an incomplete line, it first
+// adds a newline, so that the next event stays readable.
+//
+// The first result is the number of complete lines written. The second is the number of bytes
+// written up to the last newline, or -1 if nothing was written.
 func (f *file) appendTo(w io.Writer, lines [][]byte) (n, whole int, err error) {
 	var text []byte
 	if f.torn {

@@ -41,9 +41,10 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 	})}
 }
 
-// noUsers is the template for fake credentials while the cluster has no SCRAM users. A login with
-// an unknown name gets a fake credential, which is normally derived from a real user's. The salt
-// and iterations of noUsers resemble those that Kafka's tools create. Clients never see this random
+// noUsers stands in for a real user while the cluster has no SCRAM users. A login with an unknown
+// name gets a fake credential, which must be derived from some user's credential.
+//
+// The salt and iterations resemble those that Kafka's tools create. Clients never see this random
 // salt, so they cannot predict the fake credentials.
 var noUsers = metadata.UserScramCredentialRecord{Salt: []byte(strings.ToLower(rand.Text())), Iterations: sasl.MinIterations}
 

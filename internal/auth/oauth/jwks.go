@@ -15,8 +15,8 @@ import (
 	"strings"
 )
 
-// The sizes of RSA keys that verify tokens. Shorter keys can be broken, and longer ones take too
-// much time for each login.
+// These constants bound the size of the RSA keys that verify tokens. Shorter keys can be broken,
+// and longer ones take too much time for each login.
 const (
 	minRSABits = 2048
 	maxRSABits = 16384

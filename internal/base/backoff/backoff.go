@@ -54,8 +54,9 @@ func Doubled[T ~int | ~int64](first, limit T, n int) T {
 	return first << n
 }
 
-// Retry calls attempt until it succeeds, or until again returns false for its error, and returns
-// the result of the last attempt. If ctx ends during a pause, Retry returns the error of ctx.
+// Retry calls the attempt function until it succeeds. After each failure, the callback named
+// "again" decides from the error whether to retry. Retry returns the result of the last attempt, or
+// the error of ctx if ctx ends during a pause.
 func Retry(ctx context.Context, pauses Backoff, again func(error) bool, attempt func() error) error {
 	for {
 		err := attempt()

@@ -6,9 +6,9 @@ import (
 	"unicode/utf16"
 )
 
-// Without returns the text of a properties file in UTF-8, without the entries for whose keys drop
-// returns true. It keeps comments and all other lines. The result ends with an empty line, so the
-// caller can append entries even if the last line ends with a backslash.
+// Without removes entries from a properties file, and returns the remaining text in UTF-8. The drop
+// callback selects the entries by key. Comments and all other lines are kept. The result ends with
+// an empty line, so the caller can append entries even if the last line ends with a backslash.
 func Without(data []byte, drop func(key string) bool) (string, error) {
 	return Edit(data, func(key, _ string) (string, bool) { return "", drop(key) })
 }

@@ -21,8 +21,8 @@ const (
 	listenerKey      = "remote.log.metadata.manager.listener.name"
 )
 
-// finding is an incompatibility of a node or a topic. If problem is set, it prevents the migration
-// from starting.
+// finding is an incompatibility of a node or a topic. If its problem field is true, the migration
+// does not start.
 type finding struct {
 	text    string
 	problem bool

@@ -57,9 +57,9 @@ func regexFailure(regex string, err error) *failure {
 	return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", regex, err)
 }
 
-// useResolution stores the result of the background job that a member's heartbeat has started:
-// which topics match the member's regex, and which of them it may describe. The group must have
-// accepted the heartbeat. It reports whether any member's subscription has changed.
+// useResolution stores which topics match a member's regex, and which of them the member may
+// describe. A background job has computed both for the member's heartbeat, which the group must
+// have accepted. useResolution reports whether any member's subscription has changed.
 func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) bool {
 	e := g.soft.expressions[mb.regex]
 	if e == nil {
@@ -89,8 +89,8 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 	return changed || !slices.Equal(forOthers, commonNames(hiddenBefore, g.topicsOfRegex(mb.regex)))
 }
 
-// hiddenFromAll returns the subset of topics that is known to be hidden from every member that
-// subscribes to regex.
+// hiddenFromAll returns those of the given topics for which every member that subscribes to regex
+// is known to lack the Describe permission.
 func (g *epochGroup) hiddenFromAll(regex string, topics []string) []string {
 	for _, mb := range g.members {
 		if len(topics) == 0 {

@@ -37,10 +37,9 @@ func (m *Machine) mayCommitIn(g *epochGroup, c epochCommit) *kerr.Error {
 		return mb.stale()
 	}
 	// The commit has an older epoch. That is normal if the member's epoch rose while the commit was
-	// in flight (KIP-1251). But suppose that the member lost a partition after sending the commit:
-	// the commit could then overwrite the progress of the next owner, even if the partition has
-	// since come back. So the member must have owned each partition without a break since the
-	// commit's epoch.
+	// in flight (KIP-1251). Accept the commit only if the member has owned each partition without a
+	// break since that epoch. If another member owned a partition in between, the commit could
+	// overwrite the other member's progress.
 	for topic, partition := range c.partitions {
 		since, has := mb.since[assign.Task{Set: m.setOfTopic(g, topic), Partition: partition}]
 		if !has || c.epoch < since {

@@ -22,9 +22,9 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	}
 	target := m.targetOf(g, mb)
 	next := current{epoch: g.targetEpoch, previousEpoch: mb.epoch, since: mb.since}
-	// The target assignment may turn a member's standby or warm-up task into another kind, for
-	// example an active task. Such a task is not revoked. The member keeps it as it is, until the
-	// member can take it over as the new kind.
+	// Do not revoke a standby or warm-up task that the target assignment gives to the same member
+	// in another role, for example as an active task. The member keeps the task in its old role
+	// until it can take the new role.
 	lost, _ := mb.assigned.Without(target).Split(func(t assign.Task) bool { return t.Role == assign.Active || !target.HasInAnyRole(t) })
 	kept := mb.assigned.Without(lost)
 	switch {

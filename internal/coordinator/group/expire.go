@@ -44,9 +44,9 @@ func (m *Machine) expireGroup(g *group) {
 	}
 }
 
-// retentionNowMs returns the current time for the purpose of expiring offsets. It is the wall
-// clock, but it never advances further than the monotonic clock has since this coordinator was
-// elected. So a clock that is set forward by mistake deletes no offsets.
+// retentionNowMs returns the current time for the purpose of expiring offsets. It is the wall-clock
+// time, capped at the time of this coordinator's election plus the monotonic time elapsed since. So
+// a clock that is set forward by mistake deletes no offsets.
 func (m *Machine) retentionNowMs() int64 {
 	return min(m.wallMs, m.electedAt.WallMs+m.now+m.stalls.lostMs-m.electedAt.MonotonicMs)
 }
@@ -70,8 +70,8 @@ func (g *group) retainedSince() (ms int64, ok bool) {
 	return 0, false
 }
 
-// expired reports whether an offset has expired. Offsets committed with their own retention time
-// (OffsetCommit v2 to v4) keep that time.
+// expired reports whether an offset has expired. If the client committed it with its own retention
+// time (OffsetCommit v2 to v4), that time applies instead of retentionMs.
 func (o *offset) expired(now, retentionMs, since int64) bool {
 	if o.expiresMs != -1 {
 		return now >= o.expiresMs

@@ -15,9 +15,9 @@ type outcome interface {
 	apply(*Machine)
 }
 
-// startJob runs a computation outside the event loop. run must read only immutable data. See
-// [coordinator.Job] for cost and ctx. A caller keeps at most one job in flight for each group and
-// purpose, which bounds the queues.
+// startJob calls the given function outside the event loop, so the function must read only
+// immutable data. See [coordinator.Job] for its cost and its context. To keep the job queues
+// bounded, callers must have at most one job in flight for each group and purpose.
 func (m *Machine) startJob(cost int64, run func(context.Context) outcome) {
 	m.out.Start(coordinator.Job{Cost: cost, Run: func(ctx context.Context) any { return Event{Result: run(ctx)} }})
 }

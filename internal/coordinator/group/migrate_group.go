@@ -112,8 +112,8 @@ func (g *group) lastAssignments() func(*member) []byte {
 }
 
 // unusedGenerations is added to a group's generation in order to store a generation that no member
-// has. Each rebalance raises the members' generation by one, but the group writes a new record long
-// before it has rebalanced this many times.
+// has. The members cannot catch up with it: they gain only one generation per rebalance, and the
+// stored record is replaced long before this many rebalances.
 const unusedGenerations = 1000
 
 // downgrade converts a consumer group that has only classic members into a classic group, and

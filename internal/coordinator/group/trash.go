@@ -141,9 +141,9 @@ func (m *Machine) sweepSoon() {
 	}
 }
 
-// noteMisplaced schedules another search for offsets that a group has under an outdated topic name.
-// A topic is renamed when it enters or leaves the trash. The group may have stored an offset under
-// the old name just after the last search.
+// noteMisplaced schedules another search for offsets that a group has stored under the wrong topic
+// name. A topic's offsets must move to another name when it enters or leaves the trash. The group
+// may have stored an offset under the old name just after the last search.
 func (m *Machine) noteMisplaced(group string) {
 	addTo(&m.trashSweep.pending, group)
 	m.sweepSoon()
@@ -173,8 +173,8 @@ func (m *Machine) moveOffsets(group string) (work int) {
 		case p.topic != parked:
 			m.copyOffset(p, *o, parked, o.topicID)
 		case isTaken:
-			// Another topic had this name before, and its offset is still stored under the name.
-			// That offset must be moved away first.
+			// The offset cannot move to its topic's name yet. That name still holds an offset of an
+			// earlier topic, which must be moved away first.
 			continue
 		case home.topic != "" && !m.hasOffsetOf(home, o.topicID):
 			m.copyOffset(p, *o, home.topic, o.topicID)
@@ -188,13 +188,14 @@ func (m *Machine) moveOffsets(group string) (work int) {
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether a committed offset for the given topic id is stored under p, which
-// names a group, topic and partition. It is called after a topic was restored from the trash,
-// before a saved offset is moved back to p.
+// hasOffsetOf reports whether p, a group's entry for a topic name and partition, has a committed
+// offset with the given topic id.
 //
-// An offset that is already there is at least as new as the saved one. Either it is the same
-// offset, left by a move that a failover interrupted. Or it is a new commit, accepted by a
-// coordinator without support for the trash.
+// While a topic is in the trash, its offsets are saved under another name. When the topic is
+// restored, a saved offset is moved back to p only if hasOffsetOf returns false. An offset that is
+// already in p is at least as new, because it is one of these:
+//   - the same offset, left by a move that a failover interrupted
+//   - a new commit, accepted by a coordinator without support for the trash
 func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 	return o != nil && o.topicID == id

@@ -126,8 +126,8 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 // the partition's next remote read is limited to 2n.
 const minRemoteBytes = 64 << 10
 
-// bytesUsed returns how many bytes of slice a scan has consumed: up to the end of the last acquired
-// batch, or all bytes if it acquired nothing.
+// bytesUsed returns how much of a read from the log a share consumer has used. It counts the bytes
+// up to the end of the last acquired batch, or the whole read if no batch was acquired.
 func bytesUsed(slice log.Slice, acquired []extent) int {
 	if len(acquired) == 0 {
 		return slice.Len()

@@ -124,10 +124,10 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 			r = <-results[0]
 			results = results[1:]
 		}
-		// This broker may be the partition's leader, and have a cached share state that is now
-		// stale. gregor's group coordinator sends a notification when the state changes, but Apache
-		// Kafka's does not. So revalidate the cache after every notification, Initialize and
-		// Delete.
+		// If this broker also leads the topic partition, its cached share state may now be stale.
+		// gregor's group coordinator sends a notification in that case, but Apache Kafka's does
+		// not. So revalidate the cache after Initialize and Delete too, and not only after a
+		// notification.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
 			m.revalidate(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InitProducerID passes the producer id and the next epoch of a transactional id to done. expected
-// is the id and epoch that the producer claims, or nil for a new producer. Error codes follow
-// version 4 of the request: for older versions the caller must map PRODUCER_FENCED to
-// INVALID_PRODUCER_EPOCH.
+// InitProducerID passes the producer id and the next epoch of a transactional id to the done
+// callback. The expected argument holds the id and epoch from the request, or is nil for a new
+// producer. Error codes follow version 4 of the request: for older versions the caller must map
+// PRODUCER_FENCED to INVALID_PRODUCER_EPOCH.
 func (s *Service) InitProducerID(id string, timeoutMs int32, expected *Producer, done func(Producer, *kerr.Error)) {
 	none := Producer{noProducerID, noProducerEpoch}
 	switch {

@@ -50,9 +50,9 @@ type stored struct {
 	epoch      int16
 	timeoutMs  int32
 	partitions []ident.TopicPartition // sorted
-	// stints holds an encoded Stint for each partition of the transaction, or is empty. A Stint is
-	// a checksum of the topic id, and the leader epoch since which the partition has been in the
-	// metadata without a break.
+	// stints holds an encoded Stint for each partition of the transaction, or is empty. A Stint
+	// later shows whether the partition was missing from the metadata for a while, and so may have
+	// missed a transaction marker.
 	stints    []byte
 	history   history
 	startMs   int64 // start of the transaction, -1 if there is none

@@ -100,10 +100,9 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	z.watchStall(z.Stall)
 	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	z.mirror = zk.NewMirror(engine, store)
-	// The forwarder sends requests to the active controller, whose address it gets from engine, the
-	// metadata log in ZooKeeper. The forwarder tells engine if it finds that the controller's
-	// process has ended. This node can then take over without waiting for the controller's
-	// ZooKeeper session to expire.
+	// The forwarder sends requests to the active controller. It gets that controller's address from
+	// the ZooKeeper engine, and tells the engine if the controller's process has ended. This node
+	// can then take over without waiting for the controller's ZooKeeper session to expire.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err

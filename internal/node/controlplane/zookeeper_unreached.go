@@ -80,9 +80,9 @@ func (z *zooKeeper) heardFrom(broker int32) {
 // toleratedSilence returns how long the controller may go without any heartbeat before it checks
 // whether the brokers are alive.
 //
-// The result must be longer than the heartbeat interval. It must also be well below the session
-// timeout, so that the check comes before any session expires. The silence is measured from the
-// newest heartbeat, and the heartbeats of other brokers may be a whole interval older.
+// The result must be longer than the heartbeat interval. But the check must come before any session
+// expires. When the silence begins, some brokers' last heartbeats are already a whole interval old.
+// So the result must be well below the session timeout.
 func toleratedSilence(session, heartbeat time.Duration) time.Duration {
 	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
 }

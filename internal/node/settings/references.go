@@ -53,10 +53,10 @@ func (p *Dynamic) resolveAgain() {
 	// Try again to resolve the ${...} references. After an error, watchReferences schedules the
 	// next attempt.
 	//
-	// If an unresolved setting has suspended retention and compaction, a success here does not
-	// resume them. They resume with the next change of the broker's settings. The reason is that a
-	// log must get its topic settings and the broker defaults from the same metadata image, so logs
-	// are reconfigured only when an image is published.
+	// This does not reconfigure the logs. They must get their topic settings and the broker
+	// defaults from the same metadata image, so they are reconfigured only when an image is
+	// published. If an unresolved setting has suspended retention and compaction, they therefore
+	// stay suspended until the broker's settings next change.
 	_ = p.live.Update(p.cluster, p.own)
 	p.watchReferences()
 }

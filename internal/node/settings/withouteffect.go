@@ -11,7 +11,7 @@ import (
 )
 
 // WithoutEffect warns about settings of topics, groups and brokers that are stored but have no
-// effect in this version: when they are set, and once at each start.
+// effect in this version. It warns when a setting is set, and once at each start.
 type WithoutEffect struct{ Logger *slog.Logger }
 
 var configScopes = map[metadata.ConfigKind]config.Scope{

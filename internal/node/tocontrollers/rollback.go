@@ -89,10 +89,10 @@ func awaitedVoters(move zk.Move) []int32 {
 	case 2*len(notReturned(quorum)) < len(quorum):
 		return nil
 	case len(move.Quorum) == 0:
-		// None of the metadata logs collected so far has changed since it was copied from
-		// ZooKeeper, so the quorum may never have had a leader. Only a voter that received the
-		// metadata (move.Seeded) could have become the first leader. If none of these voters has a
-		// changed log, nothing was ever committed. So wait for them instead of for a majority.
+		// The metadata logs collected so far are all unchanged copies of the metadata in ZooKeeper.
+		// So the quorum may never have had a leader. Its first leader could only be one of
+		// move.Seeded, the voters that were given a copy. Wait for all of those voters instead of
+		// for a majority. If their logs are unchanged too, nothing was ever committed.
 		return notReturned(move.Seeded)
 	}
 	return notReturned(quorum)

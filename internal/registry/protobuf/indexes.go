@@ -61,10 +61,12 @@ func (m *message) nestedAt(index int) *message {
 	case nested != nil || index < 0:
 		return nested
 	}
-	// The index is beyond the declared messages. So the serializer must have counted the types that
-	// a Protobuf compiler generates for maps and groups. It is unknown how many of these precede
-	// the wanted message. Subtracting all of them gives the earliest message that the index can
-	// mean. The answer is unambiguous only if that message is the last one.
+	// The index is beyond the declared messages. So the serializer must also have counted the types
+	// that a Protobuf compiler generates for maps and groups, whose positions are unknown.
+	//
+	// Subtract all generated types to get the first declared message that the index could mean. It
+	// could also mean any later one. So return a message only if this first candidate is the last
+	// declared message.
 	earliest := index
 	for _, f := range m.allFields() {
 		if f.keyType != "" || f.isGroup {

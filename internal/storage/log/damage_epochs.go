@@ -76,13 +76,12 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 // startAfter returns the log start offset, given the value in log-start-offset-checkpoint and the
 // base offset of the first segment.
 //
-// That file has no checksum, and a value that is too high would delete records. So the value is
-// checked against leader-epoch-checkpoint. When the start offset rises, the first epoch is trimmed
-// to it before the offset is checkpointed. A value above the start of the first epoch is therefore
-// rejected.
+// That file has no checksum, and a value that is too high would delete records. So startAfter
+// rejects a value above the first offset in leader-epoch-checkpoint. A correct value is not higher,
+// because leader-epoch-checkpoint is updated first when the log start offset rises.
 //
-// A follower saves its trimmed epochs with a delay, so it may reject a valid value. That is
-// harmless, because the leader sends the start offset again.
+// A follower updates leader-epoch-checkpoint with a delay, so it may reject a correct value. That
+// is harmless, because the leader sends the start offset again.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
 		start := max(known[0].Start, base)
@@ -108,8 +107,8 @@ func (l *Log) compareEpochs() error {
 		if err != nil {
 			return err
 		}
-		// The first leader epoch may really have begun below the log start offset. So the deleted
-		// batch before e.Start may have the same epoch.
+		// The batch before an epoch's start must normally have a lower epoch. The first epoch is an
+		// exception, because its start may have been raised to the log start offset.
 		deleted := i == 0 && e.Start <= l.start.Load()
 		fit = fit && (before < e.Epoch || deleted) && (at < 0 || at >= e.Epoch)
 	}

@@ -19,7 +19,7 @@ import (
 // A flush has three phases:
 //  1. Log.flushRound collects what must be synced, holding Log.mu.
 //  2. flushRound.sync does the I/O without the lock, so that appends continue.
-//  3. flushRound.publish advances the offsets below, holding Log.mu again.
+//  3. flushRound.publish advances the point and synced fields, holding Log.mu again.
 //
 // At all times, point <= synced <= the log end offset.
 type flusher struct {

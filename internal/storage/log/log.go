@@ -101,9 +101,10 @@ type Log struct {
 	recompressor record.Recompressor
 }
 
-// Open opens a log, or creates it if the directory is missing or empty, and recovers it after a
-// crash. Errors: ErrCorrupt if flushed records, or records before intact ones, are damaged;
-// ErrInconsistent if the directory belongs to another topic; those of the file system.
+// Open opens a log, and recovers it after a crash. It creates the log if the directory is missing
+// or empty. Besides errors of the file system, it returns:
+//   - ErrCorrupt if damaged records had been flushed, or are followed by intact records.
+//   - ErrInconsistent if the directory belongs to another topic.
 func Open(o Options) (*Log, error) {
 	o.Config = cmp.Or(o.Config, DefaultConfig().Provisional())
 	if o.Clock == nil {

@@ -103,11 +103,11 @@ type Options struct {
 	// BrokerEpoch returns the epoch of this broker's registration. If it is nil or returns -1, the
 	// epoch is unknown, and other nodes do not check it.
 	BrokerEpoch func() int64
-	// Connect opens a connection to the inter-broker listener of a broker. nil: this broker does
-	// not fetch.
+	// Connect opens a connection to the inter-broker listener of a broker. If Connect is nil, this
+	// broker does not fetch from other brokers.
 	Connect func(ctx context.Context, broker int32) (fetcher.Conn, error)
-	// LagTime is replica.lag.time.max.ms: how long a follower may lag before it leaves the ISR.
-	// nil: 30 s.
+	// LagTime returns replica.lag.time.max.ms: how long a follower may lag before it leaves the
+	// ISR. A nil function means 30 s.
 	LagTime func() time.Duration
 	// Fetching returns the settings of the fetchers. If it is nil, Kafka's defaults apply.
 	Fetching func() fetcher.Config
@@ -135,9 +135,11 @@ type Manager struct {
 	o      Options
 	logger *slog.Logger
 
-	// The publishing mutex serializes Publish and Reconfigure. No other method changes the fields
-	// that mu guards, so these two may read the fields without locking mu. Except in the first
-	// Publish, they wait at most Options.DiskTimeout for a disk while they hold this mutex.
+	// The publishing mutex serializes Publish and Reconfigure. Only these two methods change the
+	// fields that mu guards, so they may read those fields without locking mu.
+	//
+	// A holder of the publishing mutex waits at most Options.DiskTimeout for a disk, except in the
+	// first call of Publish.
 	publishing sync.Mutex
 	workers    workers
 

@@ -59,8 +59,11 @@ func (r *remoteReplica) caughtUp(end int64, now time.Time, lag time.Duration) bo
 }
 
 // fetched records a follower's fetch at the given offset. The end argument is the leader's log end
-// offset. Under steady writes a follower is always a little behind. So it also counts as in sync if
-// it has reached the offset at which the log ended during its previous fetch.
+// offset.
+//
+// Under steady writes, a follower may never reach the current log end. So it is enough to reach the
+// offset at which the leader's log ended at the previous fetch. The follower then counts as caught
+// up as of that fetch.
 func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
 	switch {
 	case offset >= end:
@@ -86,9 +89,10 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// admit returns the state of the fetching follower, or an error if it may not fetch. The broker
-// must be a replica of the partition, and its broker epoch must not be stale (KIP-903). A delayed
-// fetch from before a restart could acknowledge records that the restart has lost. ld.mu is held.
+// admit returns the state of the fetching follower, or an error if it may not fetch. The follower
+// must be a replica of the partition, and its broker epoch must not be stale (KIP-903). Otherwise a
+// delayed fetch could acknowledge records that the follower has since lost in a restart. ld.mu is
+// held.
 func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	r := ld.remote[f.ID]
 	if r == nil {
@@ -127,9 +131,9 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 // follower may have truncated its log since. Accepting it could irrevocably raise the high
 // watermark past records that the follower lacks.
 //
-// The caller must close the old connection. The follower may in fact still use it, if the partition
-// has moved to another of its fetchers. The follower then reconnects, and its fetches are accepted
-// again.
+// The caller must close the old connection, in case the fetch was not delayed after all. The
+// follower may have handed the partition to another of its fetchers, which has an older connection.
+// Closing makes that fetcher reconnect, so that its fetches are accepted again.
 var ErrOldConnection = fmt.Errorf("%w: the follower fetches on a newer connection", ErrNotLeader)
 
 // fetched updates the position of a follower, which has all records below offset. It raises the

@@ -73,7 +73,8 @@ func (m *Manager) bringOnline(p *Partition) error {
 }
 
 // stillOffline handles a failed attempt to open a log. If another replica has all acknowledged
-// records, it reports this replica as lost, so that the controller moves the leadership.
+// records, this broker reports its own replica as lost, so that the controller moves the
+// leadership.
 func (m *Manager) stillOffline(p *Partition, r *repairState, cause error) {
 	p.noteOffline(cause)
 	if text := cause.Error(); text != r.lastLogged && !errors.Is(cause, log.ErrNoSpace) {

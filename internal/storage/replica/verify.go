@@ -94,14 +94,13 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// holdBehind is like holdOpening, which appends the batch or queues it until the transaction
-// coordinator has verified it. In addition, holdBehind keeps a hung disk from blocking other
-// partitions.
+// holdBehind appends a transactional batch, or queues it until the transaction coordinator has
+// verified it. Unlike holdOpening, it keeps a hung disk from blocking other partitions.
 //
-// Earlier batches of the same Produce request wait in the given queues. The caller asks the
-// coordinator about them only after holdBehind returns. If this partition's disk hangs, they would
-// wait indefinitely, and so would the producer's retries behind them. So holdBehind then fails the
-// earlier batches, and clears the list of queues.
+// The given queues hold earlier batches of the same Produce request. The caller has them verified
+// only after holdBehind returns. So a hang of this partition's disk would block those batches, and
+// the producer's retries behind them. On a hang, holdBehind therefore fails the earlier batches,
+// and clears the list of queues.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
 	ended := o.Partition.awaitDisk(func() {

@@ -23,8 +23,8 @@ const (
 	longestPause = 2 * time.Second
 )
 
-// leadership identifies a catalog partition in one leader epoch. Reads carry the epoch, so a broker
-// in a different epoch refuses them.
+// leadership identifies a partition of __remote_log_metadata in one leader epoch. Reads carry the
+// epoch, so a broker in a different epoch refuses them.
 type leadership struct {
 	partition int32
 	epoch     int32

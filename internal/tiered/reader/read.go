@@ -182,8 +182,8 @@ func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.P
 	return nil, pending, err
 }
 
-// selectBatches advances w over the batches that the read returns. If the walk stops early, it
-// returns the batches so far and an error.
+// selectBatches chooses the batches that the read returns, and moves the iterator w past them.
+// After an error, it still returns the batches chosen so far.
 func (rd *read) selectBatches(w *walk) (selection, error) {
 	var selected selection
 	for !w.atEnd() {
@@ -305,8 +305,8 @@ func (rd *read) rememberPlace(w *walk) {
 	rd.stream.to = at
 }
 
-// needRest requests the download of the missing bytes after w has returned errNotCached. The caller
-// holds mu.
+// needRest is called when w, an iterator over a segment's batches, has reached bytes that are not
+// cached. It requests the download of those bytes. The caller holds mu.
 func (r *Reader) needRest(w *walk, run int64, now time.Time) (log.Pending, error) {
 	if w.segment.contents == nil {
 		// The segment was evicted from the cache during this read, so retry immediately.

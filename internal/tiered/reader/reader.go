@@ -56,19 +56,19 @@ type Options struct {
 	// CacheBytes limits the cache of downloaded records; 0 means DefaultCacheBytes. Unsent
 	// responses may use another half of this size.
 	CacheBytes int64
-	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is
-	// DefaultIndexCacheBytes. Segments that are being read may take three times as much.
+	// IndexCacheBytes limits the cache of the manifests and indexes of remote segments; 0 means
+	// DefaultIndexCacheBytes. Segments that are being read may take up to three times this limit.
 	IndexCacheBytes int64
 	// ReadAheadBytes limits the read-ahead for one consumer of one partition. With 0 only the
 	// consumer's share of the cache limits it. A negative value disables read-ahead.
 	ReadAheadBytes int64
-	// Threads returns the configured number of remote reader threads; nil means DefaultThreads.
-	// Each thread allows two concurrent downloads and four concurrent opens. Threads is called
-	// under a lock, and must not block.
+	// Threads returns the configured number of remote reader threads; nil means DefaultThreads. For
+	// each thread, two downloads of records may run at once, and four segments may load their
+	// manifests and indexes. Threads is called under a lock, and must not block.
 	Threads func() int
 
-	// MaxBytesPerSecond returns the quota of all remote reads of the broker. nil, or a value that
-	// is not positive, is no limit.
+	// MaxBytesPerSecond returns the quota for all remote reads of the broker. There is no limit if
+	// the function is nil, or if its result is not positive.
 	MaxBytesPerSecond func() int64
 	QuotaWindow       quota.Window // the zero value is 11 samples of a second
 

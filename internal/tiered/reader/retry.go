@@ -17,9 +17,9 @@ const (
 	// attemptPause is the pause before the second attempt. It doubles for the third.
 	attemptPause = 50 * time.Millisecond
 
-	// These give the timeout of the first attempt at a remote read: stallTime for each request,
-	// plus the time to transfer the bytes at slowestBytesPerSecond. Progress restarts the timeout.
-	// It doubles for the next attempts, so that a very slow store can still be read.
+	// The first attempt at a remote read times out after stallTime for each request, plus the time
+	// to transfer the bytes at slowestBytesPerSecond. Any progress restarts the timer. The timeout
+	// doubles for later attempts, so that a very slow store can still be read.
 	stallTime             = 15 * time.Second
 	slowestBytesPerSecond = 128 << 10
 

@@ -38,10 +38,11 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 	return err
 }
 
-// continueAfterNewest makes the leader's log continue after the newest readable record in the
-// remote store. If the object of a newer segment is missing or damaged, it returns an error,
-// because somebody may still recover that object. Once the configured timeout has passed, it skips
-// unreadable objects instead, and describes the newest of them in givenUp.
+// continueAfterNewest makes the leader's log continue after the newest record in the remote store.
+//
+// If the newest segment is missing or damaged, the call fails, because somebody may still recover
+// that segment. But once the configured timeout has passed, the log continues after the newest
+// readable segment instead. The givenUp result then describes the newest segment that was skipped.
 func (a *attempt) continueAfterNewest(ctx context.Context, c copies) (givenUp, err error) {
 	if s := c.unreadableEnd(); s != nil {
 		if !a.isOverdue() {
@@ -79,10 +80,12 @@ func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) (
 	if err != nil && !layout.IsLost(err) {
 		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
 	}
-	// The remote segment contradicts the local log. The variable later has the leader epochs that
-	// followed the segment in the uploading broker's log. Replace the local log only if all these
-	// epochs precede the current leader epoch. If they do not, the cluster metadata was restored
-	// from an older backup.
+	// The remote segment contradicts the local log. The call above has returned the leader epochs
+	// that followed the segment in the uploading broker's log. They decide whether the segment
+	// replaces the local log.
+	//
+	// Keep the local log if one of these epochs is at or above the current leader epoch. That means
+	// that the cluster metadata was restored from an older backup.
 	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
 		return []tiered.Segment{last}, nil
 	}
@@ -108,8 +111,9 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	})
 }
 
-// hasNeverCopied reports whether __remote_log_metadata did not exist when this leader was elected.
-// No broker copies segments without that topic.
+// hasNeverCopied reports whether the cluster had certainly uploaded no segment when this leader was
+// elected. The proof is that __remote_log_metadata does not exist: no broker uploads without that
+// topic.
 func (a *attempt) hasNeverCopied() bool {
 	image := a.o.Image()
 	topic := image.TopicByID(a.name.TopicID)
@@ -128,11 +132,12 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 		return copies{view: view}, err
 	}
 	c, err := a.listCopies(ctx, view)
-	// For a topic that was restored from the remote store, the listing can find segments that are
-	// not part of the topic. The restore may have left them out, or they may belong to another
-	// cluster whose store this cluster only reads. If this cluster's backup does not mention the
-	// partition, this cluster has uploaded nothing for it. So use only the segments in the remote
-	// log metadata.
+	// If the topic was restored from the remote store, the listing can include segments that are
+	// not part of it. The restore may have left them out, or another cluster may own them.
+	//
+	// So ignore the listing, and use only the remote log metadata, if this cluster has uploaded
+	// nothing for the partition. That is the case if this cluster's backup (c.saved) does not
+	// mention the partition.
 	topic := a.o.Image().TopicByID(a.name.TopicID)
 	if topic != nil && topic.Restored && c.saved.At.IsZero() && (!a.isLost() || view.Len() > 0) {
 		return copies{view: view, listed: true}, err
@@ -144,17 +149,17 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 // relying on __remote_log_metadata. An unreachable store is an error only if the local log has
 // certainly lost records. The leader then keeps waiting for the store.
 //
-// For a partition with one replica, an apparent power failure is not a reason to list the store:
-//   - After a real power failure, __remote_log_metadata is complete, because each of its records is
-//     synced.
-//   - A cluster whose disks were restored from an older backup looks the same. There a listing
-//     would do harm, because the store has different records under the same leader epochs.
+// For a partition with one replica, signs of a power failure are no reason to list the store. They
+// have two possible causes:
+//   - The power really failed. A listing is unnecessary, because each record of
+//     __remote_log_metadata is synced.
+//   - The disks were restored from an older backup. A listing would do harm, because the store has
+//     different records under the same leader epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
-	// If __remote_log_metadata lists no segments for the partition, that topic may have been
-	// deleted and recreated. So trust an empty list only if the topic records that the partition's
-	// segments were deleted.
+	// __remote_log_metadata may itself have been deleted and recreated. So if it lists no segments
+	// for the partition, believe that only if it also records the deletion of earlier segments.
 	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
@@ -266,12 +271,12 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	return a.Replica.Resume(how, a.Epoch)
 }
 
-// startAfterDeletions is for a partition whose remote segments have all been deleted. It returns
-// the log start offset that the partition had reached.
+// startAfterDeletions returns the log start offset that a partition had reached, if all its remote
+// segments have been deleted.
 //
-// A replica must never drop local records only because their remote segment was deleted. The
-// records need not have expired: disabling tiering deletes remote segments, and so does replacing a
-// damaged upload.
+// That offset is not always the end of the last deleted segment. A segment can be deleted before
+// its records expire, because tiering was disabled or a damaged upload was replaced. The replica
+// must then keep its local copy of the records.
 func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

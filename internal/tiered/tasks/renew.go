@@ -56,10 +56,10 @@ func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, ca
 // still needs must be in sealed local segments.
 func canRenew(l *log.Log, f facts, s tiered.Segment) bool {
 	last, _ := l.FirstSealedSegments(f.lineage.ValidEnd(s)-1, 1)
-	// Do not replace s if some offsets are missing between the remote segments. Replacing s records
-	// it as deleted. A gap that is followed by a deleted segment looks as if the start of the log
-	// was deleted on purpose. startAfterDeletions could then raise the log start offset past the
-	// gap.
+	// Do not replace s if there is a gap in the offsets of the remote segments. Replacing s records
+	// it as deleted. If s lies after the gap, it would then seem that everything up to s was
+	// deleted on purpose. The log start offset could wrongly be raised past the gap (see
+	// startAfterDeletions).
 	hasGap := !firstGap(f, f.lineage.Start).isEmpty()
 	return !hasGap && hasRecordsOfLog(f, s) && max(s.First, f.lineage.Start) >= f.localStart && len(last) > 0 && last[0].End <= f.stable
 }
@@ -104,9 +104,9 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 		}
 		return t.tryCopy(ctx, p, l, f, next[0])
 	}
-	// Make sure that this broker still leads before it deletes the old remote segment. A new leader
-	// may mistake the replacement segment for an unfinished upload, and delete it. The store would
-	// then have neither segment. See withoutRenewals.
+	// The records of the lost remote segment have been uploaded again. Delete that segment only if
+	// this broker still leads. A new leader may mistake the new upload for an unfinished one, and
+	// delete it. The store would then have neither segment. See withoutRenewals.
 	if err := t.awaitMetadata(ctx); err != nil || p.currentReplica().Role() != f.role {
 		return err
 	}

@@ -63,8 +63,8 @@ type partition struct {
 	awaited atomic.Int64
 	planDue atomic.Bool // the remote segments to delete must be computed again
 
-	// hasProbed is true once this process has verified that the remote store can serve some of this
-	// replica's local records.
+	// hasProbed is true once this process has found, by a test read, that one of this replica's
+	// local segments has a readable copy in the remote store.
 	hasProbed  atomic.Bool
 	renewalDue atomic.Bool // the store has lost a segment whose records are local; see renew.go
 	grace      grace

@@ -76,8 +76,9 @@ func (t timing) pause(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// retry calls attempt until it succeeds, its error is final, or the time limit passes. what names
-// the operation in the error, as in "cannot set the cordon".
+// retry calls the attempt function until it succeeds, its error is not retriable, or the time limit
+// passes. The string argument describes the operation for the error message: "set the cordon" gives
+// "cannot set the cordon: ...".
 func (t timing) retry(ctx context.Context, what string, attempt func() error) error {
 	began := time.Now()
 	again := func(err error) bool { return !IsFinal(err) && time.Since(began) <= t.timeout }

@@ -130,8 +130,8 @@ func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	case from != nil && from.fileSystem == f:
 		return true
 	case demanded:
-		// A file system that is already above the limit still accepts up to a tenth of its free
-		// space.
+		// A mandatory move may fill the file system up to the fraction demandedFull. Even beyond
+		// that limit, incoming replicas may take a tenth of the free space.
 		return f.incoming+bytes <= max(f.free-(1-demandedFull)*f.total, f.free/10)
 	}
 	return f.used+bytes <= relieved*f.total

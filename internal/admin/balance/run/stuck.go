@@ -41,10 +41,10 @@ func (r *runner) flagStuckMoves(now time.Time) {
 	}
 }
 
-// postponeAlike sorts the queued replica moves that are likely to get stuck to the end of the
-// queue. These are the moves that share a topic, a broker or the use of tiered storage with the
-// stuck moves. Otherwise, with an unreachable remote store, a thousand tiered moves might have to
-// get stuck before an unaffected move could start.
+// postponeAlike reorders the queue of replica moves, so that those that resemble the stuck moves
+// come last. Moves resemble each other if they share a topic, a broker or the use of tiered
+// storage. Without this, an unreachable remote store could make a thousand tiered moves get stuck
+// before an unaffected move starts.
 func postponeAlike(queue, stuck []*move) {
 	topics := map[string]bool{}
 	senders := map[int32]bool{}

@@ -25,8 +25,9 @@ type Kind struct {
 // routine changes to records, group membership, transactions or replica state.
 var None = new(Kind)
 
-// kind builds a Kind from two functions. asked adds the resources of a request, or none if the
-// request should not be recorded. answered sets their results from the response.
+// kind builds a Kind from two callbacks. The first adds the resources of a request to the audit
+// Record, or adds none if the request should not be audited. The second sets the result of each
+// resource from the response.
 func kind[Q kmsg.Request, R kmsg.Response](asked func(*Record, Q), answered func(*Record, R)) *Kind {
 	return &Kind{
 		asked:    func(r *Record, req kmsg.Request) { asked(r, req.(Q)) },
@@ -66,8 +67,8 @@ type Record struct {
 	resources []audit.Resource
 	waiting   map[key][]int // indexes of the resources that have no result yet
 	room      int
-	// skipped counts the resources of the request that did not fit into the Record. It goes down as
-	// the response supplies their results.
+	// skipped counts the resources of the request that did not fit into the Record, and whose
+	// results have not been read from the response yet.
 	skipped int
 	omitted map[audit.Result]int
 	code    *int16 // the response's top-level error code, or nil
@@ -154,9 +155,11 @@ func (r *Record) add(k key, describe func(*resource)) *audit.Resource {
 	return &r.resources[len(r.resources)-1]
 }
 
-// answer sets the result of a resource. If the request names the resource several times, results
-// are assigned in order, and duplicates without a result of their own get the first result.
-// describe, if not nil, adds values from the response.
+// answer sets the result of a resource from an entry of the response. The optional describe
+// callback adds values from that entry.
+//
+// If the request names a resource several times, each call sets the result of the next occurrence.
+// Occurrences without an entry in the response get the result of the first one.
 func (r *Record) answer(k key, code int16, describe func(*resource)) {
 	waiting := r.waiting[k]
 	if len(waiting) == 0 {

@@ -76,8 +76,9 @@ type eventLoop struct {
 	probe diskProbe
 	ended bool
 
-	// out and calls collect the requests of a Stepped engine, which has no connections. out is for
-	// voters that run gregor, and calls is for voters that run Apache Kafka.
+	// In a simulation (Stepped) there are no connections, so these two fields collect the outgoing
+	// requests. The first is for voters that run gregor, and the second for voters that run Apache
+	// Kafka.
 	out   []*MessageRequest
 	calls []call
 }
@@ -252,10 +253,12 @@ func (e *eventLoop) step() error {
 	if err := e.store(batches); err != nil {
 		return err
 	}
-	// Only now may votes and acknowledgements leave. If a vote were sent before its sync, a power
-	// failure could erase it, and this node could help elect a second leader of the same epoch. If
-	// an acknowledgement were sent before its sync, the leader could commit a batch that survives
-	// on only a minority, and the next leader could lack that batch.
+	// Send votes and acknowledgements only now, after the syncs. A power failure would otherwise be
+	// unsafe:
+	//   - This node could forget a vote that it has sent, and help elect a second leader of the
+	//     same epoch.
+	//   - This node could lose a batch that it has acknowledged. A committed batch might then
+	//     survive on only a minority, and the next leader could lack it.
 	if err := e.send(rd.Messages, true); err != nil {
 		return err
 	}

@@ -54,10 +54,10 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 
 // takeChanges applies the new config change notifications below the znode /config/changes.
 func (m *Mirror) takeChanges(f *fence) error {
-	// To see what a tool has changed in a config znode, the controller keeps a baseline: a record
-	// of the values that it already knows. Baselines can be built only while the znodes match the
-	// metadata. So build them first. A wrong ACL can block the steps below for a long time, during
-	// which the znodes fall behind the metadata.
+	// Build the baselines first. A baseline notes the values that the controller already knows in a
+	// config znode, and so shows what a tool has changed. It can be built only while the znode
+	// matches the metadata. That may no longer hold after the steps below, which a wrong ACL can
+	// block for a long time.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
 		m.ordering.Lock()
 		err := m.ensureBaselines(f)

@@ -18,13 +18,13 @@ import (
 // Apache Kafka's kafka-configs changes a setting by writing a znode and a change notification. A
 // client may change the same setting through the admin API before the notification is processed.
 // The notification must not undo the client's request, even days later and under another
-// controller. So the controller stores two things in ZooKeeper:
+// controller. So when it handles the request, the controller stores two things in ZooKeeper:
 //
 //   - The current zxid, for each setting that the request changes. A notification with an older
 //     zxid leaves that setting alone.
-//   - The outdated value that is still in the znode, called the baseline. kafka-configs rewrites
-//     the whole znode, including the outdated value, whenever it changes any key. So the controller
-//     applies a value only if it differs from the baseline.
+//   - The outdated value that is still in the znode, called the baseline. If kafka-configs later
+//     changes another key, it writes the outdated value again, with a new notification. The
+//     controller ignores that value, because it equals the baseline.
 
 // overtaking is a snapshot of config znodes. The controller takes it before it handles clients'
 // config requests, if change notifications of kafka-configs are still pending in ZooKeeper. The
@@ -85,9 +85,9 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 // readOvertaken reads two znodes: the config znode p of a user or broker, and its baseline. The
 // baseline records which of the values in p the controller already knows.
 //
-// The baseline is later updated from the values read here, on the condition that it has not
-// changed. That update must fail if the controller has rewritten p since p was read. Reading the
-// baseline first ensures the failure, because a rewrite of p also changes the baseline.
+// The baseline must be read first. The values of p are later written to it, on the condition that
+// its version is unchanged. If the controller rewrites p after the reads, it also changes the
+// baseline's version. So the write of the stale values fails, as it should.
 func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntity, err error) {
 	var n znode
 	e.baseline, err = s.readBaseline(ctx, p)
@@ -165,10 +165,12 @@ func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	return next
 }
 
-// warnUnlessDeposed handles an error from recording that a newer change supersedes a pending change
-// notification. It returns err if this node is no longer the active controller. Any other failure
-// comes from a wrong ACL below /gregor, and is only logged. The newer change must still go ahead,
-// because it may delete a credential.
+// warnUnlessDeposed handles the failure of a write to ZooKeeper. The write was meant to keep a
+// pending change notification from undoing a newer config change.
+//
+// It returns err if this node is no longer the active controller. Any other failure comes from a
+// wrong ACL below /gregor, and is only logged. The newer change must still go ahead, because it may
+// delete a credential.
 func (m *Mirror) warnUnlessDeposed(err error) error {
 	if err == nil || isDeposed(err) {
 		return err

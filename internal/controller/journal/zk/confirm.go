@@ -47,9 +47,9 @@ func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []
 	return open, nil
 }
 
-// confirm deletes the znodes of finished requests once the broker of this node has applied their
-// changes. All requests must have the same parent. If this node loses the leadership, the next
-// leader deletes the remaining znodes.
+// confirm deletes the znodes of finished admin requests, once the broker of this node has applied
+// their changes. All the znodes must have the same parent. If this node stops being the active
+// controller, its successor deletes the remaining znodes.
 func (m *Mirror) confirm(f *fence, batch []requestZnode) {
 	defer func() {
 		for _, r := range batch {

@@ -41,8 +41,9 @@ type Mirror struct {
 	// So either the notification is applied first, or the code that applies it sees the recorded
 	// request. Lock this mutex before mu.
 	ordering sync.Mutex
-	// rereadMarkers is true if the list of untrusted config znodes, below distrustedPath, may have
-	// grown and must be read from ZooKeeper again. The ordering mutex guards it.
+	// The znodes below distrustedPath list the config znodes in which changes by tools are ignored.
+	// rereadMarkers is true if that list may have grown, and must be read from ZooKeeper again.
+	// Mirror.ordering guards this field.
 	rereadMarkers bool
 
 	queue requestQueue
@@ -104,9 +105,9 @@ type Mirror struct {
 	// nextPoll fires when /config/changes and its ACLs must be checked again. A nil channel means
 	// that the check is due now.
 	nextPoll <-chan time.Time
-	// closingZxid is the zxid at which the ACLs of /config were last restricted after everybody
-	// could write there. Older change notifications are ignored, because anybody may have written
-	// them.
+	// If /config is found to be writable by everybody, the controller restricts its ACLs.
+	// closingZxid is the zxid at which that last happened. Older change notifications are ignored,
+	// because anybody may have written them.
 	closingZxid int64
 }
 
@@ -292,8 +293,8 @@ func (m *Mirror) forgetCopy() {
 	m.recheckConfigs()
 }
 
-// recheckConfigs makes the mirror compare all znodes below /config, and correct unexpected data
-// after only a short wait.
+// recheckConfigs makes the mirror compare all znodes below /config with the metadata. If a znode
+// differs, the mirror waits only briefly for a change notification before it overwrites the znode.
 func (m *Mirror) recheckConfigs() {
 	m.configsCopy.written = nil
 	m.entities.doubtful = true

@@ -71,11 +71,9 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-// write queues an operation on the config znode p.
-//
-// A second znode, the baseline, records which of p's values the controller already knows. write
-// queues the pending update of the baseline ahead of op, because the update may check the version
-// that p has before op.
+// write queues the operation op on the config znode p, together with any pending update of p's
+// baseline. The baseline is a second znode that notes which of p's values the controller already
+// knows. Its update comes first, because it may check the version of p, which op changes.
 func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
 	baseline := w.baselines[p]
 	delete(w.baselines, p)
@@ -146,12 +144,12 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	return refusal
 }
 
-// yieldIfSlow is called for each znode whose ACL denies access to the brokers. Each such znode
-// costs several requests, during which the Mirror cannot process config change notifications.
+// yieldIfSlow is called for each znode whose ACL denies access to the brokers. Handling a denial
+// takes several requests, during which the Mirror cannot process config change notifications.
 //
-// So after more than manyLocked such znodes, yieldIfSlow returns errChangesWaiting if a
-// notification is waiting. That aborts the writes. The next attempt skips the denied znodes found
-// so far, and so gets further.
+// So if a notification is waiting and the number of denials exceeds manyLocked, yieldIfSlow returns
+// errChangesWaiting, which aborts the writes. The next attempt skips the znodes that are known to
+// be denied, and so gets further.
 func (w *mirrorWrite) yieldIfSlow() error {
 	w.slowItems++
 	if w.slowItems > manyLocked && len(w.m.changes) > 0 {

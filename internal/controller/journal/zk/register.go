@@ -79,8 +79,9 @@ func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 			return ErrClosed
 		}
 		c.regs = append(c.regs, r)
-		// An earlier process with this broker id may have been the active controller. This process
-		// could register, so the earlier one is dead. Try to become the controller now.
+		// An earlier process with this broker id may have been the active controller. The
+		// registration above has succeeded, so the earlier process is dead. Try to become the
+		// controller now.
 		for _, e := range c.engines {
 			e.Campaign()
 		}

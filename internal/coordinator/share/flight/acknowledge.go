@@ -150,8 +150,8 @@ type Dead struct {
 }
 
 // Dead returns the records that must be sent to the dead-letter queue, which are those in state
-// Archiving. That state must be on its way to storage first, so a record appears here only after
-// the method Changes has returned it.
+// Archiving. A record is included only after [Window.Changes] has handed its new state out to be
+// stored.
 func (w *Window) Dead() (all []Dead) {
 	for _, s := range w.spans {
 		if s.state == sharestate.Archiving && !s.unsaved {
@@ -168,9 +168,9 @@ func (w *Window) Archive(ranges []Range) {
 	for _, r := range ranges {
 		bounds = append(bounds, r.First, r.Last+1)
 	}
-	// A span is a run of adjacent records in the same state. Since Dead returned the offset ranges,
-	// a span may have grown beyond its range. Split the spans at the bounds of the ranges, so that
-	// only the requested records are archived.
+	// A span is a run of adjacent records in the same state. The ranges come from an earlier call
+	// of Window.Dead, and the spans may have grown after that call. Split them at the bounds of the
+	// ranges, so that only the requested records are archived.
 	w.cutAll(bounds)
 	for _, r := range ranges {
 		for s := range w.within(r.First, r.Last) {

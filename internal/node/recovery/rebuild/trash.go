@@ -44,9 +44,9 @@ func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 // trashRecords returns the metadata records for the trash, which contains the deleted topics that
 // can still be restored.
 //
-// The recovery may start from outdated metadata. A topic that it lists as deleted may then have
-// been restored and used since. Where that is possible, the topic's trash entry is set to never
-// expire.
+// The recovery may start from outdated metadata, so a topic that is listed in the trash might
+// really have been restored and used. Unless that can be ruled out, the topic's trash entry is set
+// to never expire.
 func (b *builder) trashRecords() (records []metadata.Record, err error) {
 	if b.Chosen == nil {
 		return nil, nil

@@ -42,8 +42,8 @@ func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
 //   - here: the partitions that have a current or future log in dir
 //   - places: the number of logs of each partition in all directories
 func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicPartition]bool, places map[ident.TopicPartition]int) {
-	// The keys of listed are the logs that should exist. The value is true if the log may have had
-	// records.
+	// This map has an entry for each log that should exist. The value is true if the log may have
+	// had records.
 	//
 	// If a log with records is gone, a power failure cannot be the cause: the creation of a log's
 	// directory is synced before any checkpoint shows records for the log (see syncNewNames).

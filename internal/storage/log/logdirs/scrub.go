@@ -202,8 +202,8 @@ func (d *Dirs) scrub(ctx context.Context, throttle func(int) error) {
 	d.slog.Info("scrub finished", "bytes", s.bytes.Load()-bytesBefore, "damaged", found, "ms", time.Since(begun).Milliseconds())
 }
 
-// logsToScrub returns the logs that the current pass has not finished, and initializes the progress
-// counters.
+// logsToScrub returns the logs that the current pass of the periodic check for damage has yet to
+// finish. It also initializes the progress counters.
 func (d *Dirs) logsToScrub() (logs []*log.Log) {
 	all := d.list(nil)
 	sortPlaced(all)
@@ -251,8 +251,8 @@ func (d *Dirs) scrubLog(l *log.Log, throttle func(int) error) error {
 	}, count)
 }
 
-// logScrubFailure logs the error of scrubbing a log, and reports whether it did. It ignores
-// cancellation, and logs that are closed or offline.
+// logScrubFailure warns that the periodic check for damage has failed for l, and reports whether it
+// warned. It does not warn if the check was cancelled, or if l is closed or offline.
 func (d *Dirs) logScrubFailure(l *log.Log, err error) bool {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {
 		return false

@@ -148,9 +148,9 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 			// never began, or the balancer on another broker has since ended them.
 			continue
 		}
-		// A run that stops early may cancel its own moves to the broker. To Policy.observe, that
-		// looks as if an operator were emptying the broker. So set the broker's state from the
-		// run's real outcome.
+		// A balancing run that stops early may cancel its replica moves to b. Policy.observe then
+		// sees b lose replicas, and wrongly concludes that an operator is emptying it. Correct that
+		// with the real outcome of the run.
 		b.needsFilling = unfinished
 		b.leaveAlone = outcome == Cancelled
 	}
