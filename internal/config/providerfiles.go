@@ -15,8 +15,8 @@ const (
 	// maxRunTimeBytes limits the total size of the files that one update of the dynamic settings
 	// reads, and the total size of the resulting values.
 	maxRunTimeBytes = 16 << 20
-	// readTimeout limits the time for reading all files in one update of the dynamic settings. The
-	// metadata loader is blocked meanwhile.
+	// readTimeout limits the total time that config providers spend reading files during one update
+	// of the dynamic settings. These reads block the metadata loader.
 	readTimeout = 3 * time.Second
 	// maxPendingReads limits the reads that have timed out but not returned. Each of them occupies
 	// a goroutine.

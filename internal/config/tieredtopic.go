@@ -13,8 +13,8 @@ const TieredKey = "remote.storage.enable"
 // so DescribeConfigs shows it only while it is set.
 const restoreKey = "remote.log.restore"
 
-// sameAsTotal is the value of local.retention.ms and local.retention.bytes that stands for
-// retention.ms and retention.bytes.
+// sameAsTotal is a special value of local.retention.ms and local.retention.bytes. It means that the
+// local retention equals retention.ms or retention.bytes.
 const sameAsTotal = -2
 
 // retentionUnits lists the suffixes of the retention settings, in the order in which Kafka

@@ -70,8 +70,8 @@ type Options struct {
 	OnLeader func()
 }
 
-// Controller follows the metadata log. While its journal is the leader, it also decides what is
-// written to it.
+// Controller follows the metadata log. While this node is the leader of that log, the Controller is
+// active, and decides which records are appended.
 type Controller struct {
 	o      Options
 	clock  clock.Clock
@@ -127,8 +127,9 @@ type pendingReply struct {
 	reply kmsg.Response
 }
 
-// Open starts the journal. If this node is the only voter it becomes leader at once. The controller
-// is not active until its journal leads, see WaitActive. The caller must call Close.
+// Open starts the controller and its metadata log. The controller becomes active once this node is
+// elected leader of that log; see WaitActive. A sole voter is elected at once. The caller must call
+// Close.
 func Open(ctx context.Context, o Options) (*Controller, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -253,8 +254,9 @@ func (c *Controller) submit(e event) {
 // Write returns journal.ErrNotLeader if this node is not the active controller, or loses that role
 // before the commit.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
-	// Wrap the change in a dummy request, so that it waits for its commit like any request. On
-	// success, the reply is the very response that is created here. Any other reply means failure.
+	// Wrap the change in a dummy request, so that the reply waits for the commit, as for any
+	// request. The variable named written is a sentinel: if the reply is this pointer, the change
+	// was committed. Any other reply means failure.
 	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
 	replied := make(chan kmsg.Response, 1)
 	e := event{req: req, done: func(resp kmsg.Response) { replied <- resp }}

@@ -133,8 +133,7 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 		defaults = append(defaults, s.inherited(broker))
 	}
 	// If the default retention of the topic's brokers is unknown, assume the worst: check the
-	// change against the shortest possible default. A topic that relied on a longer default already
-	// has that value in its own settings.
+	// change against the shortest possible default.
 	if s.lacksAllDefaultsOf(brokers) {
 		defaults = append(defaults, config.ShortestCleanup())
 	}

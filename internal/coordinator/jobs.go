@@ -12,9 +12,10 @@ type Job struct {
 	// Cost is a rough estimate of the running time, in units of 10 to 100 ns. It determines which
 	// queue the job joins, and its rank in that queue.
 	Cost int64
-	// Run computes an event, which the shard passes to the machine's Decide with token 0. Run must
-	// read only immutable data. If the machine is discarded, ctx ends: Run should return soon, and
-	// its result is ignored.
+	// Run does the job's work in the background, and must read only immutable data. Its result is
+	// passed as an event to the Decide method of the coordinator's state machine, with request
+	// token 0. If the state machine is discarded, ctx ends. Run should then return soon, and its
+	// result is ignored.
 	Run func(ctx context.Context) (event any)
 }
 

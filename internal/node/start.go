@@ -256,12 +256,12 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.plane.AdmitBroker(ctx); err != nil {
 		return err
 	}
-	// As in Kafka, the replicas get no metadata until it contains this broker's new registration.
-	// Older metadata could do harm in two ways:
-	//   - After a kill it may still name this broker as a leader. The broker would begin to lead,
-	//     only to step down at once.
-	//   - It may have a shorter retention than a topic has now, so records would be deleted too
-	//     early.
+	// Register first. As in Kafka, the replicas are started only from metadata that contains this
+	// broker's new registration. Older metadata could do harm in two ways:
+	//   - If the previous process was killed, the metadata may still name this broker as a leader.
+	//     The broker would begin to lead, only to step down at once.
+	//   - The metadata may have a shorter retention than a topic has now, so records would be
+	//     deleted too early.
 	if err := n.broker.registration.Register(ctx); err != nil {
 		return err
 	}

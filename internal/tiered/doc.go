@@ -11,8 +11,8 @@
 //     state CopyFinished.
 //   - The lineage, or history, of a log is the leader epoch of each offset. After an unclean
 //     election the store may contain segments of several lineages.
-//   - The claim is the object that names the owner of a prefix, which is the only cluster that may
-//     write and delete below that prefix.
+//   - The claim is the object in the store that says which cluster owns a prefix. Only the owner
+//     may write and delete below the prefix.
 //   - The backup contains what a restore needs besides the segments: settings, committed offsets
 //     and schemas.
 //

@@ -9,9 +9,9 @@ import (
 type followerPartition struct {
 	newPosition bool // the leader does not know the follower's latest position yet
 	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
-	// throttled is set if the leader's last read for this follower returned no records. Any records
-	// that were waiting then have been held back by the replication throttle. They do not end a
-	// long poll until the partition changes again.
+	// throttled is set if the leader's last read for this follower returned no records. If the log
+	// does have records for the follower, the replication throttle must be holding them back. So
+	// the follower's long poll keeps waiting until the partition changes again.
 	throttled bool
 }
 
@@ -21,13 +21,13 @@ func (s *session) isFollower() bool { return s.followerID != noFollower }
 // follower. It makes the follower's other fetch sessions record their offsets for these partitions
 // again. Otherwise this could happen:
 //
-//  1. A delayed fetch arrives on a connection that the follower has abandoned, and overwrites a
-//     newer offset.
-//  2. The follower does not resend its offset, because it gets no new records.
+//  1. A delayed fetch arrives on a connection that the follower has abandoned. Its old offset
+//     overwrites the current one.
+//  2. The partition is idle, so the follower's incremental fetches do not repeat its offset.
 //  3. The follower seems to lag, and leaves the ISR.
-//  4. The ISR is now too small to accept records, so the follower never sends a new offset.
+//  4. The ISR is now too small to accept records, so the partition stays idle forever.
 //
-// Kafka avoids the problem by recording all offsets of a session with every fetch. Here only
+// Kafka avoids the problem by recording all offsets of a session with every fetch. In gregor only
 // lowered offsets need correcting, because a delayed fetch is not allowed to raise an offset
 // ([replica.ErrOldConnection]).
 func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {

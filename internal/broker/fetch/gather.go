@@ -58,8 +58,9 @@ type part struct {
 	err       error
 	options   replica.ReadOptions
 	inSession *sessionPartition // the session's entry; nil without a session
-	// positions is how many times the client had updated this partition's fetch position in the
-	// session when the read began. If the count has changed since, the result of the read is stale.
+	// positions counts the client's updates of this partition's fetch position. It is copied from
+	// the fetch session when the read begins. If the session's count has changed since, the result
+	// of the read is stale.
 	positions  int32
 	awaitsTier bool // the records are in the remote tier, and the last read could not return them
 	role       role // the replica's leader and epoch before the read, to detect a change

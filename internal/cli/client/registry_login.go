@@ -72,8 +72,8 @@ func hasRegistryLogin(props map[string]string) bool {
 	return strings.Contains(props[RegistryURLKey], "@")
 }
 
-// addLogin adds the configured credentials to o. It uses a password or token even if its
-// credentials.source setting is missing, in which case Confluent's client would not log in.
+// addLogin adds the configured credentials to o. Unlike Confluent's client, it uses a configured
+// password or token even if the matching credentials.source setting is missing.
 func (s registrySettings) addLogin(o *registry.Options) (err error) {
 	o.User, o.Password, err = s.basicLogin()
 	if err != nil {

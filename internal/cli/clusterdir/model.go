@@ -31,10 +31,10 @@ func isKeyStore(key string) bool {
 
 func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
 
-// mustAgree reports whether a setting may be copied to a new broker only if all existing brokers
-// have the same value. This applies if a wrong value could grant access, disable auditing, or lose
-// remote segments. It includes passwords and trust stores, which this tool can compare because it
-// reads the properties files.
+// mustAgree reports whether all existing brokers must have the same value for a setting before it
+// is copied to a new broker. Agreement is required if a wrong value could grant access, disable
+// auditing, or lose remote segments. Even passwords and trust stores are compared, because this
+// tool reads the properties files directly.
 func mustAgree(key string) bool {
 	return isOfStore(key) || watch.IsSecuritySetting(key) ||
 		!isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "authorizer.", "principal.", "delegation.", "audit.")

@@ -281,9 +281,9 @@ func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.Del
 	user := remove[0].User
 	described, err := c.DescribeUserSCRAMs(ctx, user)
 	if err != nil {
-		// Skipping the check is harmless. If the user only lacks the Describe permission, the
-		// changes should go ahead. Any other error will also fail the first change, so nothing is
-		// partly applied.
+		// The user's credentials cannot be listed, so skip the check that the ones to delete exist.
+		// If the operator only lacks the Describe permission, the changes should go ahead. Any
+		// other error will recur with the first change, so nothing is partly applied.
 		return nil
 	}
 	for _, d := range remove {

@@ -12,10 +12,10 @@ import (
 const registryKey = "schema.registry.listener"
 
 // onlyOpensHTTP reports whether the properties do nothing but enable the schema registry or the
-// console. In that case the container still gets the single-node defaults.
+// console. The container then gets the same single-node defaults as one without any properties.
 //
-// The result is false if only web.listener is set. Existing containers with just that setting run
-// without the defaults. Applying the defaults to them would change their data directory.
+// For compatibility, the result is false if only web.listener is set. Deployed containers with just
+// that setting run without the single-node defaults, which would change their data directory.
 func (s *Settings) onlyOpensHTTP() bool {
 	for key := range s.Properties {
 		if !strings.HasPrefix(key, "schema.registry.") && !strings.HasPrefix(key, "web.") {

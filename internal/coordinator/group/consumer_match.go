@@ -56,8 +56,8 @@ type scan struct {
 }
 
 // advance matches the regex against more topic names, up to a CPU budget, and returns the new
-// state. The long argument selects a larger budget. With the small budget, advance does nothing if
-// the regex is too costly to compile.
+// state. If long is true, the budget is large. Otherwise it is small, and advance does nothing if
+// compiling the regex would exceed it.
 //
 // It returns an error if a new regex is invalid or too costly. A regex that was accepted earlier
 // never causes an error.
@@ -102,8 +102,8 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 	return x.finish(&s), nil
 }
 
-// finish returns x with an updated list of matching topics, once s has finished checking topic
-// names against the regex.
+// finish returns a copy of x with an updated list of the topics that match the regex. The scan s
+// must have checked all of its topic names.
 func (x matching) finish(s *scan) matching {
 	x.found = s.result(x.found)
 	x.version = s.version
@@ -206,12 +206,11 @@ type access struct {
 	version int64
 }
 
-// with returns a copy of v that records which of the listed topics the client may describe. The
-// sees callback checks the ACLs of one topic. It is called only for topics that v has not checked
-// yet.
+// with returns a copy of v that records which of the listed topics the client may describe. For
+// each topic that v has not checked yet, it calls sees(topic) to check the ACLs.
 //
-// If there are many unchecked topics and the long argument is false, the method gives up and
-// returns false.
+// Checking many topics is slow, and is allowed only if the parameter named long is true. If it is
+// not allowed, ok is false.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
 	if sees != nil && v.checked != list {
 		added := namesWithout(list.names, v.checked.names)

@@ -38,10 +38,11 @@ func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest
 	m.inSteps(len(req.Groups), visit, reply)
 }
 
-// offsetFetch is the state of one OffsetFetch request. It keeps duplicates in the request from
-// inflating the response. The full list of a group's offsets is returned only once, and so is the
-// metadata string of an offset. Otherwise each repeated partition number of 4 bytes could add 4 KB
-// to the response, and exhaust the memory.
+// offsetFetch is the state of one OffsetFetch request. It tracks what the response already
+// contains, because a request may repeat groups and partitions. The full list of a group's offsets
+// is returned only once, and so is the metadata string of an offset. Otherwise a client could
+// exhaust the broker's memory: repeating a partition costs it 4 bytes, but could add 4 KB to the
+// response.
 type offsetFetch struct {
 	*Machine
 	stable bool

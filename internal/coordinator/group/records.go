@@ -28,10 +28,11 @@ const (
 	groupValueVersion            = 3
 )
 
-// kmsg encodes a key or value as nil if one of its strings exceeds 32,767 bytes, and a nil value
-// would be a tombstone. That cannot happen here. Every string is a client's address, or was copied
-// from a request or an earlier record, and package wire refuses requests with longer strings. Only
-// member ids are built by concatenation, and memberIDFits checks their length.
+// No string in these records may exceed 32,767 bytes. kmsg would encode the record's value as nil,
+// which is a tombstone. Each source of strings respects the limit:
+//   - Client addresses are short, and strings from earlier records have already fit.
+//   - Package wire refuses requests with longer strings.
+//   - Member ids are built by concatenation, so memberIDFits checks their length.
 
 // ErrBadRecord is returned for an invalid record of a known type.
 var ErrBadRecord = errors.New("group: malformed record")

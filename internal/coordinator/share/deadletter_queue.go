@@ -23,16 +23,16 @@ const deadLetterSetting = "errors.deadletterqueue.group.enable"
 var (
 	// errNoQueue means that the settings do not allow the dead-letter queue.
 	errNoQueue = errors.New("the dead-letter queue cannot be used")
-	// errRefused means that the queue's leader or the controller has returned an error that is not
-	// retriable.
+	// errRefused means that the controller, or the leader of the dead-letter partition, has
+	// returned a non-retriable error.
 	errRefused = errors.New("the dead-letter queue is refused")
 	// errLetterTooLarge means that a dead letter exceeds the queue's size limit even without the
 	// key and value of the original record.
 	errLetterTooLarge = errors.New("the dead-letter topic does not accept a record of this size; raise its max.message.bytes")
 )
 
-// queue is the partition that receives the dead letters of a share partition, with a snapshot of
-// its settings.
+// queue describes the partition of the dead-letter topic to which a share partition writes. It
+// includes a snapshot of the settings that apply to these writes.
 type queue struct {
 	topic     *metadata.Topic
 	partition int32
@@ -113,9 +113,9 @@ func (p *partition) createQueue(s *Settings) error {
 	return err
 }
 
-// timestampAheadMs returns how much to add to the timestamp of a record for the dead-letter topic.
-// Without it, a topic with a small message.timestamp.before.max.ms could reject the record as too
-// old by the time it arrives.
+// timestampAheadMs returns how far in the future to date a record for the dead-letter topic. If the
+// topic has a small message.timestamp.before.max.ms, a record with the current time could be too
+// old when it arrives.
 func timestampAheadMs(v *config.Values) int64 {
 	const travelMs = 1000
 	missingMs := travelMs - v.Int64("message.timestamp.before.max.ms")
@@ -123,7 +123,8 @@ func timestampAheadMs(v *config.Values) int64 {
 }
 
 // isNonRetriable reports whether err is a Kafka error that a retry will not fix. A failed login
-// between brokers does not count: like a broken connection, it says nothing about the queue.
+// between brokers counts as retriable, like a broken connection, because it does not mean that the
+// dead-letter topic is unusable.
 func isNonRetriable(err error) bool {
 	answer, ok := errors.AsType[*kerr.Error](err)
 	if !ok {

@@ -63,14 +63,14 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 // rewrite writes the whole state of a share partition again. Once the new records are committed,
 // the earlier ones can be deleted.
 //
-// The state may not fit into one record. Its first batches then go into a partial snapshot record,
-// and the rest into update records. To Apache Kafka and earlier versions of gregor, these look like
-// an ordinary snapshot and ordinary updates.
+// The state may not fit into one record. The first offset ranges of the state then go into a
+// partial snapshot record, and the rest into update records. To Apache Kafka and earlier versions
+// of gregor, these look like an ordinary snapshot and ordinary updates.
 //
-// A failover may keep the partial snapshot but lose the updates. Replacing the state with that
-// snapshot would undo confirmed acknowledgements, so Apply merges the snapshot into the state
-// instead. Apply can tell that a snapshot is partial because only complete snapshots raise the
-// snapshot epoch.
+// A failover may keep the partial snapshot but lose the updates. If that snapshot replaced the
+// state, the acknowledgements in the other offset ranges would be lost. So Apply merges a partial
+// snapshot into the state. It can tell the two kinds apart because only a complete snapshot raises
+// the snapshot epoch.
 func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	perRecord := m.batchesPerRecord(k)
 	if len(e.Batches) <= perRecord {

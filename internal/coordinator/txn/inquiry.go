@@ -38,8 +38,8 @@ type Answer struct {
 	Complete bool
 }
 
-// Request returns the request that carries the inquiry. It must not be sent to Apache Kafka, which
-// never answers a request with an empty list of transactions.
+// Request encodes q as a tagged field of an AddPartitionsToTxn request that lists no transactions.
+// Do not send the request to Apache Kafka, which never answers if that list is empty.
 func (q Inquiry) Request() *kmsg.AddPartitionsToTxnRequest {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	setJSON(&req.UnknownTags, q)

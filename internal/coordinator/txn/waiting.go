@@ -76,8 +76,8 @@ func (m *Machine) postpone(to coordinator.Token, e Event) bool {
 	return true
 }
 
-// release wakes the requests that wait for the markers of t, which is being completed. The next
-// argument is the producer id and epoch after the transaction.
+// release wakes the requests that have been waiting for the markers of transaction t to be written.
+// The parameter named next is the producer id and epoch after the transaction.
 //
 // The requests must see t as complete, but the record that completes t is not applied yet. So
 // release only queues them, and later calls of Tick handle them.

@@ -51,9 +51,11 @@ func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 	t.broker().WriteTxnMarkers(req, func(*kmsg.WriteTxnMarkersResponse) {})
 }
 
-// presentStint returns a value that changes whenever the partition disappears from the metadata and
-// comes back. Transaction markers are skipped while a partition is missing, so an unchanged value
-// shows that none was skipped. It implements txn.Options.Stint.
+// presentStint implements txn.Options.Stint. It returns a value that changes whenever the partition
+// disappears from the metadata and comes back.
+//
+// The coordinator writes no transaction markers to a partition that is missing from the metadata.
+// If the value has not changed, the partition cannot have missed a marker for that reason.
 func (t *Transactions) presentStint(name ident.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)

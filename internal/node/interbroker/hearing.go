@@ -54,11 +54,13 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
 	case h.anyOlder && !d.MayBeSkipped:
-		// Some coordinators run a release that cannot be asked about open transactions. But the
-		// partition has been in the metadata throughout this transaction, so no coordinator can
-		// have omitted its marker. Assume that the transaction is still running, without waiting
-		// for more responses. Otherwise a restart during an upgrade would make the producer wait
-		// for unrelated coordinators.
+		// Some coordinators run an older release, and cannot be asked about open transactions.
+		// Assume that the transaction is still running. This is safe: a coordinator skips a marker
+		// only while the partition is missing from the metadata, which has not happened during this
+		// transaction.
+		//
+		// Do not wait for the remaining coordinators. They may be restarting for an upgrade, and
+		// the wait would block the producer.
 		return txn.RuledRunning
 	case !h.Complete:
 		return txn.RuledNothing

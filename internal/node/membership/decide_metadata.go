@@ -43,9 +43,9 @@ func (s *situation) registration() *metadata.Broker {
 // there is none, or if this process listens at that address itself.
 func (s *situation) registeredAddress() (registered Peer, ok bool) {
 	b := s.registration()
-	// In a single-node cluster, do not look for another process at the broker's registered address.
-	// Any earlier process of this node was also the controller, and otherProcessAtOwnAddress
-	// already detects it.
+	// The caller uses the address to detect a second running process of this node. A single-node
+	// cluster does not need that check. There, the second process would also be a controller, and
+	// otherProcessAtOwnAddress would detect it.
 	if b == nil || s.Settings.Alone && s.onlyVoter() {
 		return registered, false
 	}
@@ -184,13 +184,13 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 }
 
 // unusedSince reports whether d is provably an outdated copy of a log directory, such as a restored
-// backup. The broker registration r lists d's directory id. If d was not in use when the broker
-// registered, the broker must have run on another copy.
+// backup. The broker registration r lists d's directory id. So if d's files show no trace of that
+// registration, the broker must have run on another copy.
 //
 // byOtherProgram is true if Apache Kafka or an older gregor release made the registration. Those
-// programs do not update gregor-node.json. The only evidence is then the clean shutdown marker,
-// which they remove at startup and write with their broker epoch when they stop. Without a marker
-// the result is false, but the directory then counts as uncleanly stopped anyway.
+// programs do not update gregor-node.json, so their only trace is the broker epoch in the clean
+// shutdown marker. If the marker is missing, the result is false. That is safe, because the
+// directory then counts as uncleanly stopped.
 func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
 	m := d.State
 	switch {

@@ -65,9 +65,9 @@ func newStateWriter(m *Member) *stateWriter {
 	return w
 }
 
-// keepOldVoters records in gregor-node.json which voters wrote the existing metadata log. It must
-// run before Raft overwrites the voter list in the quorum-state file. The new voters may never
-// elect a leader, and the old list must not be lost in that case.
+// keepOldVoters records in gregor-node.json which voters wrote the existing metadata log. The node
+// may now be configured with different voters. If those never elect a leader, the old list is still
+// needed. So keepOldVoters must run before Raft overwrites the list in the quorum-state file.
 //
 // The other fields of gregor-node.json stay unchanged, because the node may still refuse to start.
 func (w *stateWriter) keepOldVoters(own *Directory, ids []int32) {
@@ -94,10 +94,12 @@ func (w *stateWriter) accept(s *situation, plan Plan) {
 				m.Directories[i].KnownRegistration = KnownRegistration{}
 			}
 		}
-		// Copy this broker's registration from the metadata into gregor-node.json. The file lacks
-		// the registration if the previous process died before the controller responded. The only
-		// proof that this node made the registration is then the file's NextIncarnation field,
-		// which this process is about to overwrite.
+		// Copy this broker's registration from the metadata into gregor-node.json, so that later
+		// starts recognize the registration as their own.
+		//
+		// The file lacks the registration if the previous process died before the controller
+		// responded. It then has only the incarnation id of the request (NextIncarnation), and this
+		// process is about to overwrite that id.
 		if b := s.registration(); b != nil && !plan.ForgetHistory {
 			m.Registration = KnownRegistration{b.Epoch, ID(b.Incarnation)}
 			for _, id := range b.Dirs {
@@ -140,10 +142,10 @@ func (w *stateWriter) start() {
 // registering records the incarnation id with which the broker is about to register. It writes
 // gregor-node.json in all directories, and waits for these writes.
 //
-// If a write fails, registering erases the process id from the outdated gregor-node.json. The next
-// start would otherwise compare that id with the one in the lock file. If they are equal, it takes
-// the outdated file as a sign that the directory was restored from a backup. In a container they
-// may well be equal, because every run can have the same process id.
+// A failed write leaves an outdated file, which the next start could mistake for a restored backup.
+// The next start draws that conclusion if gregor-node.json and the lock file have the same process
+// id. In a container, every run can have the same id. So after a failed write, registering erases
+// the process id from gregor-node.json.
 func (w *stateWriter) registering(incarnation ID) {
 	w.change(func(m *NodeState) {
 		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {

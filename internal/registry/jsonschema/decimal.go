@@ -55,9 +55,10 @@ func (d *decimal) isMultipleOf(unit *decimal, budget *schema.Budget) bool {
 	if d.exponent < unit.exponent || !budget.Spend(10+len(d.digits)+len(unit.digits)) {
 		return false
 	}
-	// Divide as integers, after appending one zero to d's digits for each step between the two
-	// exponents. For a divisor of n digits, 4n zeros are enough. Each zero only adds the prime
-	// factors 2 and 5, and the divisor has fewer than 4n of either.
+	// Scale d's digits to the exponent of unit by appending zeros, and then divide as integers. The
+	// exponents may be far apart, so limit the zeros to 4n, where n is the number of digits in
+	// unit. More zeros cannot change the result: each adds only the prime factors 2 and 5, and a
+	// number of n digits has fewer than 4n of either.
 	zeros := min(d.exponent-unit.exponent, 4*len(unit.digits))
 	dividend, _ := new(big.Int).SetString(d.digits+strings.Repeat("0", zeros), 10)
 	divisor, _ := new(big.Int).SetString(unit.digits, 10)

@@ -88,8 +88,9 @@ func mayHaveFlag(text, flags string) bool {
 func expandedSize(text string) int {
 	const tooLarge = maxLinearSize + 1
 	if mayHaveFlag(text, "x") || strings.Contains(text, `\Q`) {
-		// The loop below recognizes a repeated group by a ")" right before the "{". A comment (flag
-		// x) or an empty \Q\E could stand between the two, so assume the worst.
+		// The loop below finds repeated groups, such as (ab){3}, by looking for "){". A regex
+		// comment (flag x) or an empty \Q\E between the two characters would hide the repetition,
+		// so assume the worst.
 		return tooLarge
 	}
 	size := 0

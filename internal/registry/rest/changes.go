@@ -35,9 +35,10 @@ func register(c *call) (any, error) {
 	return c.addVersion(func(d decide.Decider) (decide.Match, subjects.Decision, error) { return d.Register(r) })
 }
 
-// registered returns the existing version if the schema is already registered. It returns a zero
-// Match if the registration would write a record or fail. The caller then attempts the real
-// registration. A denied permission is not logged here, so that it is not logged twice.
+// registered tries a registration without writing anything. If the schema is already registered, it
+// returns the existing version. If the registration would write a record or fail, it returns a zero
+// Match, and the caller attempts the real registration. Only the real attempt logs a denied
+// permission.
 func registered(d decide.Decider, r decide.Registration) decide.Match {
 	if !d.State.Has(r.Subject, subjects.Live) {
 		return decide.Match{}
@@ -85,8 +86,9 @@ func retag(c *call) (any, error) {
 	return c.addVersion(func(d decide.Decider) (decide.Match, subjects.Decision, error) { return d.Retag(r) })
 }
 
-// addVersion stores the version that add returns. It builds the response before the write, so that
-// a failure to format the schema cannot return an error for a version that was stored.
+// addVersion stores the schema version that the add callback returns. Building the response can
+// fail, so it is done before the write. Otherwise the client could get an error although its
+// version was stored.
 func (c *call) addVersion(add func(decide.Decider) (decide.Match, subjects.Decision, error)) (any, error) {
 	var answer schemaAnswer
 	err := c.write(func(d decide.Decider) (subjects.Decision, error) {

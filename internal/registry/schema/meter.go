@@ -48,13 +48,12 @@ func (m *Meter) AddIfSlow(number string) {
 // quarter, because a budget charges for the worst case, which is about four times the usual cost.
 func (m *Meter) AddSpent(b *Budget) { m.otherSteps += (MaxSteps - max(0, b.left)) / 4 }
 
-// Reset sets the meter to zero. A parser may print a schema in the form in which it will be stored,
-// and parse that text again. It calls Reset before the second parse, so that a schema costs the
-// same before and after it is stored.
+// Reset sets the measured parsing cost to zero. Some parsers parse a schema twice: first the
+// submitted text, and then the text that will be stored. They call Reset in between, so that a
+// schema costs the same when it is registered and when it is loaded later.
 func (m *Meter) Reset() { *m = Meter{} }
 
-// Steps returns the measured cost of parsing, in the unit in which a [Budget] limits the work of a
-// request.
+// Steps returns the measured cost of parsing. The unit is the same as in a request's [Budget].
 func (m *Meter) Steps() int { return m.parts*stepsPerPart + m.otherSteps }
 
 // MemoryBytes estimates the memory that the schema parsed from s retains. s.Meter must have been

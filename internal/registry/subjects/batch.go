@@ -27,8 +27,8 @@ type Batch struct {
 	state     *State
 	records   []Record
 	sizeBytes int
-	// changesOld is true if the batch does more than introduce a new schema id; see
-	// Decision.OnlyNewID.
+	// changesOld is true if the batch may affect lookups of an existing schema id or guid. It is
+	// false if the batch only introduces a new id.
 	changesOld bool
 	// released counts, for each id, the versions that the batch removes minus the versions that it
 	// adds.
@@ -65,12 +65,12 @@ func (b *Batch) PartialDecision() Decision {
 	return d
 }
 
-// Repairs returns records to append to the schemas topic. With them, replaying the topic yields
-// this state, no matter what compaction removes. One call returns at most about one batch, so
-// further calls may be needed.
+// Repairs returns corrective records for the schemas topic. Once they are appended, replaying the
+// topic yields the state s, no matter what compaction removes. One call returns at most about one
+// batch, so further calls may be needed.
 //
-// The records that mark schema ids as taken come first, because the tombstones that follow may
-// delete the last other record of an id.
+// The result starts with the records that mark schema ids as taken, and the tombstones follow. In
+// the other order, a tombstone could delete the only evidence that an id has been used.
 func (s *State) Repairs() []Record {
 	b := s.NewBatch()
 	for id := range s.unrecorded.ascend(contextID{}) {
@@ -79,9 +79,9 @@ func (s *State) Repairs() []Record {
 			return b.records
 		}
 	}
-	// Write all tombstones before all values. After compaction, a reader of the schemas topic may
-	// know an id only with the wrong schema. That reader would skip the correct record as a
-	// conflict, unless a tombstone has first deleted the wrong schema.
+	// Write all tombstones before all values. Compaction may have left only a record that maps an
+	// id to the wrong schema. A registry that replays the topic would then skip the correct record
+	// as a conflict. The tombstones prevent this by deleting the wrong schema first.
 	values := s.NewBatch()
 	for e := range s.unsettled.ascend(entry{}) {
 		value := s.valueOf(e)
@@ -106,12 +106,12 @@ func (s *State) valueOf(e entry) []byte {
 	return []byte(s.settings.get(e).raw)
 }
 
-// write adds a record that sets an entry, or deletes it if value is nil. The key is encoded as in
-// Confluent's registry.
+// write adds a record that sets an entry, such as a schema version or a config. A nil value deletes
+// the entry. The record's key is encoded as in Confluent's registry.
 //
 // Other registries may have encoded the same key differently, so write adds a tombstone for each
-// other encoding. The tombstones precede the new value, because a reader would otherwise delete
-// that value.
+// other encoding. The tombstones must precede the new record, because a tombstone in any encoding
+// deletes the entry when the topic is replayed.
 func (b *Batch) write(e entry, value []byte) {
 	standard := e.appendKey(nil)
 	for _, key := range b.state.keys.get(e) {

@@ -16,8 +16,9 @@ type State struct {
 	referrers     table[referenceKey, *Version]
 	settings      table[entry, *setting]
 
-	// retired maps each id that must not be assigned again to the guid of its last schema. The guid
-	// is zero if the id is known only from a skipped record.
+	// retired maps each schema id that must not be assigned again to the guid of its last schema.
+	// The guid is zero if the id appeared only in a record that the registry skipped when it
+	// replayed the schemas topic.
 	retired table[contextID, *GUID]
 	// unrecorded contains the schema ids that must never be assigned again, but for which the log
 	// has no record that says so yet.
@@ -27,8 +28,9 @@ type State struct {
 	// same key differently. An entry is omitted if its key has only ever been written in
 	// Confluent's form.
 	keys table[entry, []string]
-	// unsettled contains the entries that must be written to the log again. Other registries have
-	// written them in such a way that compacting the log could change their value.
+	// unsettled contains the entries, such as schema versions and configs, that must be written to
+	// the schemas topic again. Another registry implementation wrote their records, and a replay of
+	// those records could give a different result after compaction.
 	unsettled table[entry, bool]
 
 	counts Counts

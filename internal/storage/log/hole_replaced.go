@@ -10,16 +10,18 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A follower fills a gap in its log by fetching the missing records from the leader. It also
-// fetches replacements for the compacted segments that follow the gap, because they may have lost
-// tombstones and markers for records in the gap. All fetched records together are called the patch.
+// A follower fills a gap in its log by fetching the missing records from the leader. The segments
+// after the gap may have been compacted, and may then lack the tombstones and transaction markers
+// for the missing records. So the follower fetches those segments again as well. All fetched
+// records together are called the patch.
 //
 // An old segment may have a record that the patch lacks. The follower cannot tell whether the
 // leader has compacted that record away or lost it. So the old segments are first moved to another
-// directory. One is deleted only if the patch is durably installed and has all of its offsets.
+// directory. An old segment is deleted only if the patch is durably installed and contains every
+// offset of that segment.
 
-// replacedSegments describes the compacted segments that were moved out of the log, to be replaced
-// by records refetched from the leader (the patch).
+// replacedSegments describes the compacted segments that a repair has moved out of the log. Records
+// that were fetched again from the leader take their place.
 type replacedSegments struct {
 	aside asideDir
 	count int
@@ -28,9 +30,9 @@ type replacedSegments struct {
 }
 
 // setReplacedAside makes room for patch, a temporary log with records that were fetched from the
-// leader to fill this log's first gap. The patch ends at the end argument, which may lie beyond the
-// gap. The existing segments between the gap and that offset are moved into a separate directory.
-// The caller must hold Log.structure.
+// leader to fill the first gap in l. The patch may reach beyond the gap, and overlap existing
+// segments of l. Those segments are moved into a separate directory. The end argument is the end
+// offset of the patch. The caller must hold Log.structure.
 func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err error) {
 	list := *l.segments.Load()
 	from, to := floor(list, l.refill.ranges[0].To), floor(list, end)
@@ -79,13 +81,13 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	return bases, nil
 }
 
-// widenHole extends the log's first range of missing offsets, so that more records are fetched from
-// the leader. It takes the slice [from:to] out of the log's segment list, and moves those segments'
-// files into the directory given by the aside argument.
+// widenHole enlarges the first gap in the log by removing the segments that follow it, so that
+// records from the leader can replace them. The segments are those at the indexes [from, to) of the
+// segment list. Their files are moved into the given directory.
 func (l *Log) widenHole(aside asideDir, from, to int) error {
-	// Hold mu throughout. The directory for the moved segments is empty at first, so the background
-	// cleanup of set-aside directories could remove it. The cleanup cannot do so while mu is held,
-	// because it calls AwaitTruncation first.
+	// Hold mu throughout, to block the background cleanup of -stray directories, which waits for mu
+	// in AwaitTruncation. The segments are moved into a new -stray directory, and the cleanup could
+	// remove it while it is still empty.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := *l.segments.Load()

@@ -9,9 +9,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Maintenance contains the methods of a Log that only its owner, package logdirs, needs: to
-// checkpoint, compact, scrub, move and abandon the log. The methods do their own locking, and never
-// expose a lock or a segment.
+// Maintenance contains the methods with which package logdirs manages a Log, for example to
+// checkpoint, compact or move it. Other users of the log do not need them. The methods do their own
+// locking, and never expose a lock or a segment.
 type Maintenance struct{ *Log }
 
 // Maintenance returns the methods for the owner of the log.
@@ -94,9 +94,10 @@ func (l Maintenance) CheckCopy(future *Log) error {
 // TakeOver completes a move between log directories. It copies the in-memory state of the old,
 // closed log to l, the new log. It must be called before anybody else uses l.
 //
-// The compaction progress is not copied, so the new log is compacted from its start. It may still
-// contain a value that a tombstone has removed from the old log during the move. If that tombstone
-// counted as already processed, it would expire, and the value would stay forever.
+// The compaction progress is not copied, so the new log is compacted from its start. The reason is
+// that the old log may have been compacted during the move. A value with a later tombstone may thus
+// be gone from the old log, but still be in the new log. If the cleaner skipped that part of the
+// new log, the tombstone would expire and the value would stay forever.
 func (l Maintenance) TakeOver(closed *Log) {
 	l.unconfirmed.Store(closed.unconfirmed.Load())
 	// No other goroutine can reach l yet, so holding the locks of two logs cannot deadlock.
@@ -118,8 +119,9 @@ func (l Maintenance) TakeOver(closed *Log) {
 // Kafka would read a missing entry as 0.
 func (l *Log) checkpointedStart() int64 {
 	start := l.StartOffset()
-	// An empty log has no leader epochs that show its start offset. Without a checkpoint entry, the
-	// next Open would assume that tiered storage may hold earlier records.
+	// An empty log needs a checkpoint entry, because it has no leader epochs from which Open could
+	// infer the start offset. Without the entry, the next Open would assume that tiered storage may
+	// hold earlier records.
 	emptied := l.o.Tiered && start > 0 && start == l.EndOffset()
 	if start > (*l.segments.Load())[0].base || l.remote.possible.Load() || emptied {
 		return start

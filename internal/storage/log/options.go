@@ -61,9 +61,9 @@ type Options struct {
 	// If Later is nil, files are deleted at once.
 	Later func(delay time.Duration, remove func())
 
-	// Flusher asks the owner to call FlushRolled with offset soon. The log calls it after each
-	// roll, and once ahead of its first roll. If Flusher is nil, the next Flush syncs the rolled
-	// segments.
+	// Flusher is a callback that must schedule a call of l.FlushRolled(offset). The log invokes it
+	// after each segment roll, and once before the first roll. If Flusher is nil, the next Flush
+	// syncs the rolled segments.
 	Flusher func(l *Log, offset int64)
 
 	// Lowered must durably checkpoint the log's recovery point and compaction progress. A

@@ -11,9 +11,9 @@ import (
 // errBadIndex means that an index entry does not match the batch that it points to.
 var errBadIndex = fmt.Errorf("%w: an index entry does not fit the segment", ErrCorrupt)
 
-// readCheck verifies the batches that one read of a segment passes over, unless they were verified
-// before. The read scans the file to find the bytes to return. readCheck stays just ahead of that
-// scan, so that the file is read sequentially.
+// readCheck checks batches for corruption during one read of a segment. It skips batches that were
+// checked before. The read scans the batch headers to find the bytes to return. readCheck stays
+// just ahead of that scan, so that the file is read sequentially.
 type readCheck struct {
 	l *Log
 	s *segment
@@ -56,9 +56,9 @@ func (c *readCheck) upTo(to int64) error {
 	return nil
 }
 
-// begin prepares the verification. It starts at c.from, even if the batches there are already
-// verified. A batch's checksum does not cover its offset and leader epoch, so these can only be
-// checked against the preceding batches.
+// begin prepares to verify batches. The verification starts at the first batch that the read has
+// scanned (c.from), even if that batch was verified before. The earlier batches are needed to check
+// the offsets and leader epochs of the later ones, because checksums do not cover these fields.
 func (c *readCheck) begin(trustedTo int64) error {
 	top, err := c.l.topOf(c.s)
 	if err != nil {

@@ -68,18 +68,20 @@ func (l *Log) load() error {
 	if err := l.loadRemotePart(list, names); err != nil {
 		return err
 	}
-	// Check whether an operator has removed segment files. The leader epochs and producer snapshots
-	// reveal that, so check before recovery trims them.
+	// Check whether an operator has removed segment files. The evidence is in the leader epochs and
+	// producer snapshots. Recovery trims both, so this check must come first.
 	if err := l.findHole(list, names, emptied); err != nil {
 		return err
 	}
 	return l.recover(list, lost || l.remote.epochsIncomplete)
 }
 
-// takeNote removes logfile.SetAsideFile from a log that is being opened. That file is written when
-// a log is renamed to a -stray directory. It is still there if the log was brought back, or if a
-// crash prevented the rename. After such a crash the checkpoint files may no longer list the log,
-// so takeNote reads the log start offset from the file first.
+// takeNote removes logfile.SetAsideFile from a log that is being opened. That file is written just
+// before a log's directory is renamed to end in -stray. It is still there if the directory was
+// renamed back, or if a crash prevented the rename.
+//
+// takeNote first reads the log start offset from the file, because after such a crash the
+// checkpoints may no longer list the log.
 func (l *Log) takeNote(names []fs.DirEntry) error {
 	if !hasFile(names, logfile.SetAsideFile) {
 		return nil
@@ -196,12 +198,13 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	if err := l.removeLeftovers(leftovers); err != nil {
 		return err
 	}
-	// Compaction commits its new segments by renaming them from .cleaned to .swap. One commit can
-	// rename several segments, because Apache Kafka may split a segment. If a .cleaned file
-	// remains, the commit was interrupted, so discard the .swap files at or above its offset.
+	// Compaction marks its new segments as finished by renaming them from .cleaned to .swap. If
+	// Apache Kafka has split a segment, several files must be renamed together. A remaining
+	// .cleaned file shows that the renaming was interrupted, so discard the .swap files at or above
+	// its offset.
 	//
 	// The .swap files must be durably removed before the .cleaned files. Otherwise a crash in
-	// between would make the commit look complete.
+	// between would make the renaming look complete.
 	kept := swaps[:0]
 	for _, name := range swaps {
 		if base, _, ok := logfile.ParseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {

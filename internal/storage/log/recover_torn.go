@@ -13,8 +13,8 @@ import (
 // offlineAdvice is appended to the error for a log that is too damaged to be opened.
 const offlineAdvice = "; the replica stays offline until it is repaired from another in-sync replica; without one, restore the file from a backup, or copy the partition's directory to a safe place and truncate the file at that position to serve the records before it"
 
-// tornTail decides whether a damaged batch is a torn write, which is removed, or damage, which is
-// an error.
+// tornTail handles an invalid batch during recovery. If a crash interrupted the write of the batch,
+// the log is truncated there. If the batch was corrupted in another way, tornTail returns an error.
 func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	path := r.s.path(logfile.LogSuffix)
 	// Records below the recovery point were synced, so no crash can have torn them. Cutting here

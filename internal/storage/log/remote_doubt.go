@@ -7,20 +7,20 @@ import (
 )
 
 // With tiered storage, the local segments do not show where a log starts. So the log keeps its
-// start offset in a small file (logfile.RemoteNote). When the offset may be wrong, the log's user
-// must check it against the list of remote segments, and call SettleStart.
+// start offset in the file gregor-remote-part (logfile.RemoteNote). When the offset may be wrong,
+// the caller must check it against the list of remote segments, and call SettleStart.
 //
 // The start offset may be too high (StartInDoubt) in two cases:
-//   - A release without tiered storage created the replica. It began at the leader's first local
-//     record, and wrote no RemoteNote.
+//   - A release without tiered storage created the replica. The replica then began at the leader's
+//     first local record, and had no gregor-remote-part file.
 //   - The log replaces a log that was lost.
 //
-// The RemoteNote then marks the offset as unconfirmed, so that this is still known after a restart.
-// The mark is cleared when the start offset is raised on purpose.
+// In both cases the log writes the file with the offset marked as unconfirmed, so that the check is
+// still due after a restart. The mark is cleared when the start offset is raised on purpose.
 //
-// The start offset may be too low (OverruledStart) if it was taken from the RemoteNote, although
-// Kafka's checkpoint files had a higher one; see remote_rollback.go. The higher offset is then
-// saved in the RemoteNote, because the checkpoint files will be overwritten.
+// The start offset may be too low (OverruledStart) if it was taken from gregor-remote-part,
+// although Kafka's checkpoints had a higher one; see remote_rollback.go. The higher offset is then
+// saved in gregor-remote-part as well, because the checkpoints will be overwritten.
 
 // StartInDoubt reports whether the log start offset may be too high, which means that records below
 // it in the remote store may still be needed. While it returns true, the caller must not delete
@@ -30,10 +30,9 @@ func (l *Log) StartInDoubt() bool {
 	return l.remote.doubted.Load() && (l.StartOffset() > 0 || l.EndOffset() == 0)
 }
 
-// OverruledStart is for a log whose files disagreed about the log start offset when it was opened.
-// The log uses the lower offset, from its logfile.RemoteNote. OverruledStart returns the higher
-// offset, from Kafka's checkpoint files. It returns 0 if the files agreed, or once SettleStart has
-// decided between them.
+// OverruledStart returns the log start offset from Kafka's checkpoint files, if Open ignored it in
+// favor of a lower offset from the file gregor-remote-part. It returns 0 if the two offsets agreed,
+// or once SettleStart has decided between them.
 func (l *Log) OverruledStart() int64 {
 	start := min(l.remote.overruled.Load(), l.LocalStartOffset())
 	if start <= l.StartOffset() {
@@ -42,17 +41,21 @@ func (l *Log) OverruledStart() int64 {
 	return start
 }
 
-// doubtLoadedStart flags the start offset of a newly opened log as possibly too high, unless the
-// log's logfile.RemoteNote file confirms the offset. While the flag is set, remote segments below
-// the start offset are not deleted. SetConfig clears the flag if the topic has no tiered storage.
+// doubtLoadedStart flags the start offset of a newly opened log as possibly too high. While the
+// flag is set, remote segments below the start offset are not deleted.
+//
+// The flag is not set if the log's gregor-remote-part file confirms the offset. SetConfig clears
+// the flag if the topic has no tiered storage.
 func (l *Log) doubtLoadedStart() {
 	hasNote := l.remote.noted != nil
 	l.remote.doubted.Store(l.o.Tiered && !l.remote.confirmed.Load() && (hasNote || l.StartOffset() > 0))
 }
 
-// rememberKafkaStart saves the highest log start offset that Kafka's checkpoint files contain, so
-// that OverruledStart can return it later. It must be called before applyRemoteNote changes the
-// leader epochs.
+// rememberKafkaStart saves the highest log start offset in Kafka's checkpoint files. The log may
+// use a lower offset, from its gregor-remote-part file. The saved offset is needed to decide later
+// which of the two is right.
+//
+// It reads the leader epochs, so it must run before applyRemoteNote changes them.
 func (l *Log) rememberKafkaStart(note logfile.RemoteNote) {
 	start := note.Overruled
 	if l.o.StartCheckpointed {
@@ -105,9 +108,10 @@ func (l *Log) SettleStart(examined, start int64, earlier []logfile.EpochStart) e
 }
 
 // lowerStart lowers the log start offset in memory, so that the log includes earlier records from
-// the remote store. It first writes the leader epochs of those records to disk. The caller holds
-// mu, and must save the new start offset afterwards. A crash in between is harmless, because the
-// next start checks the offset against the remote store again.
+// the remote store. It first writes the leader epochs of those records to disk.
+//
+// The caller holds mu, and must save the new offset afterwards. A crash before the save is
+// harmless, because the restarted broker checks the offset against the remote store again.
 func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
 	var epochs []logfile.EpochStart
 	for _, e := range earlier {

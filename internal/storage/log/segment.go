@@ -42,9 +42,9 @@ type segment struct {
 	trust   verifiedRanges
 
 	verifying sync.Mutex // verifying serializes verifyTxns. It is taken before Log.mu and mu.
-	// searchedBytes counts the bytes that readers have scanned for transaction markers. They must
-	// scan as long as the segment's transaction index is unverified. When the count reaches a
-	// quarter of the segment's size, the index is verified in the background.
+	// searchedBytes counts the bytes that readers have scanned for transaction markers. Readers
+	// have to scan the segment until its transaction index has been verified. When the count
+	// reaches a quarter of the segment's size, the index is verified in the background.
 	searchedBytes atomic.Int64
 	verifyQueued  atomic.Bool // verifyQueued is true while a background verifyTxns is scheduled.
 	// openTxns caches the transactions that are open at the segment's base offset.
@@ -188,9 +188,9 @@ func (s *segment) closeFile() {
 	}
 }
 
-// closeIdle closes the segment's file unless a reader still uses it. Readers learn of truncations
-// through the shared file handle, so the segment must not switch to a new handle while they have
-// the old one.
+// closeIdle closes the segment's file unless a reader still uses it. A truncation notifies only the
+// readers of the segment's current file handle. If the file were closed and reopened, a reader with
+// the old handle would miss later truncations.
 func (s *segment) closeIdle() {
 	if s.file != nil && s.file.refs.Load() == 1 {
 		s.closeFile()

@@ -19,8 +19,9 @@ type txnIndex struct {
 	loaded    bool
 	unwritten int  // number of entries at the end that are not yet in the file
 	dirty     bool // changed since the last sync
-	// verified is true if the index is known to agree with the segment's batches. If the index is
-	// not in memory, this holds only as long as the file's checksum equals the sum field.
+	// verified is true if the index is known to agree with the segment's batches. When the index is
+	// read from disk again, it stays verified only if the file's checksum still equals the sum
+	// field.
 	verified bool
 	sum      uint32
 	// saved is this index's checksum as read from the file gregor-txn-checksums when the log was

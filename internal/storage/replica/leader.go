@@ -26,9 +26,8 @@ type leader struct {
 	// wait is not nil while the new leader waits to learn whether tiered storage has newer records
 	// than its log. It serves no requests during that time.
 	wait atomic.Pointer[log.TierWait]
-	// A new leader may have to check whether tiered storage has newer records than its log before
-	// it accepts writes. continued records the offset at which its own records begin after that
-	// check.
+	// continued records the offset at which this leader's own records begin. It is set after the
+	// new leader has checked whether tiered storage has newer records than the local log.
 	continued atomic.Pointer[log.Continuation]
 	// doubts holds, by producer id, the open transactions whose commit or abort marker may be
 	// missing from this log, for example after an unclean election. The map does not change once
@@ -50,10 +49,10 @@ type leader struct {
 	deletions ackQueue
 	// flushes holds the acks=1 requests that wait for an fsync (flush.messages=1).
 	flushes ackQueue
-	// recovering is true while the leader recovery state of this tiered partition is RECOVERING. In
-	// that state, every new leader must compare its log with tiered storage before it serves
-	// requests. So this leader ends the state with an AlterPartition request, to spare its
-	// successor the comparison.
+	// recovering is true while the metadata has the leader recovery state RECOVERING for this
+	// tiered partition. That state makes every new leader compare its log with tiered storage
+	// before it serves requests. This leader sends AlterPartition to change the state to RECOVERED,
+	// so that later leaders need not repeat the comparison.
 	recovering bool
 	resigned   bool
 	last       int64 // last is the high watermark at the time of the resignation.
@@ -183,8 +182,8 @@ func (ld *leader) appended(offset int64) (committed bool) {
 	return committed
 }
 
-// now returns the current time. A leader without followers needs no time, so it saves the clock
-// reading and gets the zero time. ld.mu is held.
+// now returns the current time. A leader without followers does not use the time, so in that case
+// now returns zero without reading the clock. ld.mu is held.
 func (ld *leader) now() time.Time {
 	if len(ld.remote) == 0 {
 		return time.Time{}
@@ -192,10 +191,12 @@ func (ld *leader) now() time.Time {
 	return ld.p.manager.now()
 }
 
-// startLagTimers checks whether the log has grown. If so, the followers that had all earlier
-// records count as caught up until now, and their replica.lag.time.max.ms starts to run. Measuring
-// from their last fetch would be wrong, because incremental fetches omit idle partitions. ld.mu is
-// held.
+// startLagTimers checks whether the log has grown. If so, it marks each follower that had reached
+// the previous log end as caught up at this moment. The follower's lag time, which
+// replica.lag.time.max.ms limits, thus starts now.
+//
+// The lag cannot be measured from the follower's last fetch of this partition. That fetch may be
+// long ago, because incremental fetches omit idle partitions. ld.mu is held.
 func (ld *leader) startLagTimers(now time.Time) {
 	end := ld.log.Load().EndOffset()
 	if end <= ld.seenEnd {
@@ -350,8 +351,8 @@ func (ld *leader) enqueue(q *ackQueue, offset int64, done func(error)) (cancel f
 // resign ends the waiting requests with an error. The next leader may still commit their records.
 func (ld *leader) resign() {
 	ld.mu.Lock()
-	// Save the high watermark only once. At a second call the log may already have the high
-	// watermark of another leader.
+	// Save the high watermark only in the first call of resign. By a second call, this replica may
+	// be a follower, and may have adopted the new leader's high watermark.
 	if !ld.resigned {
 		ld.last = ld.log.Load().HighWatermark()
 	}

@@ -70,10 +70,10 @@ func (m *Manager) isLost(p *Partition, mp *metadata.Partition, l *log.Log) bool 
 	return m.inAbsentDir(mp) || l == nil && m.o.Dirs.Missing(p.name(), p.id)
 }
 
-// isOriginal reports whether an empty log is known to be the replica's real log, and not a
-// replacement for a log that has disappeared. There are two cases:
-//   - The partition has only one replica. A replacement is created only to be filled from another
-//     replica.
+// isOriginal reports whether an empty log is known to be the replica's real log. An empty log could
+// also have been created to replace a log that disappeared. That is ruled out in two cases:
+//   - The partition has only one replica. The broker replaces a log only if it can refetch the
+//     records from another replica.
 //   - The log was moved here from another log directory.
 func isOriginal(p *Partition, mp *metadata.Partition, l *log.Log) bool {
 	return metadata.UUID(l.TopicID()) == p.id && (l.MovedIn() || len(mp.Replicas) == 1)
@@ -96,13 +96,14 @@ func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 	return m.o.Dirs.DirMayBeMissing() || mp.Dir(m.o.NodeID).IsReserved() && len(m.o.Dirs.Offline()) > 0
 }
 
-// isNew reports whether a partition has not changed since it was created. If so, this broker cannot
-// have held committed records of it before its last restart. The broker would have been in the ISR,
-// and the restart of an ISR member always raises the partition epoch.
+// isNew reports whether a partition's metadata has not changed since its creation. This broker
+// cannot have lost committed records of such a partition during a restart. To hold any, the broker
+// would have had to be in the ISR, and its restart would then have raised the partition epoch.
 func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
 
-// showsLoss reports whether the metadata records that this broker's replica has lost its log. It
-// also returns true if the metadata version has no directory ids, and so cannot record a loss.
+// showsLoss reports whether this broker's replica is marked in the metadata as having lost its log.
+// The mark requires directory ids. If the metadata version is too old for them, the result is
+// always true.
 func (m *Manager) showsLoss(mp *metadata.Partition) bool {
 	return metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
 }
@@ -213,8 +214,10 @@ func (ls *losses) report(p *Partition) {
 // maxNamedLosses is the largest number of partitions that the error message about lost logs lists.
 const maxNamedLosses = 20
 
-// reviewLosses logs one error that names the replicas whose logs were newly found missing. Once no
-// replica lacks its log and no log directory is offline, it resets Dirs.DirMayBeMissing.
+// reviewLosses logs one error that names the replicas whose logs were newly found missing.
+//
+// If every replica has its log again and all log directories are online, it also clears the flag
+// which says that a whole log directory may be missing (Dirs.DirMayBeMissing).
 func (m *Manager) reviewLosses() {
 	m.losses.mu.Lock()
 	names, left := m.losses.unlogged, len(m.losses.replicas)

@@ -86,8 +86,8 @@ func copyOnce(l, f *log.Log) (int, error) {
 	}
 	// Before appending, check again that the future log f is a prefix of the current log l. If this
 	// replica is a follower, it may have truncated l and fetched other records since the last
-	// check. The new batches would then bury stale records in f. Later checks would miss those
-	// records, because they compare only the last leader epoch.
+	// check. f would then end with stale records. Once new batches follow those records, no check
+	// can find them, because it compares only the last leader epoch.
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != from {
 		return 0, err
 	}

@@ -44,14 +44,15 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule logdirs.Asi
 		return rule
 	}
 	rule.Copies = m.o.Tier
-	// If the partition has moved to other brokers, the log left on this broker may be redundant. It
-	// is redundant if the leader epoch of its last record is in the range [MovedFrom, MovedTo):
+	// The partition may have moved to other brokers. The log left on this broker is then redundant
+	// if the leader epoch of its last record is in the range [MovedFrom, MovedTo):
 	//
-	//   - All elections since MovedFrom were clean, so the current leader has every committed
-	//     record of this log.
-	//   - MovedTo is the epoch in which this broker's replica was removed. The metadata must record
-	//     the removal explicitly. That it does not list the replica proves nothing, because the
-	//     metadata may come from an old backup.
+	//   - MovedFrom is the epoch since which all elections were clean. The current leader has every
+	//     record that was committed in that epoch or later.
+	//   - MovedTo is the epoch in which the metadata records the removal of this replica.
+	//
+	// Absence from the replica list is not enough, because the metadata may come from an old
+	// backup.
 	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {
 		rule.MovedFrom = max(mp.CleanSince(), 0)
 		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
@@ -98,9 +99,10 @@ func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *met
 // A cleanly elected leader has all committed records. So the records were never committed if every
 // election since they were written was clean.
 //
-// That reasoning fails if the leader has lost data without the controller's knowledge. So the
-// result is false on either sign of a loss: the records are below the high watermark, or the leader
-// wrote some of them in its current epoch.
+// That reasoning fails if the leader has lost data without the controller's knowledge. Two things
+// reveal such a loss, and each makes the result false:
+//   - Some of the records are below this follower's high watermark.
+//   - The leader itself wrote some of the records, in its current epoch.
 func (f *follower) neverCommitted(l *log.Log, offset int64) bool {
 	epoch := l.EpochForOffset(offset)
 	return offset >= l.HighWatermark() && epoch >= max(f.cleanSince, 0) && l.LatestEpoch() < f.epoch

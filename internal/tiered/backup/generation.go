@@ -122,10 +122,10 @@ func listGenerations(ctx context.Context, store objstore.Store, prefix, folder s
 
 // at returns the newest backup version that was written at or before t.
 //
-// Timestamps alone are not enough if t is the time of the last backup before a data loss
-// (Loss.Before). In that case t comes from the clock of the partition's former leader. The broker
-// that wrote s may have a slower clock, so that its backups from after the loss seem older than t.
-// These backups are recognized by their sequence numbers, and excluded.
+// To get the state from before a data loss, the caller passes the time of the last good backup
+// (Loss.Before). That time comes from the clock of the partition's old leader. A new leader may
+// have a slower clock, so a backup that it wrote after the loss can seem older than t. Backups from
+// after the loss are therefore excluded by their sequence numbers.
 func (s series) at(t time.Time) (g Generation, found bool) {
 	earlier := slices.DeleteFunc(slices.Clone(s.files), func(g Generation) bool {
 		return g.At.After(t) || slices.ContainsFunc(s.losses, func(l Generation) bool { return l.At.Equal(t) && l.Number <= g.Number })

@@ -72,8 +72,8 @@ func (w *Writer) Run(ctx context.Context) {
 			return
 		}
 		w.report(err)
-		// A cluster may write backups only once it owns its key prefix in the remote store, which
-		// can happen at any moment. So until the first backup, retry without waiting for the whole
+		// Backups fail until this cluster has become the owner of its key prefix in the remote
+		// store. Retry early until then, so that the first backup is not delayed by a whole
 		// interval.
 		if w.last == nil {
 			due = time.Now().Add(pauses.Next())
@@ -123,8 +123,8 @@ func (w *Writer) write(ctx context.Context) error {
 	}
 	unsavedSchemas := w.saveSchemas(ctx, observed)
 	// Treat the new backup as the latest one even if writing it fails below, because the store may
-	// have accepted a write that returned an error. Nothing is forgotten: the new backup includes
-	// all entries of the previous one that are still needed.
+	// have accepted a write that returned an error. Discarding the previous w.last is safe, because
+	// the new backup includes all of its entries that are still needed.
 	w.last = next(w.last, observed)
 	// Each backup is stored twice: as an immutable object (a generation), and in an object that the
 	// next backup overwrites. Write the immutable object first, so that readers can always fall

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// writerTimeout is how long the check waits for newly started brokers to register in the remote
-// store. They do so in the object that records which cluster owns the store ([owner.Claim]).
+// writerTimeout is how long the check waits for newly started brokers to register as writers of the
+// remote store. A broker registers in the store's ownership object ([owner.Claim]).
 const writerTimeout = 4 * owner.DefaultLease
 
 // challengeOwner makes sure that the checked cluster is not a clone of the cluster that owns the
@@ -46,8 +46,9 @@ func (c *Check) challengeOwner(ctx context.Context) error {
 // checkRolledBack checks that a downgraded cluster owns the remote store, and is not a clone of the
 // owner. It compares the newest segments in the store with the cluster's remote segment metadata.
 //
-// Normally a cluster proves its ownership with a token that its brokers renew. Older releases do
-// not renew the token, so a clone made since the downgrade has the same one.
+// Normally the owner is recognized by a token that its brokers keep renewing. That test fails after
+// a downgrade: older releases do not renew the token, so the owner and a clone may have the same
+// token.
 func (c *Check) checkRolledBack(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil || !claim.HadWriters() {

@@ -36,9 +36,9 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		// At first it is normal that no cluster owns the bucket prefix. Only one of the brokers
-		// registers the cluster as the owner. In the rolling restart that enables tiered storage,
-		// that broker may come last.
+		// ErrNotYet means that no cluster owns the bucket prefix yet. Do not report it at first.
+		// Only one particular broker registers the cluster as the owner, and the rolling restart
+		// that enables tiered storage may reach that broker last.
 		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimWarningDelay || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")

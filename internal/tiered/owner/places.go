@@ -11,16 +11,16 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// This file helps to tell a restarted broker from one that runs on a clone of its volume. Inodes
-// alone cannot do that, because a clone has the same ones. So a broker that advertises a new
-// address must show that one of its log directories is still in the same place. A clone that
-// advertises the original address is not detected this way.
+// This file helps to tell a restarted broker from one that runs on a clone of its volume. If a
+// broker advertises a new address, it must show that one of its log directories is still in the
+// same place. A clone that advertises the original address is not detected this way.
 //
-// A place is identified in either of two ways:
-//   - The directory's device and inode during one boot of the machine. They survive renaming the
-//     directory or replacing the container.
-//   - The directory's path, together with the machine's names. They survive new ports, a new IP
-//     address, and the move of a pod to another node.
+// The inode alone does not identify a place, because a cloned volume has the same inodes. Instead,
+// one of these must match:
+//   - The directory's device and inode, and the machine's boot id. They stay the same if the
+//     directory is renamed or the container is replaced.
+//   - The directory's path, and the machine's names. They stay the same if the ports or the IP
+//     address change, or if a pod moves to another node.
 
 // Places identifies where the log directories of a process are, as checksums separated by spaces.
 type Places string

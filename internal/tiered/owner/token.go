@@ -56,8 +56,9 @@ func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim,
 	return claim.answered(g.Registered), nil
 }
 
-// catalogHas reports whether __remote_log_metadata still contains the record that the token names.
-// A starting broker must find this record to get write access to the remote store.
+// catalogHas reports whether __remote_log_metadata still contains the record that the given
+// ownership token refers to. A starting broker needs this record to prove that its cluster owns the
+// remote store.
 func (g *Guard) catalogHas(ctx context.Context, token catalog.Token) bool {
 	ctx, cancel := context.WithTimeout(ctx, DefaultLease)
 	defer cancel()

@@ -23,9 +23,9 @@ func (r *Reader) runBytes(streamed int64) int64 {
 	return min(max(share, minRunBytes), maxRunBytes)
 }
 
-// readAhead prefetches the data after position, in the read's segment and in the following
-// segments. It starts nothing while requests that consumers are waiting for are still queued. The
-// caller holds mu.
+// readAhead prefetches the data after position, in the segment that is being read and in the
+// following segments. Downloads that a consumer is waiting for have priority: while one is queued,
+// no prefetch starts. The caller holds mu.
 func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	window := min(aheadFactor*streamed, r.o.ReadAheadBytes, r.windowShare())
 	run := r.runBytes(streamed)

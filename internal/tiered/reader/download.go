@@ -166,9 +166,10 @@ func (r *Reader) endDownload(d *download, err error) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	s := d.job.segment
-	// A fetch that also finds local records is answered without waiting for the download. The
-	// consumer gets the downloaded records with a later fetch. If it fetches rarely, the cache
-	// could evict them before that, again and again. So cache them longer for such a consumer.
+	// Keep the downloaded pages cached longer if their consumer fetches rarely. A fetch that finds
+	// some local records is answered without waiting for the download, so only a later fetch reads
+	// the pages. If the cache always evicted them before that later fetch, the consumer would never
+	// get the remote records.
 	isForSlowConsumer := s.lostUnread && !d.job.isAhead && d.job.waiters.Load() == 0
 	for _, p := range d.held {
 		p.holders--

@@ -158,9 +158,9 @@ func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.O
 	return nil
 }
 
-// contentsOf returns the contents of a remote segment if the segment is open. Otherwise it
-// schedules the opening, and returns a Pending to wait on. The keep argument may name a second
-// segment, which then stays in the cache until the first is open. The caller holds mu.
+// contentsOf returns the manifest and indexes of a remote segment, if they are cached. Otherwise it
+// schedules their download, and returns a Pending to wait on. The keep argument may name a second
+// segment, which is not evicted during that download. The caller holds mu.
 func (r *Reader) contentsOf(described tiered.Segment, keep *segment, now time.Time) (*contents, log.Pending, error) {
 	s := r.segments.get(described, now)
 	if s.contents != nil {

@@ -27,12 +27,11 @@ type copies struct {
 // store. A segment from the listing is left out in three cases:
 //   - The catalog has it in state CopyStarted. The uploading broker may consider the upload failed,
 //     and delete the segment.
-//   - It was uploaded before the catalog's newest segment. A catalog loses only its latest records,
-//     so the segment's record was not simply lost. The cluster must have continued without the
-//     segment, for example from old copies of its log directories. This holds even if the segment
-//     has a higher leader epoch.
-//   - The backup shows that the log has continued without the segment. This test works even if the
-//     catalog is empty.
+//   - The catalog has another segment that was uploaded later. The cluster has then continued
+//     without the listed segment, for example from old copies of its log directories. This holds
+//     even if the listed segment has a higher leader epoch.
+//   - The metadata backup shows that the log has continued without the segment. This test works
+//     even if the catalog is empty.
 func (c copies) usable() []tiered.Segment {
 	segments := finished(c.view)
 	newest, _ := Newest(c.view)
@@ -52,9 +51,9 @@ func (c copies) unreadableEnd() *inventory.Stored {
 	from := max(c.view.LastDeletedEnd(), 0)
 	if last, found := newestOf(c.usable()); found {
 		from = last.Last + 1
-		// The backup says that uploads went beyond the last usable segment. The next remote segment
-		// may overlap that segment, because replicas roll their segments at different offsets. So
-		// search from the start of the last usable segment.
+		// According to the metadata backup, at least one more segment was uploaded after the last
+		// usable one. The two may overlap, because replicas roll their segments at different
+		// offsets. So search from the start of the last usable segment, and not from its end.
 		if c.saved.Copied > from {
 			from = last.First
 		}

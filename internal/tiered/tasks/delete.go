@@ -157,8 +157,10 @@ func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
 	return err
 }
 
-// deleteSegments records DeleteStarted, deletes the objects, and records DeleteFinished. For
-// segments that are not in the view, it only deletes the objects.
+// deleteSegments deletes segments from the remote store. It writes DeleteStarted to
+// __remote_log_metadata, deletes the objects, and then writes DeleteFinished. The view argument
+// lists the segments that __remote_log_metadata knows. For any other segment, no records are
+// written.
 func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view catalog.View, segments []tiered.Segment) error {
 	if len(segments) == 0 {
 		return nil
@@ -181,8 +183,8 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 			t.counters.add(id.Topic, Counters{DeleteErrors: int64(len(copies) - deleted)})
 		}
 	}
-	// DeleteFinished removes a segment from the catalog, so it is recorded only after the objects
-	// are gone. Until then any broker can find the segment and repeat the deletion.
+	// Write DeleteFinished only after the objects are gone, because this record makes all brokers
+	// forget the segment. Until it is written, any broker can repeat an interrupted deletion.
 	if err := t.record(ctx, tiered.DeleteFinished, notYet(tiered.DeleteFinished, view, segments)...); err != nil {
 		return cmp.Or(storeErr, err)
 	}
@@ -193,8 +195,8 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	return storeErr
 }
 
-// notYet returns the segments that have not yet reached the given state, according to the view. It
-// omits segments that the view does not list.
+// notYet returns the segments that have not yet reached the given state in view, a snapshot of
+// __remote_log_metadata. It omits segments that the snapshot does not list.
 func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []tiered.Segment {
 	return slices.DeleteFunc(slices.Clone(segments), func(s tiered.Segment) bool {
 		recorded, found := view.Get(s.First, s.ID)
@@ -205,11 +207,11 @@ func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []
 // deleteObjects deletes segments from the remote store in order, in batches, and returns how many
 // it has deleted.
 //
-// Some stores need one request per object, so a large batch might never succeed on an unreliable
-// store. The batch size is therefore halved for each consecutive failure of the partition's
-// deletion job.
+// Some stores need one request per object. If such a store is unreliable, a large batch might never
+// succeed. So the batch size is halved for each consecutive failure to delete this partition's
+// segments.
 //
-// Within one call, each successful batch allows one retry of a failed batch. So if the store is
+// A call starts with no retries, and earns one for each batch that succeeds. So if the store is
 // down, the call returns at the first error.
 func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
 	failed := t.deletions.failureOf(id)
@@ -259,9 +261,9 @@ func (t *Tasks) abandon(s tiered.Segment) {
 	t.deletions.add(s.Partition)
 }
 
-// maxAbandoned limits how many failed uploads per partition are remembered, so that their objects
-// can be deleted. Failed uploads beyond the limit are deleted later, by the leader, once their
-// records have been uploaded successfully.
+// maxAbandoned limits how many failed uploads are remembered per partition. The objects of a
+// remembered upload are deleted by this process. Those of any further failed upload stay until its
+// records have been uploaded successfully, and are then deleted by the leader.
 const maxAbandoned = 30
 
 // abandonedCopies tracks this process's uploads that can never finish, until their objects are

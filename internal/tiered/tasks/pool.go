@@ -10,9 +10,10 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// pool runs the steps of jobs, a limited number at a time. There is one job for each key at most. A
-// job with more to do goes to the end of the queue after each step, so that a partition with a long
-// backlog holds up no other. An idle pool has no goroutine.
+// pool runs jobs on a limited number of goroutines, with at most one job per key. A job runs in
+// steps, each of which is one call of the step function. An unfinished job goes to the end of the
+// queue after each step, so that a partition with a long backlog does not delay the others. An idle
+// pool has no goroutine.
 type pool[K comparable] struct {
 	ctx     context.Context
 	size    func() int
@@ -109,8 +110,8 @@ func (p *pool[K]) work() {
 			p.finish(j, false, errDiskHung)
 			continue
 		}
-		// If the disk hangs, Await returns while the step is still blocked. The job stays marked as
-		// running, so no second step starts for its key.
+		// If the disk hangs, Await returns although p.step is still blocked. The job stays marked
+		// as running, so no other worker calls p.step for the same key.
 		disk.Await(func() {
 			more, err := p.step(ctx, j.key)
 			p.finish(j, more, err)

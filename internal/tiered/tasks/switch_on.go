@@ -9,10 +9,9 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// lateDeletion is the longest expected delay until a record about a segment's deletion reaches
-// __remote_log_metadata. It is far longer than both causes of delay:
-//   - The broker that deletes the segment retries a failed write.
-//   - A hung broker still leads the partition of __remote_log_metadata.
+// lateDeletion is the longest time that the record of a segment's deletion is expected to need to
+// reach __remote_log_metadata. The record can be late because a failed write is retried, or because
+// the leader of its partition hangs. Both delays are far shorter than this limit.
 const lateDeletion = 5 * time.Minute
 
 // undisputedEnd returns the offset below which local segments may be deleted. Normally it returns
@@ -30,9 +29,9 @@ func undisputedEnd(f facts, copied int64) int64 {
 // While a notice is open, local retention deletes nothing. Followers run this check as well as the
 // leader, because the leader may be an Apache Kafka broker, which closes no notices.
 //
-// A notice must not simply time out, because the records that delete the segments may be written
-// but not yet committed. So closing a notice appends a record. Once that record is committed, all
-// deletions before it are committed too.
+// An old notice cannot simply be ignored. The deletions may already be in __remote_log_metadata,
+// but uncommitted and thus invisible. So a notice is closed by appending a record to that topic. A
+// broker that sees the closing record has also seen all earlier deletions.
 func (t *Tasks) checkNotices(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -45,9 +44,10 @@ func (t *Tasks) checkNotices(ctx context.Context, id tiered.Partition) (more boo
 	return false, t.record(ctx, tiered.DeleteStarted, p.overdueNotices(view)...)
 }
 
-// overdueNotices returns the announcements of remote segment deletions that have been open for so
-// long that the deletion records are no longer expected. The wait begins when this process first
-// sees an announcement, so that no wrong clock can shorten it.
+// overdueNotices returns the deletion notices that have been open for longer than lateDeletion. A
+// notice is an entry in __remote_log_metadata which says that remote segments are about to be
+// deleted. Its age is measured from when this process first saw it, so that another broker's wrong
+// clock cannot make it look older.
 func (p *partition) overdueNotices(view catalog.View) []tiered.Segment {
 	p.mu.Lock()
 	defer p.mu.Unlock()

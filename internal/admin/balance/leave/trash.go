@@ -15,9 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CheckTrash returns a *plan.Refusal if the given nodes hold the last complete copy of a deleted
-// partition in the trash, which no reassignment can move. It queries the brokers in turn until it
-// finds one that supports the trash.
+// CheckTrash checks whether removing the given nodes would lose a deleted topic that is still in
+// the trash. Replicas in the trash cannot be reassigned. So it returns a *plan.Refusal if the nodes
+// hold the last complete replica of one of the topic's partitions. It queries the brokers in turn
+// until it finds one that supports the trash.
 func CheckTrash(ctx context.Context, nodes []int32, brokers ...kmsg.Requestor) error {
 	for _, broker := range brokers {
 		err := checkTrashAt(ctx, broker, nodes, nil)
@@ -51,9 +52,12 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
 }
 
-// checkTrash is like CheckTrash, but retries after errors. It asks an arbitrary broker first. That
-// broker may run a release without the trash for deleted topics, so the brokers being
-// decommissioned serve as fallbacks. dir is nil when whole nodes are decommissioned.
+// checkTrash is like CheckTrash, but retries after errors. The dir argument is the log directory
+// that is being decommissioned, or nil if whole nodes are.
+//
+// For a directory, it asks the directory's broker for the deleted topics in the trash. For whole
+// nodes, it asks an arbitrary broker. If that broker's release has no trash, it asks the nodes that
+// are being decommissioned.
 func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
 	return t.retry(ctx, "list the trash", func() error {
 		if dir != nil {
@@ -106,11 +110,10 @@ func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir
 // prepareTrash adds a warning if the decommissioning would remove the last copy of a deleted topic
 // that is still in the trash. Copies in an offline directory do not count.
 //
-// It is a warning and not an error, because the decommissioning still takes two steps before it
-// stops:
-//   - It cordons the nodes. Otherwise new topics could keep arriving there and ending up in the
-//     trash.
-//   - It moves the replicas of live topics away, because they may be at risk.
+// The decommissioning cannot finish in that case. prepareTrash still returns no error, because the
+// first two steps should run anyway:
+//   - Cordon the nodes, so that they get no new topics, which could end up in the trash too.
+//   - Move the replicas of live topics away, because they may be at risk.
 func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
 	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
 		return nil

@@ -93,8 +93,8 @@ func (l *leaderSearch) count(p int32, change int) {
 }
 
 // listPartitions fills l.possible with the possible changes of preferred leader, for the partitions
-// that the include callback accepts. It skips partitions whose preferred leader is down, so that
-// this broker leads them again when it returns.
+// that the include callback accepts. It skips a partition whose preferred leader is down, so that
+// the stopped broker gets its leadership back when it returns.
 func (l *leaderSearch) listPartitions(include func(p int32) bool) {
 	l.scanned = 0
 	l.possible = make([][]handover, len(l.brokers))
@@ -189,8 +189,11 @@ func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 }
 
 // scan looks for a leadership that broker b can pass directly to a broker for which isTaker returns
-// true. Among the first few matches, it returns the one that best spreads the topic's leaders.
-// Other brokers to which b could pass a leadership are added to the search queue.
+// true. It compares only the first few candidates, and returns the one that best spreads the
+// leaders of its topic.
+//
+// If b could pass a leadership to a broker for which isTaker returns false, that broker is added to
+// the queue of the breadth-first search.
 func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool) {
 	var best handover
 	bestGain := math.MinInt

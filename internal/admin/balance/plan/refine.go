@@ -11,14 +11,15 @@ const triesPerPartition = 400
 // moves were already chosen from many candidates.
 func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
-// refine improves the replica moves that the current search round has planned, without adding any.
-// It is a local search that tries small random variations:
+// refine improves the newly planned replica moves, without increasing their number. It is a local
+// search that tries small random variations:
 //   - redirect or drop a move,
 //   - move another replica instead,
 //   - swap the destinations of two moves,
 //   - merge two moves into one.
 //
-// It also keeps variations that leave the score unchanged, because they often lead to better ones.
+// It keeps a variation even if the plan is only as good as before, because that often opens the way
+// to a better plan.
 func (m *model) refine() {
 	var changed []int32
 	isListed := make([]bool, len(m.partitions))
@@ -76,8 +77,8 @@ func (m *model) hasChanged(p int32) bool {
 	return false
 }
 
-// vacantHome returns a random one of the disks that partition p leaves through the moves that are
-// now being planned. It returns nil if there is none.
+// vacantHome returns a disk that loses its replica of partition p in the plan that is being built.
+// If there are several, it picks one at random. If there is none, it returns nil.
 func (m *model) vacantHome(p int32) *disk {
 	replicas := m.replicasOf(p)
 	var vacant *disk
@@ -140,8 +141,8 @@ func (m *model) drawStep(p int32) step {
 }
 
 // takeShortcut tries to replace two planned replica moves, from disk A to B and from B to C, with
-// one move from A to C. The step named first undoes the move from A to B. The result is the replica
-// that now moves from A to C, or none.
+// one move from A to C. Its first argument is the step that undoes the move from A to B. It returns
+// the replica that now moves from A to C, or none.
 func (m *model) takeShortcut(first step, changed []int32) int32 {
 	between := m.diskOf(first.replica)
 	if !m.isCopy(first.replica) || m.needsCopy(m.replicas[first.replica].partition, first.to) {
@@ -183,8 +184,9 @@ func (m *model) drawSecondStep(first step, changed []int32) step {
 	case 3:
 		return m.stepPreferringHome(m.drawMovable(first.to), m.drawOpenDisk(left))
 	}
-	// Look for a replica on the disk first.to whose partition already has a planned move. Few of
-	// the disk's replicas qualify, so sample the partitions with planned moves, and not the disk.
+	// Look for a replica that is on the target disk of the first move, and belongs to a partition
+	// with a planned move. Few of the disk's replicas qualify. So sample the partitions with
+	// planned moves, and test whether they have a replica on that disk.
 	for range m.sampleSize() {
 		p := changed[m.draw(len(changed))]
 		for i, r := range m.replicasOf(p) {
@@ -210,9 +212,9 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// stepPreferringHome returns a move of replica r to the given disk, with one exception. The disk's
-// broker may have had the partition on another disk, before the moves that are now being planned.
-// The replica then goes to that other disk, so that no data has to be copied.
+// stepPreferringHome returns a move of replica r to the given disk, or to another disk of the same
+// broker. It chooses another disk if that disk held the partition before the planned moves, because
+// no data has to be copied there.
 func (m *model) stepPreferringHome(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}

@@ -74,9 +74,9 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	}
 	edits = append(slices.Clone(edits), deleteMarks(k.stale)...)
 	k.stamp.count++
-	// Each write creates a numbered setting (a stamp), which the next write deletes. Add the new
-	// stamp to the deletion list before sending the request, because even a failed request may have
-	// created it.
+	// Each write adds a setting with its sequence number (a stamp), so that the balancer can see
+	// when a broker has applied the write. The next write deletes the settings in k.stale. Add the
+	// new stamp to k.stale now, because even a failed request may create it.
 	k.stale = append(k.stale, k.stamp.name())
 	err := k.client.editBroker(ctx, allBrokers, append(edits, setMark(k.stamp.name())))
 	if err != nil {
@@ -138,9 +138,8 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 		}
 		if place == 0 || k.claim.role == cancelling || time.Now().After(deadline) {
 			// Each run of the balancer keeps a write counter (a stamp) in the cluster-wide
-			// settings. Delete the stamps of dead runs. Look for them in the settings that were
-			// just read, because the last write of a killed run may have arrived since the caller
-			// read the settings.
+			// settings. Delete the stamps of dead runs. Take them from the latest read of the
+			// settings (now.stamps), because the last write of a killed run may have arrived late.
 			isAlive := func(s stamp) bool {
 				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
 			}
@@ -169,10 +168,11 @@ func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []c
 	return request.Retry(ctx, retryTimeout, func() error { return k.write(ctx, edits...) })
 }
 
-// hold checks that this run of the balancer still holds the lock for moving replicas. It deletes
-// the lock requests of runs that started later, and returns the state that all runs have stored in
-// the cluster-wide settings. It returns ErrBusy if another run has the lock, and ErrCancelled if
-// this run was cancelled.
+// hold checks that this run of the balancer still holds the lock for moving replicas. It returns
+// ErrBusy if another run has the lock, and ErrCancelled if this run was cancelled.
+//
+// Otherwise it deletes the requests of other runs for the lock, which makes those runs give up. It
+// returns the balancer's state, as read from the cluster-wide settings.
 func (k *marker) hold(ctx context.Context) (*marks, error) {
 	m, err := k.read(ctx)
 	if err != nil || k.off {
@@ -207,8 +207,9 @@ func (k *marker) hold(ctx context.Context) (*marks, error) {
 	return m, k.client.editBroker(ctx, allBrokers, refusals)
 }
 
-// release gives up the exclusive right to move replicas. It deletes the cluster-wide settings that
-// serve as this run's lock and write counter. The given edits are sent in the same request.
+// release gives up the balancer's lock, which lets only one run at a time move replicas. The lock
+// is stored in cluster-wide broker settings, so release deletes those settings. The given edits are
+// sent in the same request.
 func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return nil

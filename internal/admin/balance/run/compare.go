@@ -138,8 +138,8 @@ func (c *comparison) objection(topic string, from int32, targets ...int32) strin
 }
 
 // source returns the broker whose retention settings a replica move must preserve. Normally that is
-// the partition's leader. If the leader is a replica that the move has added, it is the first
-// original replica whose broker is running.
+// the partition's leader. But if one of the move's new replicas already leads, source returns the
+// first running broker among the original replicas.
 func (m *move) source(f *facts) int32 {
 	leader := f.partitions[m.TopicPartition].leader
 	i := slices.IndexFunc(m.from, func(id int32) bool { return f.up[id] })
@@ -190,9 +190,10 @@ func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
 }
 
 // mayElect reports whether the preferred leader may be elected after a replica move has completed.
-// It may not if that broker's settings could change how the topic's records are retained. If a new
-// replica's broker has such settings, it is too late to cancel the move, so mayElect warns the
-// user.
+// It returns false if the preferred leader's broker settings could change the topic's retention.
+//
+// It also compares the settings of the brokers that received new replicas. It is too late to cancel
+// the move, so a harmful difference there only causes a warning.
 func (r *runner) mayElect(m *move, f *facts) bool {
 	if f.settings == nil {
 		return false // the run is ending

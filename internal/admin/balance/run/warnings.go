@@ -16,9 +16,11 @@ func Warnings(c *plan.Cluster, p *plan.Plan) []string {
 // minISRWarnings warns about partitions that will refuse writes while they move.
 //
 // A partition with fewer replicas than min.insync.replicas accepts acks=all only if all its
-// replicas are in sync. A new replica counts from the start of its move, so writes fail until it
-// has caught up. Only lowering min.insync.replicas avoids that. A run never lowers the setting,
-// because after a crash the topic would remain less protected than its owner expects.
+// replicas are in sync. A move adds a replica that is not in sync, so writes fail until that
+// replica has caught up.
+//
+// Lowering min.insync.replicas during the move would avoid the failures. The balancer leaves that
+// to the operator, because the setting would stay low if the balancer crashed.
 func minISRWarnings(c *plan.Cluster, p *plan.Plan) []string {
 	var affected []ident.TopicPartition
 	var first plan.Move

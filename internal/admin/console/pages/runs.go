@@ -15,9 +15,10 @@ import (
 const cancelAction = "cancel-run"
 
 // showRun adds the status of the console's background rebalancing, and all running reassignments,
-// to a page. It reports whether the caller should add a new rebalancing plan. That is too expensive
-// for an automatic refresh of the page. The command argument names the equivalent command-line
-// tool.
+// to a page. The command argument names the equivalent command-line tool.
+//
+// It reports whether the caller should also compute and show a new rebalancing plan. Planning is
+// expensive, so the result is false when the page refreshes automatically.
 func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
 	err = r.mayPlan(command) // Listing the running moves also reads all log sizes.
 	if err != nil {

@@ -74,10 +74,10 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 // committed (done), or may have been replaced by a later leader (lost).
 func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
-		// The entry at this index is committed, but it cannot be examined, because a snapshot has
-		// replaced it. If the leader epoch has changed, another leader may have written a different
-		// entry there. In that case report the change as lost, so that the caller retries. After a
-		// false success, an operator might switch off a voter that is still needed.
+		// A snapshot has replaced the entry at this index. So some entry was committed there, but
+		// it is certain to be the proposed one only if the leader epoch is unchanged. Otherwise
+		// report the change as lost, so that the caller retries. Wrongly reporting success would be
+		// worse: the operator might switch off a voter that is still needed.
 		sameEpoch := e.quorum.LeaderEpoch == epoch
 		return sameEpoch, !sameEpoch
 	}
@@ -90,9 +90,11 @@ func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 // recentlyMs is how long a node that has paused its fetches still counts as caught up.
 const recentlyMs = 5000
 
-// awaitCaughtUp waits until a prospective voter has fetched the committed log. Adding a voter that
-// is far behind could delay or block commits. The paused argument is true for a voter that stops
-// fetching while it waits to be added. That voter only needs to have been caught up recently.
+// awaitCaughtUp runs on the leader. It waits until node v, which is to become a voter, has fetched
+// the committed log. Adding a voter that is far behind could delay or block commits.
+//
+// The paused argument is true if v stops fetching while it waits to be added. It is then enough
+// that v was caught up recently.
 func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool) error {
 	if s := e.Status(); s.Leader != e.o.NodeID {
 		return fmt.Errorf("%w: %d leads", journal.ErrNotLeader, s.Leader)
@@ -152,9 +154,8 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	// majority of the new set. Two uncommitted changes would break that overlap and allow two
 	// leaders. So two conditions must hold:
 	//   - This log has no uncommitted change.
-	//   - This leader has committed a batch of its own epoch, as it has if handlerLeads is true.
-	//     Until then, an earlier leader's change that is missing from this log could still be
-	//     committed.
+	//   - This leader has committed a batch of its own epoch (e.handlerLeads). Before that, another
+	//     voter may hold a change from an earlier leader, which could still be committed.
 	if !e.handlerLeads || e.log.ChangesVotersAfter(e.applied) {
 		return 0, journal.ErrChangePending
 	}
@@ -192,13 +193,14 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 }
 
 // recordVersion runs on a new leader. If the KRaftVersion and Voters records are only in the
-// snapshot, it proposes a batch that adds them to the log. It returns true if the call of
-// Handler.Lead must wait for that batch.
+// leader's snapshot, it proposes a batch that adds them to the log. It returns true if the leader
+// must wait for that batch before it activates the controller (Handler.Lead).
 //
-// Other nodes may never see this leader's snapshot: none fetches the snapshot at offset 0
-// (KIP-853), and only a lagging node fetches a later one. So the records must be in the log. The
-// leader cannot assume that they were in the part that the snapshot has replaced, because earlier
-// releases omitted them. Writing them twice is harmless.
+// The records must be in the log because other nodes may never fetch the snapshot. No node fetches
+// the snapshot at offset 0 (KIP-853), and only a lagging node fetches a later one.
+//
+// The records may already have been in an older, deleted part of the log. The leader cannot rely on
+// that, because earlier releases did not write them. Writing them twice is harmless.
 func (e *eventLoop) recordVersion() bool {
 	if e.voters.Version == 0 || e.log.HasVersion() {
 		return false
@@ -222,10 +224,10 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 		return 0, err
 	}
 	index := e.log.LastIndex() + 1
-	// Switch to the new voter set before replicating the entry, so that a removed voter does not
-	// receive the entry. A removed voter with the entry would neither campaign, nor vote for
-	// candidates that lack the entry. If the change were never committed, elections could then be
-	// blocked.
+	// Switch to the new voter set before proposing the Raft entry with the change, so that the
+	// entry is not sent to a voter that it removes. If that voter had the entry, it would stop
+	// campaigning, and would refuse to vote for candidates that lack the entry. Should the entry
+	// never be committed, the quorum might then be unable to elect a leader.
 	before := e.config
 	e.configure(next)
 	m := &pb.Message{

@@ -17,9 +17,9 @@ import (
 // The voter therefore joins in two stages. The current stage is stored in quorum-state.
 //
 //  1. The voter asks all other voters for their epochs, using a pre-vote request, and ignores all
-//     other messages. It cannot have voted in an epoch above the highest answer, because the
-//     candidate would have reported that epoch. After askTicks, answers from a majority of the
-//     voter set, not counting this voter, are enough.
+//     other messages. None of its forgotten votes can be in an epoch above the highest answer,
+//     because the node that got the vote would have reported that epoch. After askTicks, answers
+//     from a majority of the voter set, not counting this voter, are enough.
 //  2. The voter moves to an epoch above all answers. The new epoch makes the leader step down and
 //     forget this voter's earlier acknowledgements. The other voters then elect a leader in a still
 //     later epoch, without this voter. Once this voter has an entry from that leader, it has all
@@ -64,9 +64,9 @@ func (e *eventLoop) openJoining(found bool) error {
 
 func (e *eventLoop) startJoining() error {
 	e.join = &joining{epochs: map[int32]uint64{}}
-	// Record in quorum-state that this voter must not vote yet, before it accepts any entry. After
-	// a restart, a partly refilled log would otherwise look like the log of a voter that has lost
-	// nothing.
+	// Before accepting any entry, record in quorum-state that this voter must not vote yet.
+	// Otherwise, after a restart, the voter would find a partly refilled log, assume that it has
+	// lost nothing, and vote.
 	e.quorum.Joining = new(int32)
 	return e.saveQuorum()
 }
@@ -133,17 +133,17 @@ func (e *eventLoop) askEpochs() error {
 func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
-		// A voter that has lost its state may vote again only in an epoch after e.quorum.Joining.
-		// If the quorum has a stable leader in exactly that epoch, a later epoch might never come.
-		// So force another election. (This voter may itself have helped to elect that leader,
-		// before it lost its state.)
+		// This voter has lost its state. It may vote again only once a leader is elected in an
+		// epoch after e.quorum.Joining. If the quorum has a stable leader in exactly the epoch
+		// e.quorum.Joining, the voter could wait forever. So force another election.
 		s := e.node.BasicStatus()
 		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
 		}
-		// No leader has contacted this node. Perhaps the voter set lists the node with the
-		// directory id of its former disk, so ask the other voters for their voter set. Ask
-		// repeatedly, because an answer counts only once the voter knows that its set is committed.
+		// No leader has contacted this node. Perhaps it no longer counts as a voter, because the
+		// voter set has the directory id of its former disk. Ask the other voters whether that is
+		// so. Ask repeatedly, because they can confirm it only once they know that their voter set
+		// is committed.
 		if s.Lead == 0 && e.join.ticks%electionTicks == 0 {
 			e.askWhetherLeftOut()
 		}
@@ -184,10 +184,10 @@ func (e *eventLoop) beginEpoch(highest uint64) error {
 	if err := e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, int32(epoch))); err != nil {
 		return err
 	}
-	// Setting Joining allows this voter to accept entries again. But it must not accept any from
-	// the leader of the old epoch, which still believes that this voter has the entries that it has
-	// lost. Raising LeaderEpoch shuts that leader out. So store both fields in one atomic write,
-	// before any message of the new epoch is sent.
+	// Store LeaderEpoch and Joining in one atomic write, before sending any message of the new
+	// epoch. A nonzero Joining lets this voter accept entries again. The higher LeaderEpoch ensures
+	// that it accepts none from the old leader, which does not know that this voter has lost
+	// entries.
 	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = int32(epoch), -1, -1
 	e.quorum.Joining = new(int32(epoch))
 	return e.saveQuorum()

@@ -35,8 +35,8 @@ func (e *Observer) request() *kmsg.FetchRequest {
 	}
 	from := journal.FetchPosition{Offset: e.log.EndOffset(), LastEpoch: e.log.LastEpoch()}
 	if e.takeover != nil {
-		// Do not long-poll: the comparison of the local log with the leader's log needs a response
-		// even if there are no records.
+		// This node wrote its log as a voter, and is now comparing that log with the leader's. Do
+		// not long-poll, because the comparison needs a response even if there are no records.
 		from, wait = e.takeover.from, 0
 	}
 	return fetchRequest(&e.o.Options, e.epoch, from, wait)

@@ -12,11 +12,11 @@ import (
 // A removed voter keeps voting and accepting entries until it knows that its removal is committed.
 // It does not campaign in that time.
 //
-// The reason is that an Apache Kafka leader sends the removal to the removed voter before the
-// commit, when the change can still fail. For example, with voters A, B and C:
+// An uncommitted removal can still be undone, and an Apache Kafka leader sends it to the removed
+// voter before the commit. For example, with voters A, B and C:
 //
-//  1. Leader A sends the removal of C only to C, and crashes.
-//  2. B still counts three voters. Once it leads, it overwrites the removal.
+//  1. Leader A writes an entry that removes C. Only C receives the entry before A crashes.
+//  2. B still counts three voters. Once B leads, it overwrites the entry, so C stays a voter.
 //
 // If C had already become an observer, the quorum would lack a voter that later elections may need.
 
@@ -37,16 +37,17 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 		return false
 	}
 	state, _, err := metalog.ReadQuorumState(o.FS, o.logDir())
-	// The log contains this node's removal from the quorum. The node must open as a voter unless
-	// that removal is known to be committed. That is known if the node last ran as an observer,
-	// because observers store only committed batches. After a read error, return false, so that
-	// OpenObserver reports the error.
+	// The log contains this node's removal from the quorum. If the node last ran as an observer,
+	// the removal is committed, because observers store only committed batches. Otherwise the
+	// removal could still be undone, so the node must open as a voter.
+	//
+	// After a read error, return false, so that OpenObserver reports the error.
 	return err == nil && !state.Observer
 }
 
-// isRemovedAt reports whether this node has been removed from the quorum. The caller has learned
-// that the voter set committed at the given offset lacks this node. That proves nothing if the set
-// is older than the local voter set, because the node may have been added since.
+// isRemovedAt is called when this node learns that it is not in the voter set that was committed at
+// the given offset. It reports whether the node has really been removed from the quorum. The set
+// may just be outdated: a later set in the local log may have added the node.
 func (e *eventLoop) isRemovedAt(offset int64) bool {
 	switch {
 	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID):
@@ -60,8 +61,8 @@ func (e *eventLoop) isRemovedAt(offset int64) bool {
 	return offset > e.voters.Offset
 }
 
-// checkRemoval runs on each tick while this node is outside its voter set and hears from no leader.
-// A leader sends nothing to a removed voter, so the node must ask the other voters whether its
+// checkRemoval runs on each tick while the local voter set omits this node and no leader contacts
+// it. A leader sends nothing to a removed voter, so the node must ask the other voters whether its
 // removal is committed.
 func (e *eventLoop) checkRemoval() {
 	if !e.removalPending() {
@@ -96,9 +97,9 @@ func (e *eventLoop) askWhetherLeftOut() {
 
 // hasOnlyResponses reports whether all Raft messages in r are responses.
 //
-// A Raft message normally shows that its sender counts the receiver as a voter. A response does
-// not. It only echoes the directory id from the request, and may arrive after the requester has
-// become an observer.
+// A node that receives a Raft message can normally conclude that the sender counts it as a voter.
+// That does not hold for a response. The node may have sent its request as a voter, and have been
+// removed before the response arrived.
 func (r *MessageRequest) hasOnlyResponses() bool {
 	for _, data := range r.Messages {
 		var m pb.Message

@@ -16,15 +16,16 @@ import (
 // from /config/changes.
 type waitingChanges struct {
 	// zxids contains the zxid at which each change notification was created. gregor's kafka-configs
-	// writes the znode of the user or broker in the same transaction.
+	// writes a config znode and its notification in one transaction. So if a config znode was last
+	// modified at one of these zxids, the tool wrote it, and not a controller.
 	zxids map[int64]bool
 	// inherited is true for the first notifications that a newly elected controller applies. At
 	// that point it has not yet written any znode below /config.
 	inherited  bool
 	distrusted subtrees
 
-	// baselinesZxid is a zxid since which no controller of an older release has been active. It is
-	// taken from the creation of the znode /gregor/baselines.
+	// baselinesZxid is the zxid at which the znode /gregor/baselines was created. No controller of
+	// an older release has been active since then.
 	baselinesZxid int64
 }
 
@@ -40,13 +41,13 @@ func (m *Mirror) listChanges(f *fence, open []requestZnode) (w waitingChanges, e
 	return w, err
 }
 
-// overwritten reports whether a pending change by kafka-configs --zookeeper may have been
-// superseded by a controller of an older release. Such a controller ignores change notifications,
-// but writes the config znodes of users and brokers. If it wrote the znode after the notification
-// was created, its values are newer and must win.
+// overwritten reports whether a pending change by kafka-configs --zookeeper may be outdated,
+// because a controller of an older release has written the same config znode since. Older
+// controllers ignore the tool's change notifications. If one of them wrote the znode after the
+// notification was created, the values in the znode are newer and must win.
 //
-// Controllers of this release need no such check. They record below /gregor/overtaken which
-// settings have newer values.
+// A controller of this release instead records below /gregor/overtaken which settings it has given
+// newer values.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement requestZnode) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
@@ -150,8 +151,9 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode
 		return nil, err
 	}
 	if entity.stat == nil {
-		// The config znode is missing, perhaps because kafka-configs wrote only the notification.
-		// Schedule an early comparison of that znode with the metadata.
+		// The config znode is missing, perhaps because kafka-configs wrote only the change
+		// notification. Mark the znode as urgent, so that the controller soon compares it with the
+		// settings in the metadata.
 		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true}
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
 		// The change is only in the notification, and not in the config znode. Either kafka-configs
@@ -160,9 +162,9 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode
 		return announced, nil
 	}
 	// The controller detects changes by comparing the znode with its last known values (the
-	// baseline). Add only this notification's change to the baseline. Apache Kafka's kafka-configs
-	// may have written other new values to the znode. Those must still differ from the baseline
-	// when their own notification arrives.
+	// baseline). Add only this notification's change to the baseline. The znode may already contain
+	// a later change by Apache Kafka's kafka-configs. If the baseline included the later change,
+	// the controller would see no difference when the next notification arrives.
 	announced.baseline = b.updateWith(r.under.s, change, b.prints.after(change))
 	return announced, nil
 }
@@ -189,10 +191,12 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r requestZ
 	var next fingerprints
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
-		// Skip the settings that a client's request has changed since the znode was written.
-		// Normally changeTo has already excluded them, because they match the znode's last known
-		// values in b. But b is rebuilt after a controller of an older release was active, and then
-		// they may not match.
+		// A client's request may have changed a setting since the znode was written. Skip that
+		// setting, because its value in the znode is outdated.
+		//
+		// Normally the comparison with b, the znode's last known values, has already filtered the
+		// setting out. That can fail if b had to be rebuilt because a controller of an older
+		// release was active.
 		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}

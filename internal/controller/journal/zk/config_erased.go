@@ -7,12 +7,12 @@ import (
 	"gregor/internal/controller/journal/zk/zkdata"
 )
 
-// erasedCredentials records when the controller removed each SCRAM credential from its user's
-// znode.
+// erasedCredentials holds the SCRAM credentials that the controller has removed from users' znodes,
+// with the time of each removal.
 //
-// Apache Kafka's kafka-configs may have read the credential just before, and then writes it back
-// together with its own change. This map lets the controller recognize and ignore such a
-// credential. A really new credential never matches, because its salt is random.
+// Apache Kafka's kafka-configs reads a znode, modifies the data, and writes it back. If a removal
+// happens in between, the tool brings the credential back by accident. So the controller ignores a
+// credential that is in this map. A new credential is never in the map, because its salt is random.
 type erasedCredentials map[erasedCredential]time.Time
 
 type erasedCredential struct{ path, fingerprint string }
@@ -34,9 +34,11 @@ func (e erasedCredentials) expire(appliedUntil time.Time) {
 }
 
 // removeFrom drops recently deleted SCRAM credentials from a change that kafka-configs has written
-// to ZooKeeper. The tool rewrites the whole znode, so it can bring such credentials back by
-// accident. A change that consists only of deleted credentials is left as it is. It must be
-// deliberate, such as the restore of a backup.
+// to ZooKeeper. The tool rewrites the whole znode, so it can bring a deleted credential back by
+// accident while it changes something else.
+//
+// If the change does nothing but bring credentials back, it is returned unmodified. The operator
+// must have intended it, for example to restore a backup.
 func (e erasedCredentials) removeFrom(change configChange) configChange {
 	fresh := maps.Clone(change.Set)
 	maps.DeleteFunc(fresh, func(_, value string) bool {

@@ -43,9 +43,9 @@ const (
 	// manyAnnouncements limits how many pending change notifications are read to check a client
 	// request for conflicts. With more notifications, a conflict is assumed.
 	manyAnnouncements = 64
-	// readingWait limits how long a batch of client requests may spend reading znodes before it
-	// goes to the controller. It applies only if the batch changes more than fewEntities users and
-	// brokers.
+	// readingWait limits the time spent reading znodes for a batch of client requests, before the
+	// batch is passed to the controller. The limit applies only if the batch changes the settings
+	// of more than fewEntities users and brokers.
 	readingWait = 2 * time.Second
 	fewEntities = 20
 )

@@ -28,8 +28,9 @@ const (
 	// servers also keep the last 500 requests in memory (commitLogCount).
 	maxZnodeBytes = 256 << 10
 	// znodeCostBytes estimates the overhead of one znode, in server memory and in reading time. A
-	// snapshot is taken when the log has grown by enough bytes, and each znode counts this much
-	// extra. Otherwise small batches would pile up too many znodes.
+	// snapshot is taken when the metadata log has grown by enough bytes, and each new znode adds
+	// znodeCostBytes to that count. Otherwise small batches could create a huge number of znodes
+	// before the next snapshot.
 	znodeCostBytes = 2 << 10
 )
 
@@ -83,10 +84,10 @@ type head struct {
 	// its election, it reads this field to learn whether it has won.
 	Writer string `json:"writer"`
 
-	// BaselinesSince is the epoch since which all controllers have kept /gregor/baselines up to
-	// date. There the controller records the last known content of each config znode, to detect
-	// changes that tools make directly in ZooKeeper. A controller of an older release does not
-	// maintain these records, and drops this field.
+	// BaselinesSince is the controller epoch since which /gregor/baselines has been kept up to
+	// date. That subtree records the last known content of each config znode, so that direct
+	// changes by tools can be detected. A controller of an older release does not update the
+	// subtree. It also drops this field, which tells its successors that the subtree is outdated.
 	BaselinesSince int32 `json:"baselinesSince,omitempty"`
 
 	// First is the number of the first znode of the log. That znode starts at a batch boundary.

@@ -72,17 +72,17 @@ func (e *Engine) isNeeded(f *fence, snap journal.Snapshot) (bool, error) {
 	return true, nil
 }
 
-// useSnapshot updates /gregor/head, the znode that describes the metadata log. Afterwards it names
-// ref as the current snapshot, and omits the log znodes that this snapshot fully covers.
+// useSnapshot makes ref the current snapshot in /gregor/head, the znode that describes the metadata
+// log. The same write advances the start of the log past the znodes that the snapshot fully covers.
 func (e *Engine) useSnapshot(f *fence, ref *snapshotRef) error {
 	if e.leading() != f {
 		return journal.ErrNotLeader
 	}
 	h := e.head
 	h.Snapshot = ref
-	// Find the first znode of the log that must stay. It must start at a batch boundary, and leave
-	// no gap after the snapshot. So a znode stays if the snapshot covers only some of its batches.
-	// Readers skip those batches.
+	// Find the new first znode of the metadata log; the znodes before it become obsolete. It must
+	// start at a batch boundary, and leave no gap after the snapshot. Its first batches may
+	// therefore also be in the snapshot, and readers skip them.
 	for _, p := range e.position.begins {
 		if p.offset <= ref.LastOffset+1 && p.entry > h.First {
 			h.First = p.entry
@@ -148,10 +148,11 @@ func (f *fence) writeChunks(ctx context.Context, ref *snapshotRef, snap journal.
 func (f *fence) writeChunk(ctx context.Context, op any) error {
 	err := f.write(ctx, op)
 	if errors.Is(err, gozk.ErrNodeExists) {
-		// An earlier attempt succeeded, but its response was lost. The existing znode must have the
-		// right data. No other node can have written it, because the snapshot's name is random or
-		// contains the writer's epoch. It is not left from a failed Save either, because Save
-		// deletes leftovers first.
+		// An earlier attempt of this write succeeded, but its response was lost. The znode cannot
+		// have any other origin:
+		//   - Other nodes use different snapshot names, because a name is random or contains the
+		//     writer's epoch.
+		//   - Save deletes the leftovers of a failed Save before it writes.
 		return nil
 	}
 	return lostIfRefused(err)

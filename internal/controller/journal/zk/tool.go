@@ -70,9 +70,9 @@ func (t *Tool) Config(ctx context.Context, entity string) (values map[string]str
 	return values, err
 }
 
-// findDistrusted checks whether the znode p or one of its ancestors is marked as distrusted. It
-// returns the closest marked path, or "". A znode is marked if its ACL has locked the brokers out,
-// because its data may then be stale or forged.
+// findDistrusted checks whether the znode p or one of its ancestors is marked as distrusted, which
+// means that its data may be stale or forged. A znode gets this mark when its ACL locks the brokers
+// out. findDistrusted returns the closest marked path, or "".
 func (s *session) findDistrusted(ctx context.Context, p string) (string, error) {
 	distrusted, err := s.readDistrusted(ctx)
 	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
@@ -152,8 +152,9 @@ func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCred
 const changeVersion = 2
 
 // ownConfigs restores the restrictive ACLs of /config if somebody has replaced the znode or opened
-// it to everybody. Otherwise the controller would drop the tool's next change. It returns the zxid
-// at which the ACLs were last restored, or 0.
+// it to everybody. The tool must call it before writing a change, because the controller drops
+// changes that were written while /config was unprotected. It returns the zxid at which the ACLs
+// were last restored, or 0.
 func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error) {
 	_, err = s.ownRoot(ctx, configsPath)
 	if err == nil {
@@ -201,9 +202,9 @@ func (s *session) announceOnce(
 	if distrusted == "" {
 		entityOp, err = s.prepareEntity(ctx, change, check)
 	} else {
-		// The entity's config znode has had a wrong ACL, so secrets are not safe in it. Do not
-		// write it. The controller still gets the whole change, from the notification below
-		// /config/changes.
+		// Do not write the config znode of this user or broker. Its ACL was wrong at some point, so
+		// secrets are not safe there. The controller gets the whole change from the notification
+		// below /config/changes instead.
 		entityOp = s.check(markerPath(distrusted), anyVersion)
 		err = checkWithoutZnode(change, check)
 	}

@@ -41,8 +41,8 @@ func (t Task) compare(u Task) int {
 // Tasks is a list of tasks. Has and Sets need it sorted.
 type Tasks []Task
 
-// Add appends a task in the given role for each of the partitions of set, which is a topic or
-// subtopology.
+// Add appends one task with the given role for each of the partitions. The set argument names their
+// topic or subtopology.
 func (ts Tasks) Add(set string, role Role, partitions []int32) Tasks {
 	for _, p := range partitions {
 		ts = append(ts, Task{set, p, role})

@@ -1,7 +1,8 @@
 // Package logdirs manages the log directories of a node (log.dirs) and the logs in them, like
 // Apache Kafka's LogManager. It locks, formats and loads the directories; creates, moves and
-// deletes logs; and runs the background work: flushes, checkpoints, retention, compaction and the
-// scrub. It reaches into a log only through [log.Maintenance] and the callbacks of [log.Options].
+// deletes logs; and runs the background work: flushes, checkpoints, retention, compaction, and the
+// scrub, which checks stored segments for corruption. It reaches into a log only through
+// [log.Maintenance] and the callbacks of [log.Options].
 //
 // Start reading at [Lock], [Locked.Open] and [Dirs.Close].
 //
@@ -17,9 +18,12 @@
 //
 // # Invariants
 //
-// The files of a directory never claim more than is durable. A checkpointed recovery point is at
-// most the log's own, the clean shutdown marker follows all other syncs, and the lock file gets the
-// boot id only when all logs are recovered. So a start or a stop may be killed at any point.
+// The process may be killed at any point of a start or a stop. That is safe because no file
+// describes data as durable too early:
+//   - A checkpointed recovery point never exceeds the log's actual recovery point.
+//   - The clean shutdown marker is written after all other files are synced.
+//   - The id of the machine's current boot is written to the lock file only after all logs are
+//     recovered.
 //
 // An operator may have removed, copied or restored files while the node was down. A start that
 // detects this does not report the last stop as clean. Records that may be the last copy are set

@@ -6,11 +6,13 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// A Guard permits the append that opens a producer's transaction in this partition, once the
-// coordinator has confirmed that the partition belongs to the transaction (KIP-890). Writing a
-// batch or the marker of that transaction invalidates the Guard. So an append that is delayed until
-// after an abort cannot open a transaction that nobody would end. The zero Guard cannot open a
-// transaction.
+// A Guard permits the first append of a producer's transaction to this partition. The broker uses
+// it once the coordinator has confirmed that the partition belongs to the transaction (KIP-890).
+// The zero Guard cannot open a transaction.
+//
+// A Guard becomes invalid when a batch or the marker of its transaction is written. So a delayed
+// append that arrives after the abort marker is refused. Otherwise the append would open a
+// transaction that nobody ends.
 type Guard uint64
 
 // Unverified is the Guard for an append that needs no verification, because verification is
@@ -26,13 +28,14 @@ type verification struct {
 	adds  bool // adds is true for transaction version 2, where the coordinator also adds the partition.
 
 	// lowestSequence is the lowest sequence number among the producer's batches that wait for the
-	// coordinator's verification. The batch with this number must be written first. If another
-	// overtook it, it would be refused as out of order forever.
+	// coordinator's verification. The batch with this number must be written first. Once a later
+	// batch is in the log, every retry of the earlier one would be refused as out of order.
 	lowestSequence int32
 }
 
-// StartVerification returns the Guard for the first batch of a transaction, or 0 if the transaction
-// is already open. See log.Log.StartVerification for the arguments.
+// StartVerification is called before the broker asks the coordinator to confirm a producer's
+// transaction (KIP-890). It returns a token that the transaction's first append must present, or 0
+// if the transaction is already open. See log.Log.StartVerification for the arguments.
 func (ps *Table) StartVerification(id int64, epoch int16, sequence int32, adds bool, nowMs int64) (Guard, error) {
 	if p := ps.byID[id]; p != nil {
 		if epoch < p.epoch {
@@ -63,8 +66,8 @@ func (ps *Table) StartVerification(id int64, epoch int16, sequence int32, adds b
 // TakeVerifications is called when a log replaces a closed log with the same records. It takes over
 // the transaction verifications (KIP-890) that are pending in the old log's table.
 //
-// It also takes over the counter from which Guard values are drawn. If a value were reused, a
-// delayed append with an old Guard could open a later transaction.
+// Each verification is identified by a number, its Guard, and ps continues the old numbering. If a
+// number were reused, a delayed append could pass as verified for a later transaction.
 func (ps *Table) TakeVerifications(old *Table) {
 	ps.verifying, ps.lastGuard = old.verifying, old.lastGuard
 	old.verifying = nil
