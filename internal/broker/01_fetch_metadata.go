@@ -104,9 +104,9 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		return resp, false
 	}
 	s, replica := l.quorum.Status(), metadataReader(req)
-	// A leader never fetches. So if the sender is the node that we believe to be the leader, it has
-	// restarted. Answer that there is no leader, because an Apache Kafka node stops if a response
-	// says that the node itself is the leader.
+	// A leader never fetches. So if this Fetch comes from the node that we believe to be the
+	// leader, that node has restarted. Answer that there is no leader. If the response named the
+	// sender as the leader, an Apache Kafka sender would shut down.
 	//
 	// The exception is a sender with our own node id, which is a misconfigured broker. Answer it
 	// normally, so that it goes on to register, and is refused then.

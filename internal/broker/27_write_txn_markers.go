@@ -143,9 +143,11 @@ func (w *writeMarkersState) writeToGroups(
 		return
 	}
 	// The transaction coordinator needs a log position that lies after all offset commits of this
-	// transaction. The marker is not written yet, so report the current log end. That is late
-	// enough: if a producer keeps its epoch, it waits for its TxnOffsetCommit responses before it
-	// ends the transaction.
+	// transaction. The marker is not written yet, so report the current log end.
+	//
+	// The position matters only if the producer keeps its epoch for its next transaction. Such a
+	// producer has waited for its TxnOffsetCommit responses before ending this transaction, so the
+	// commits are already in the log.
 	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), answer.Partition, end.LeaderEpoch, end.Offset))
 	w.b.groups.EndTransaction(answer.Partition, coordinator.Marker{
 		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

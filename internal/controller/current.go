@@ -9,18 +9,18 @@ import (
 // controller is still active. All brokers that ask within this time get the same record as proof.
 // So the metadata log grows no faster than in an idle Apache Kafka cluster.
 //
-// A reused record is a false proof if another controller was elected since it was written. An
-// election happens only after the election timeout, so reuse is also limited to half of that
+// A record must not be reused once another controller may have been elected. An election starts
+// only after the election timeout, so a record is never reused for longer than half of that
 // timeout.
 const maxProofAgeMs = 500
 
 // proveMetadataEnd answers a broker that needs up-to-date metadata before it deletes data. It
-// returns the offset and epoch of the record through which the broker must apply the metadata log.
+// returns the offset and epoch of the last record that the broker must apply.
 //
-// The current end of this controller's log is not enough. A controller that is cut off or was
-// paused may have been replaced without knowing it. So the result refers to a new record, which is
-// added to d if necessary. If that record is ever committed, it follows all records that were
-// committed before the broker asked.
+// Returning the current end of the log would be unsafe: another controller may have been elected,
+// and have committed more records, without this one knowing. So the result refers to a new record,
+// which can be committed only if this controller still leads. If d has no record to append, a
+// NoOpRecord is added, or a very recent one is reused (see maxProofAgeMs).
 func (m *machine) proveMetadataEnd(e env, d *decision) logreport.MetadataEnd {
 	if len(d.records) == 0 && !e.isOnlyVoter && e.nowMs >= m.soft.proofDueMs {
 		m.soft.proofDueMs = e.nowMs + min(maxProofAgeMs, e.config.Int64("controller.quorum.election.timeout.ms")/2)

@@ -149,13 +149,14 @@ func (m *machine) leads(id int32) bool { return m.hard.leading[id] > 0 }
 // fence returns the records that remove a broker from all ISRs and leaderships, and mark it as
 // fenced.
 //
-// Safety does not depend on the broker being dead. A replaced leader that still runs can commit
-// only records that its successor has fetched. To commit without the successor it would have to
-// shrink the ISR, which checkISR refuses, because its leader epoch is stale.
+// This is safe even if the broker still runs and believes that it leads. The new leader is in its
+// ISR, so it can commit only messages that the new leader has fetched. It cannot shrink that ISR,
+// because the controller refuses its stale leader epoch (see checkISR).
 //
-// The fencing record comes last, because the records may be committed in several batches. After a
-// failover in between, the broker is still unfenced, so the next controller lets its session expire
-// and finishes the work. In the opposite order, a fenced broker could stay leader forever.
+// The fencing record comes last, because the records may be committed in several batches. If the
+// controller fails between two batches, the broker is still unfenced, so the next controller lets
+// its session expire and finishes the work. In the opposite order, a fenced broker could stay
+// leader forever.
 func (m *machine) fence(e env, b *metadata.Broker) []metadata.Record {
 	return append(m.withoutBroker(e, b.ID, departureUpdate{}), fenceRecord(b))
 }
@@ -172,10 +173,10 @@ func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []m
 	m.soft.reports.unfencedMs[b.ID] = e.nowMs
 	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
-		// Do not elect a replica in a directory that this heartbeat reports as failed. The image
-		// still lists the directory as online. dirsOffline, which moves leaders off a failed
-		// directory, runs only once, on that same image. It would miss this election, and the
-		// replica would stay leader.
+		// Do not elect a replica in a directory that this heartbeat reports as failed, although the
+		// image still lists the directory as online. Nothing would correct the election later.
+		// Leaders are moved off a failed directory only once (dirsOffline), based on the image from
+		// before this election.
 		if slices.Contains(failed, at.p.Dir(b.ID)) {
 			continue
 		}

@@ -239,9 +239,9 @@ func (l *loader) add(b journal.Batch) error {
 	return nil
 }
 
-// reusesTopicID reports whether r restores a topic that the current delta has deleted. A delta
-// holds only one change for each topic id, so the deletion must be published first. Otherwise the
-// brokers would miss it, and keep the old logs.
+// reusesTopicID reports whether r restores a topic that the current delta has deleted. The delta
+// must then be published before r is applied, because it can hold only one change for each topic
+// id. Otherwise the brokers would never see the deletion, and would keep the old logs.
 func (l *loader) reusesTopicID(r metadata.Versioned) bool {
 	created, ok := r.Record.(*metadata.TopicRecord)
 	return ok && l.delta.Topic(created.TopicID) != nil

@@ -17,8 +17,9 @@ func RefusalText(req kmsg.Request, code *kerr.Error, text string) kmsg.Response 
 	return failAll(req, &apiError{code, text})
 }
 
-// IsNotController reports whether a response says that its sender is not the active controller.
-// Such a controller refuses the whole request, so the first item is enough.
+// IsNotController reports whether a response says that its sender is not the active controller. An
+// inactive controller gives every item of the request the same error, so only the first item is
+// checked.
 func IsNotController(resp kmsg.Response) bool {
 	var code int16
 	switch resp := resp.(type) {

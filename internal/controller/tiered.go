@@ -16,10 +16,13 @@ import (
 // treats it like any other topic, so one operator mistake can make all remote records unreachable.
 // The functions here refuse such mistakes.
 
-// validateTopic validates a topic's settings in combination with the controller's own defaults. If
-// a tiered topic fails this check, it is enough that it passes with the defaults of one of its
-// brokers. With ZooKeeper, any broker may be the controller, even one whose defaults rule out
-// tiering: it may compact by default, or have no remote store.
+// validateTopic validates a topic's settings, combined with the defaults in the controller's own
+// configuration.
+//
+// If that fails for a tiered topic, it tries the defaults of each of the topic's brokers, and one
+// success is enough. The controller's defaults may rule out tiering although the brokers' do not.
+// With ZooKeeper, for example, the controller may be a broker that compacts by default, or has no
+// remote store.
 func (m *machine) validateTopic(v *config.Values, name string, old, next map[string]string) error {
 	// A dedicated controller need not have a remote store configured. If __remote_log_metadata
 	// exists, the brokers have tiered storage, because they create that topic.
@@ -77,8 +80,8 @@ func checkRemoteLogGrowth(topic string) *apiError {
 		"%s cannot get more partitions: their number decides where brokers look for the remote segments of a topic.", topic)
 }
 
-// checkRemoteLogConfig refuses settings for __remote_log_metadata that would make a broker of
-// Apache Kafka delete its records. gregor's brokers never delete them, whatever the settings are.
+// checkRemoteLogConfig refuses settings under which an Apache Kafka broker would delete records of
+// __remote_log_metadata. gregor's brokers keep the records regardless of these settings.
 func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
 	if topic != ident.RemoteLogTopic {
 		return nil

@@ -56,11 +56,11 @@ func (m *machine) brokerWithoutTrash() *metadata.Broker {
 }
 
 // fencedBrokerWithoutTrash returns a fenced broker that makes it unsafe to move the topic to the
-// trash, or nil. A broker that does not support the trash would really delete the topic's records
-// when it returns.
+// trash, or nil. If a broker's release does not support the trash, the broker deletes the topic's
+// records permanently when it comes back.
 //
-// The broker counts only if it could destroy the last copy of the records. A dead broker may stay
-// registered forever, and must not block the deletion of every topic.
+// Only a broker that could destroy the last copy of the records is returned. Otherwise a dead
+// broker that stays registered would block the deletion of every topic.
 func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) *metadata.Broker {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
 	for b := range m.hard.image.Brokers() {
@@ -80,9 +80,9 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 // registrations and settings of all nodes.
 type trashRules struct {
 	retentionMs int64
-	// absentMs is the longest trash retention that could be configured on a node that is not
-	// registered. When the retention is lowered, topics that are already in the trash keep theirs
-	// up to absentMs.
+	// absentMs is the longest trash retention that an unregistered node might have in its settings.
+	// If retentionMs is lowered, the expiry of a topic in the trash is brought forward, but to no
+	// less than absentMs after its deletion.
 	absentMs int64
 }
 
@@ -98,12 +98,13 @@ func (m *machine) trashRules(e env) trashRules {
 	return r
 }
 
-// retentionOfAbsentNodes returns the longest trash retention that could be configured on a node
-// that is not registered. Nodes are unregistered after a recovery of the metadata, for example.
+// retentionOfAbsentNodes returns the longest trash retention that an unregistered node might have
+// in its settings. After a recovery of the metadata, for example, some nodes may not have
+// registered yet.
 //
-// The controller does not know what their properties files say, so the result is normally
-// unlimited. But a cluster-wide dynamic setting overrides those files. If there is one, the result
-// is the largest dynamic value.
+// The controller cannot see those nodes' properties files, so the result is normally unlimited. But
+// a cluster-wide dynamic setting overrides the files. If that setting exists, the result is the
+// largest of the cluster-wide and per-broker dynamic values.
 func (m *machine) retentionOfAbsentNodes() (longestMs int64) {
 	if m.hard.image.Config(metadata.BrokerConfig, "")[metadata.TrashRetentionKey] == "" {
 		return math.MaxInt64

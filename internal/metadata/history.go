@@ -74,12 +74,13 @@ func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) hist
 // If the partition had a leader until now, any successor from the ISR has them. While there is a
 // leader, a replica that may have lost records is always removed from the ISR.
 //
-// If the partition had no leader, Apache Kafka may still list an incomplete replica:
+// If the partition had no leader, an Apache Kafka controller may elect a replica that has lost
+// records:
 //   - The last member of the ISR stays there even after a power failure.
 //   - An eligible leader replica stays eligible even after the loss of its disk.
 //
-// Such an election is clean only if the controller has ruled out both, and has set
-// r.LeaderComplete.
+// So for a leaderless partition, the election counts as clean only if r.LeaderComplete is set. The
+// controller sets it once it has ruled out both cases.
 func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) bool {
 	switch {
 	case next.Leader == NoLeader:

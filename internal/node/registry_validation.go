@@ -20,8 +20,9 @@ func (n *Node) schemasTopic(name string) kmsg.CreateTopicsRequestTopic {
 	return store.NewTopic(name, n.live.Load().SchemasReplicationFactor())
 }
 
-// reportValidation reports a problem if a topic has schema validation although the cluster can no
-// longer provide it. The controller checks this only at the moment when validation is turned on.
+// reportValidation reports a health problem if a topic has schema validation enabled, but the
+// cluster can no longer validate schemas. This state is possible because the controller checks the
+// prerequisites only when validation is turned on.
 func (n *Node) reportValidation(report health.Report) {
 	image := n.Image()
 	topic := image.ValidatedTopic()

@@ -112,8 +112,8 @@ func (c *conn) secure() (err error) {
 	cause := why
 	var refused interface{ Explanation() string }
 	if errors.As(err, &refused) && refused.Explanation() != "" {
-		// Repeated warnings with the same cause are suppressed. Use a cause without the
-		// certificate's names, or a client could flood the log by varying them.
+		// The variable cause is the key by which repeated warnings are suppressed. Keep the
+		// certificate's names out of it, or a client could flood the log by varying them.
 		cause = refused.Explanation()
 	}
 	if c.s.refused.shouldLog(c.remote.Addr(), cause, time.Now()) {

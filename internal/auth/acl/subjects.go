@@ -39,9 +39,11 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 	}
 	d := index.decideSubject(c, op, subject)
 	// If the default context lacks a schema, the registry searches the other contexts. So readers
-	// of subject S can receive schemas that were registered under ":.ctx:S". If only S had ACLs,
-	// allow.everyone.if.no.acl.found would let anyone plant schemas there. Therefore ignore that
-	// setting for ":.ctx:S" whenever S has ACLs. The ACLs of S do not grant access to ":.ctx:S".
+	// of subject S can receive schemas that were registered under ":.ctx:S".
+	//
+	// Suppose that S has ACLs and ":.ctx:S" has none. With allow.everyone.if.no.acl.found, anyone
+	// could then plant schemas for the readers of S. So ignore that setting for ":.ctx:S" whenever
+	// S has ACLs. The ACLs of S do not grant access to ":.ctx:S".
 	if inContext, ok := strings.CutPrefix(subject, ":."); ok && !d.Guarded {
 		_, bare, _ := strings.Cut(inContext, ":")
 		d.Guarded = index.decideWithTopic(c, op, bare).Guarded

@@ -18,16 +18,16 @@ import (
 // Everything that can affect the result of a read marks the partition as changed:
 //
 //   - A request has a new fetch offset, or new parameters such as the isolation level.
-//   - The replica changes, and calls Wake. The watch starts before the read that clears the mark,
-//     so no change is missed.
+//   - The replica changes, and calls Wake. The partition starts to watch its replica before it is
+//     read, so a change during the read is not missed.
 //
 // A read that finds something new leaves the partition marked, until a later read confirms that
 // everything was sent. So nothing is lost if a request continues to wait, exceeds its quota or
 // loses its connection.
 //
-// Once a partition is marked, further notifications matter only to a waiting long poll. Without
-// one, Wake stops the watch. An abandoned session therefore costs each partition at most two
-// wakeups.
+// Once a partition is marked, further notifications matter only to a waiting long poll. If no long
+// poll is waiting, Wake stops the watch. An abandoned session therefore costs each partition at
+// most two wakeups.
 
 // markChanged schedules a partition for the next read. The caller holds s.mu.
 func (s *session) markChanged(p *sessionPartition) {
@@ -79,10 +79,10 @@ func (s *session) park(waiting *poll) bool {
 	if !s.isCurrent(waiting.call) {
 		return false
 	}
-	// Before the long poll begins, check for changes since this request read the partitions. A
-	// partition that changes while no poll is waiting stops watching its replica, so renew the
-	// watch first. No change can slip in after the check, because s.mu is held until the poll is
-	// registered.
+	// Do not begin the long poll if a partition has relevant changes since this request read it.
+	// The partitions in s.changed may have stopped watching their replicas, so renew each watch
+	// before the check. No change can slip in after the check, because s.mu is held until the poll
+	// is registered.
 	for _, p := range s.changed {
 		p.watchReplica(p.replica)
 		if p.ends(waiting) {

@@ -29,8 +29,8 @@ type lease struct {
 
 // await blocks until it is the given broker's turn to write, or until ctx ends.
 func (t *turns) await(ctx context.Context, broker int32) error {
-	// If it is already this broker's turn, the response that told the broker so was lost. End the
-	// old turn before waiting for a new one.
+	// The requesting broker may already have the turn to write, if the response to its previous
+	// request was lost. End that turn first, or the broker would wait for itself.
 	t.end(t.of(broker))
 	if err := t.taken.Lock(ctx); err != nil {
 		return err

@@ -151,8 +151,8 @@ func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, edi
 	return c.alterConfigs(ctx, kmsg.ConfigResourceTypeBroker, changes)
 }
 
-// clearThrottles removes the throttles from the plan's topics and from all brokers, because a
-// completed move no longer reveals which brokers took part.
+// clearThrottles removes the throttles from the plan's topics and from the brokers. It clears all
+// brokers of the cluster, because the source brokers of a completed move are no longer known.
 func (c *reassigner) clearThrottles(ctx context.Context, plan *reassignment) error {
 	brokers := map[int32]bool{}
 	ids, err := c.BrokerIDs(ctx)

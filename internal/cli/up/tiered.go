@@ -18,8 +18,8 @@ import (
 // store returns the local directory that serves as the object store for --tiered.
 func (s *start) store() string { return s.dir + clusterdir.StoreSuffix }
 
-// formerDir returns the path of the data directory at its last start, as recorded by the first
-// broker, or "".
+// formerDir returns the path that the data directory had when the cluster last started, or "". It
+// reads the path from the first broker's gregor-node.json.
 func (s *start) formerDir() string {
 	for _, name := range []string{"", string(clusterdir.Plain) + "1", string(clusterdir.Secured) + "1"} {
 		// Ignore a damaged file here. The broker reports it when it starts.
@@ -54,9 +54,11 @@ func hasFiles(dir string) bool {
 // prepareStore creates the directory that serves as the remote store, if --tiered is set.
 //
 // The user may have copied or renamed the data directory, but not the store next to it.
-// prepareStore then copies the old store to the new place. It does so even without --tiered,
-// because after this start the broker no longer knows the former path. The old store is neither
-// used nor moved, because other copies of the data may need it.
+// prepareStore then copies the old store to the new place. It leaves the old store untouched,
+// because another copy of the data directory may need it.
+//
+// The store is copied even without --tiered. This is the last chance, because the broker forgets
+// the former path once it has started.
 func (s *start) prepareStore() error {
 	if err := s.checkLeftover(); err != nil {
 		return err

@@ -17,8 +17,8 @@
 //
 //  1. kafka-topics --create sends CreateTopics to a broker, whose Forwarder passes it to the active
 //     controller.
-//  2. The controller's state machine decides, and its event loop appends the records to the journal
-//     as one batch.
+//  2. The controller's state machine turns the request into records, and its event loop appends
+//     them to the metadata log (the journal) as one batch.
 //  3. The journal commits the batch, and delivers it on every node. A node that does not vote
 //     fetches it from the active controller.
 //  4. Each node builds a new immutable image, and publishes it to its components in order:
@@ -27,6 +27,6 @@
 //     topic there. That wait is limited, and delays no other request. Responses to a broker's own
 //     requests, such as heartbeats, do not wait.
 //  6. Before it exits, the tool waits up to 5 s until every broker has the image
-//     (cli/client/changes.go). For the settings of a group, the broker waits in the same way before
-//     it answers (broker/config_reply.go).
+//     (cli/client/changes.go). If a request changes the settings of a group, the broker itself
+//     waits for the other brokers before it answers (broker/config_reply.go).
 package forward

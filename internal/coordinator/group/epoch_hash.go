@@ -105,9 +105,9 @@ func (m *Machine) stateHash(g *epochGroup) int64 {
 	m.updateSummary(g)
 	s := g.soft.summary
 	hash := s.hash + g.subscriptionsHash
-	// In a group this large, truncateToFit may have truncated a member's target to fit into a
-	// record. Include the size limit in the hash, so that raising the limit triggers a new
-	// assignment.
+	// If the group has very many partitions, a member's target assignment may have been truncated
+	// to fit into a record. In that case include the record size limit in the hash, so that raising
+	// the limit triggers a new assignment.
 	limit := m.maxRecordBytes()
 	if s.partitions*storedPartitionBytes+s.topics*storedTopicBytes > int64(limit/2) {
 		hash += fnvOffset.addNumber(limit).sum()

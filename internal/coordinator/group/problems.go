@@ -5,8 +5,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// maxOversized limits how many oversized records a shard reports as problems, because clients can
-// create any number of groups.
+// maxOversized limits how many oversized records are reported as health problems for one partition
+// of __consumer_offsets. A limit is needed because clients can create any number of groups.
 const maxOversized = 10
 
 // oversizedKey names a part of a group that does not fit into a record.
@@ -34,8 +34,8 @@ func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() 
 }
 
 // noteFits records that a part of the group's state is small enough to store. If the part was
-// reported as too large, noteFits clears that health problem. The concatenation kind+name
-// identifies the part, and is built only if there are any problems.
+// reported as too large, noteFits clears that health problem. The part is identified by kind+name.
+// The two strings are passed separately to avoid concatenating them when there are no problems.
 func (m *Machine) noteFits(group, kind, name string) {
 	if len(m.oversized) > 0 {
 		delete(m.oversized, oversizedKey{group, kind + name})

@@ -55,9 +55,9 @@ func (m *Machine) initialDelayMs() int64 {
 	return max(int64(m.config().InitialRebalanceDelayMs), minInitialDelayMs)
 }
 
-// waitForMore ends the initial join phase after delayMs, unless another member has joined
-// meanwhile. In that case it waits for another initial rebalance delay. leftMs limits the total
-// time of these extensions.
+// waitForMore gives more members time to join a new group. If none joins within delayMs, it ends
+// the join phase. If one does, it waits again, for group.initial.rebalance.delay.ms. leftMs limits
+// the total time of these extra waits.
 func (m *Machine) waitForMore(g *group, delayMs, leftMs int64) {
 	l := g.live
 	m.timers.schedule(&l.joinTimer, m.now+delayMs, func() {

@@ -55,8 +55,8 @@ func (h history) hasAbortAfter(p Position) bool {
 	return slices.ContainsFunc(h.aborts.decode(), p.precedes)
 }
 
-// hasOnlyCommitsAfter looks at the producer's known markers that follow position p in the same log.
-// It reports whether they include a commit and no abort.
+// hasOnlyCommitsAfter reports whether the producer is known to have a commit marker after position
+// p, and no abort marker. Only markers in the same partition as p count.
 func (h history) hasOnlyCommitsAfter(p Position) bool {
 	return slices.ContainsFunc(h.commits.decode(), p.precedes) && !h.hasAbortAfter(p)
 }

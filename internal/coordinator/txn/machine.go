@@ -25,12 +25,14 @@ type Machine struct {
 	logger *slog.Logger
 	// countEnd counts the end of a transaction for the metrics. No decision depends on it.
 	countEnd func(outcome)
-	// holdsUpRestore reports whether the restore of a deleted topic waits for a transaction to end.
-	// See Trash.HoldsUpRestore.
+	// holdsUpRestore reports whether a producer's transaction has written to a deleted topic that
+	// is now being restored under another name. That topic gets no leader until the transaction
+	// ends.
 	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
-	// presentStint returns the leader epoch since which a partition has been in the metadata
-	// without a break, along with a checksum of its topic id. A break matters because coordinators
-	// send no transaction markers to a partition that is missing from the metadata.
+	// presentStint returns a value that changes if a partition disappears from the metadata and
+	// comes back. The partition may then lack transaction markers, because none are sent while it
+	// is missing. The value combines a checksum of the topic id with the leader epoch since which
+	// the partition has been present.
 	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction
@@ -106,8 +108,8 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 		t.loadedAt(now)
 		if t.state.preparing() {
 			// The log does not record which markers the previous coordinator has delivered, so send
-			// all of them. A duplicate is harmless, because mayAdd keeps the producer from starting
-			// another transaction until this transaction is complete.
+			// all of them. A duplicate marker cannot end a later transaction by mistake, because
+			// the producer cannot start one until this transaction is complete.
 			t.sent = t.markers(id)
 			out.Send(t.sent)
 		}

@@ -59,8 +59,9 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	case t == nil:
 		return kerr.InvalidProducerIDMapping
 	case t.state.preparing() && p.ID == t.nextID && p.Epoch == 0:
-		// The producer has used up its epochs, and got a new producer id when it ended its
-		// transaction. It already uses that id, but the markers are still being written.
+		// The producer had used up its epochs, so it got a new producer id when it ended its last
+		// transaction. This request already has the new id. Make the producer retry, because the
+		// markers of the last transaction are still being written.
 		return kerr.ConcurrentTransactions
 	case p.ID != t.producerID:
 		return kerr.InvalidProducerIDMapping

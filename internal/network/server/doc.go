@@ -6,19 +6,19 @@
 //
 // Each connection has one reader, which decodes the requests and calls their handlers in order. The
 // reader is a role and not a fixed goroutine: on a quiet connection it is suspended, and resumes on
-// a worker when bytes arrive.
+// a worker goroutine when bytes arrive.
 //
 // A handler answers immediately or later, from any goroutine, with [Request.Reply]. Responses are
 // sent in request order, because the reader reserves a slot in a queue for each request. Only one
-// goroutine at a time has the right to write to the socket: the reader before it waits for more
-// requests, and otherwise a worker.
+// goroutine at a time may write to the socket. The reader writes the ready responses before it
+// waits for more requests. A worker writes all other responses.
 //
 // # Memory
 //
 // Requests are charged to a budget (queued.max.request.bytes) as their bytes arrive. Clients that
 // have not authenticated share a separate, small budget. The server stops reading from a client
-// that does not read its responses, and from a client that exceeds a quota, whose connection is
-// called muted.
+// that does not read its responses, and from a client that exceeds a quota. In the second case the
+// connection is called muted.
 //
 // # Handlers
 //

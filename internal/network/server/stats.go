@@ -12,8 +12,9 @@ type Stats struct {
 	APIs [maxCountedKey + 1]APIStats // indexed by API key; all private APIs share the last entry
 	Send timing.Histogram            // durations of a sample of the socket writes
 
-	// Received, Sent and Responses count bytes and responses, except for the data path APIs (those
-	// with [API.Pooled] set). A controller listener has no data path, so all its APIs count.
+	// Received and Sent count bytes, and Responses counts responses. On a broker listener they
+	// exclude the APIs that carry record data (those with [API.Pooled] set). On a controller
+	// listener they include all APIs.
 	Received, Sent, Responses atomic.Int64
 
 	Throttled, ThrottledMs atomic.Int64 // responses that told a client to wait
@@ -32,8 +33,9 @@ type APIStats struct {
 
 const maxCountedKey = 100
 
-// sampleEvery means that only one in 31 data path requests is timed, which saves clock reads. It is
-// prime, so that the samples do not always hit the same step of a client's repeating pattern.
+// sampleEvery is the sampling interval for timing Produce and Fetch requests. Timing only one in 31
+// saves clock reads. The number is prime, so that the samples do not always hit the same step of a
+// client's repeating pattern.
 const sampleEvery = 31
 
 func (s *Stats) of(key int16) *APIStats { return &s.APIs[min(uint16(key), maxCountedKey)] }

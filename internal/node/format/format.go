@@ -49,9 +49,9 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 		}
 	}
 	if len(voters) == 1 && voters[0].ID == nodeID {
-		// This node is the only initial voter, so record all its controller listeners now. With
-		// several initial voters, every node must write an identical voter set. Each voter then
-		// starts with one endpoint, and adds its others at run time.
+		// This node is the only initial voter, so record all its controller listeners now. That is
+		// impossible with several initial voters, because all nodes must write an identical voter
+		// set. There, each voter starts with one endpoint, and adds the rest at run time.
 		list[0].Endpoints = append(list[0].Endpoints, otherEndpoints(v, name)...)
 	}
 	if err := metalog.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {

@@ -16,9 +16,10 @@ func (ask Ask) to(addr string) request.Func {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) { return ask(ctx, addr, req) }
 }
 
-// warnOfUnknownResults adds warnings to the plan. After a deleted topic is restored, a partition
-// may still wait to learn whether its open transactions were committed. Each such partition gets a
-// warning, because an unclean election ends the wait, and may abort the transactions.
+// warnOfUnknownResults adds a warning to the plan for each partition in which an unclean election
+// may abort transactions. This affects a deleted topic that was restored from the trash. Its
+// partitions may still be waiting to learn whether their open transactions were committed, and an
+// unclean election ends that wait.
 func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor, partitions []*leaderless) {
 	topics, err := trash.ListWithRestored(ctx, broker)
 	if err != nil && !errors.Is(err, trash.ErrUnsupported) {

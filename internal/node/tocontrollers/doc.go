@@ -6,11 +6,14 @@
 // not touched.
 //
 // The invariant is that at most one side, ZooKeeper or the quorum, can write the log. Two switches
-// enforce it. While the log's head in ZooKeeper contains a [zk.Move], ZooKeeper is "closed", and no
-// broker starts on it. And the version in a node's meta.properties determines on which side that
-// node can start. A voter is "seeded" when it has received the log from ZooKeeper, and has
-// "returned" when a rollback has collected its log. planForward and planRollback explain the order
-// of the steps.
+// enforce it:
+//   - While the znode /gregor/head records a migration ([zk.Move]), no broker starts on ZooKeeper.
+//     The code then calls ZooKeeper "closed".
+//   - The version in a node's meta.properties determines on which side that node can start.
+//
+// A voter is called "seeded" once it has received the log from ZooKeeper. It is called "returned"
+// once a rollback has collected its log. planForward and planRollback explain the order of the
+// steps.
 //
 // The command keeps no other state: each run plans the remaining steps. So it can be killed at any
 // time, and can run on several machines at once. See

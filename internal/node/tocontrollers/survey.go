@@ -102,9 +102,11 @@ func (s *survey) checkNotOlder(n *node) error {
 }
 
 // describeMissingDirectory warns if log.dirs lacks a directory that the broker used at its last
-// start. The operator may have removed a broken disk. Only a start of the broker would record the
-// removal, and in the middle of a migration the broker may be unable to start. So an error could
-// block the migration.
+// start.
+//
+// This is not an error, because the operator may have removed a broken disk on purpose. Clearing
+// the error would require starting the broker once without the disk, which may be impossible in the
+// middle of a migration.
 func (s *survey) describeMissingDirectory(n *node) {
 	if dir := n.missingDirectory(); dir != "" {
 		s.plan.found(

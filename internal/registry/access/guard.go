@@ -68,8 +68,8 @@ func (g *Guard) Close() {
 }
 
 // current returns the registry's access policy, and first rebuilds it if the broker's settings have
-// changed. Every request checks for such a change, because the change notification may arrive late.
-// Otherwise the broker could already enforce a new protection while the registry does not.
+// changed. It compares the settings on every request, instead of waiting for a change notification.
+// A late notification would let the registry admit clients that the broker already refuses.
 func (g *Guard) current() *policy {
 	if p := g.policy.Load(); p.values == g.o.Live.Load() {
 		return p

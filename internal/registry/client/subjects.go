@@ -35,8 +35,8 @@ func InContextOf(referrer, subject string) string {
 // CheckDeletable returns an error if subject is an alias, because Delete would delete the versions
 // of the alias's target.
 //
-// It reads the subject's config to find out. Fetching a version and looking for a different subject
-// name would not work: the names also differ if the base URL contains a context.
+// It recognizes an alias by the subject's config. The subject name in a fetched version is no
+// reliable sign: it also differs from the requested name if the registry's URL contains a context.
 func (c *Client) CheckDeletable(ctx context.Context, subject string) error {
 	type config struct {
 		Alias string `json:"alias"`

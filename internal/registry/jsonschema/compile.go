@@ -59,8 +59,8 @@ func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
 	return root, c.err
 }
 
-// fail records the first compile error. The parameter at is the offending JSON value. Errors in a
-// stored schema are ignored.
+// fail records a compile error about the given JSON value, unless there is an earlier error. It
+// ignores errors in a schema that is already registered.
 func (c *compiler) fail(at *jsontree.Value, format string, args ...any) {
 	if c.err != nil || c.stored {
 		return

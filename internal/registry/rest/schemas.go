@@ -14,10 +14,10 @@ import (
 // schemas are cheaper to encode again.
 const cachedFromBytes = 2 << 10
 
-// findByID returns a schema version that has the id in the request path. The local state may be
-// stale, but is good enough if it has the id in the requested subject or context. Otherwise
-// findByID first catches up with the leader of the schemas topic, because the id may just have been
-// registered. It also catches up for a request with fetchMaxId.
+// findByID returns a schema version for the schema id in the URL path. It answers from the local,
+// possibly stale state if that has the id in the requested subject or context. Otherwise the id may
+// just have been registered, so findByID first catches up with the leader of the schemas topic. A
+// request with the parameter fetchMaxId always catches up.
 func (c *call) findByID() (d decide.Decider, v *subjects.Version, err error) {
 	id, err := parseNumber("id", c.id)
 	if err != nil {

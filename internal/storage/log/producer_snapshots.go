@@ -25,10 +25,10 @@ func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
-	// A snapshot normally has a temporary name until the records below it are synced. But when many
-	// logs share one sync of the whole disk, LateSync.Begin has already made their records durable,
-	// so the final name is safe. If a crash tears the snapshot file, its checksum reveals the
-	// damage.
+	// A snapshot normally has a temporary name until the records below it are synced. The exception
+	// is while fsyncs are deferred to one sync of the whole disk (logio.LateSync). All records were
+	// synced when that phase began, so the final name is safe. If a crash tears the snapshot file,
+	// its checksum reveals the damage.
 	final := logio.SyncsLater(l.fs)
 	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	if !final {
@@ -109,8 +109,8 @@ func (l *Log) readSnapshot(offset int64) ([]logfile.SnapshotEntry, error) {
 }
 
 // mayBePlaceholder reports whether the producer snapshot at offset may be empty although
-// transactions were open. Apache Kafka writes such placeholders for the last two segments if it
-// finds no snapshot after a clean stop. The log had no snapshots before them, so only its two
+// transactions were open. If Apache Kafka finds no snapshots after a clean stop, it writes empty
+// placeholders for the last two segments. All real snapshots are written later, so only a log's two
 // oldest snapshots can be placeholders.
 func (l *Log) mayBePlaceholder(offset int64) bool {
 	if !slices.Contains(l.oldestSnapshots, offset) {
@@ -124,10 +124,9 @@ func (l *Log) mayBePlaceholder(offset int64) bool {
 // Kafka sometimes writes an empty snapshot although transactions are open. Recovering from it would
 // leave these transactions out of the indexes of aborted transactions.
 //
-// Skipping a snapshot means reading older segments, and a log without producers rightly has empty
-// snapshots. So an empty snapshot is skipped only if the log is known to have transactions, or has
-// a transactional batch after offset. Looking for that batch costs little, because recovery reads
-// the same segments next.
+// An empty snapshot can also be correct, and skipping it is costly, because older segments must
+// then be read. So it is skipped only if the log is known to have transactions, or has a
+// transactional batch after offset.
 func (l *Log) mayHideTransactions(offset int64) bool {
 	list := *l.segments.Load()
 	i := floor(list, offset)

@@ -51,8 +51,8 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.Aborted
 }
 
 // undecidedError means that corruption hides whether some transactions were committed or aborted.
-// Their markers may be in the corrupt bytes, and there is no verified transaction index. Outcomes
-// are known only below the offset in the from field.
+// Their markers may be in the corrupt bytes, and there is no verified transaction index. The field
+// named from is the first offset whose outcome is unknown.
 type undecidedError struct {
 	damage *Damage
 	from   int64
@@ -93,10 +93,9 @@ func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool,
 // below the given offset. It returns the index of the first segment from list[i] on that may
 // contain one of these markers, or len(list).
 //
-// A segment's producer snapshot lists the transactions that are open at the segment's start. If the
-// same relevant transactions are open in two snapshots, none of them ended in between. Only then
-// are the segments in between skipped. So a missing or corrupt snapshot costs time, but never hides
-// a marker.
+// A segment's producer snapshot shows which of these transactions are open at the segment's start.
+// If two snapshots show the same set, no transaction of the set ended in between, so the segments
+// in between are skipped. A missing or corrupt snapshot only means that fewer segments are skipped.
 func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 	if i == len(list) || list[i].base < offset {
 		return i

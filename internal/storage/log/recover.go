@@ -208,10 +208,10 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.restoreProducers(base, max(l.o.HighWatermark, l.start.Load())); err != nil {
 		return nil, err
 	}
-	// Forget the producer snapshots above base, but keep their files until recovery is complete.
-	// Recovery accepts a gap in the offsets as the work of compaction if the segment after the gap
-	// has a snapshot file at its base offset. If the files were gone and recovery had to start
-	// over, it would delete the segments after the gap.
+	// Forget the producer snapshots above base, but keep their files, in case this recovery is
+	// interrupted and starts over. A snapshot file at a segment's base offset proves that a gap
+	// before the segment comes from compaction. Without the file, recovery would assume that
+	// records were lost, and delete the segments after the gap.
 	old := l.forgetSnapshots(func(offset int64) bool { return offset > base })
 	l.next = base
 	epoch := int32(-1)
@@ -243,12 +243,11 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 
 // lostBefore reports whether a power failure has lost records between the previous segment and s.
 // If so, the caller removes s and all later segments, so that the log remains a prefix of what was
-// written. The next argument is the end offset of the previous segment.
+// written. The parameter named next is the end offset of the previous segment.
 //
-// The previous segment may end with a complete batch, so a gap in the offsets may be the only sign
-// of the loss. But a follower of a compacted log has harmless gaps between segments. A producer
-// snapshot at the base offset of s proves that the gap is harmless, because a snapshot appears only
-// after all earlier records are durable.
+// A gap in the offsets may be the only sign of a loss. But a follower of a compacted topic also has
+// gaps between segments. A producer snapshot at the base offset of s proves that nothing was lost,
+// because a snapshot appears only after all earlier records are durable.
 func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 	if l.o.SameBoot || s.base <= max(next, l.o.RecoveryPoint, l.start.Load()) {
 		return false, nil
@@ -359,9 +358,9 @@ func (r *recovery) run() error {
 			return err
 		}
 	}
-	// Remove the later segments before cutting off the torn write, which is the evidence of the
-	// loss. In the opposite order, a kill in between could leave a clean-looking segment followed
-	// by a gap, and the next recovery could accept the gap.
+	// Remove the later segments before cutting off the torn write, because the torn write is the
+	// evidence that records were lost. If it were cut first and the process were then killed, the
+	// next recovery would see only a gap in the offsets, and might consider the gap harmless.
 	if lost && len(r.later) > 0 {
 		if err := r.dropLater(); err != nil {
 			return err

@@ -39,8 +39,8 @@ import (
 func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	noted := hasFile(names, logfile.RemoteNoteFile)
 	switch {
-	// A crash interrupted the replacement of the whole log, after the old segments were removed and
-	// before the new one was created.
+	// The directory has a gregor-remote-part file, but no segments. The log was being emptied to
+	// restart at another offset, and a crash came before the new segment was created.
 	case len(list) == 0 && noted && !l.o.HadRecords:
 		return l.removeRemoteNote()
 	case len(list) == 0:
@@ -93,9 +93,9 @@ func (l *Log) startInKafkaFiles() int64 {
 // missing. base is the base offset of the first local segment.
 func (l *Log) suspectRemotePart(base int64) {
 	start := l.startInKafkaFiles()
-	// AtStop.Bases is set only after a clean shutdown of gregor. If any records had been only in
-	// tiered storage, gregor would have left the file gregor-remote-part. The file is missing, so
-	// all records are local.
+	// This log has no gregor-remote-part file, which gregor writes when some records are only in
+	// tiered storage. If gregor last closed the log cleanly (AtStop.Bases is set), the missing file
+	// proves that all records are local.
 	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
@@ -143,16 +143,19 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	case epochs[0].Start == base:
 		// The leader epoch history begins at the first local segment. That does not prove that the
 		// older records were deleted from tiered storage, so keep the start offset from
-		// gregor-remote-part. Apache Kafka may really have deleted the records. The leader then
-		// finds the deletion in the remote segment metadata, and raises the start offset.
+		// gregor-remote-part. If Apache Kafka did delete them, the leader will see that in the
+		// remote segment metadata, and will raise the start offset then.
 	default:
 		start = max(start, min(l.o.LogStartOffset, epochs[0].Start))
 	}
 	l.start.Store(start)
 
-	// Decide whether to take the older leader epochs from the file gregor-remote-part (note). That
-	// file is updated before local segments are deleted. So after a crash between the two steps,
-	// note.Base is above the base offset of the first segment on disk.
+	// The file gregor-remote-part (note) lists the leader epochs of the records below note.Base.
+	// Use them unless one of these applies:
+	//   - note.Base is below the first local segment, so the list is incomplete.
+	//   - note.Base is above the first local segment, and the log's own epochs already reach back
+	//     to the start offset. This happens after a crash, because the file is updated before local
+	//     segments are deleted.
 	covered := len(epochs) > 0 && epochs[0].Start <= start
 	if len(note.Epochs) == 0 || note.Base < base || note.Base > base && covered {
 		return
@@ -189,13 +192,12 @@ func (l *Log) trySaveRemoteNote() error {
 	return err
 }
 
-// refreshRemoteNote rewrites the file gregor-remote-part if an offset in it is too low. It checks
-// the log start offset and the result of [Log.OverruledStart]. The file can fall behind if the disk
+// refreshRemoteNote rewrites the file gregor-remote-part if it is outdated: if it has a lower value
+// for the log start offset, or for [Log.OverruledStart], than the log. That can happen if the disk
 // was full, or if Apache Kafka has run on this directory.
 //
-// Without the rewrite, the next Open would go back to the file's lower start offset. Open prefers
-// the file to the checkpoints, because a release without tiered storage may have raised the
-// checkpointed offset by mistake.
+// The next Open trusts this file more than Kafka's checkpoints, so without the rewrite it would go
+// back to the lower start offset.
 //
 // mu or Log.structure is held, or the log is being opened.
 func (l *Log) refreshRemoteNote() error {
@@ -297,9 +299,9 @@ func (l *Log) confirmRemotePart() error {
 		// A new log does not need the file gregor-remote-part until its first segment has rolled.
 		return nil
 	}
-	// Open may have found the oldest segments missing, and saved a note that an operator had
-	// removed them. Now the topic is known to use tiered storage, so the segments were in fact
-	// moved to the remote store. Discard the note.
+	// When the log was opened, its oldest segments may have been missing, and been recorded as
+	// removed by an operator (l.hole). Now the topic is known to use tiered storage, so the
+	// segments were in fact moved to the remote store. Forget the supposed removal.
 	if h, found := l.Hole(); found && h.To <= l.LocalStartOffset() {
 		l.hole.Store(nil)
 		if err := l.removeHoleFile(); err != nil {

@@ -156,9 +156,9 @@ func (l *Log) sealForRoll(old *segment, base int64) error {
 		return err
 	}
 	if l.flush.point.Load() >= base {
-		// Recovery skips the segments that end at or below the recovery point, and trusts their
-		// indexes. Here the records are already flushed, as with flush.messages=1, so the indexes
-		// must be synced now.
+		// The recovery point has already reached the end of the old segment, for example because of
+		// flush.messages=1. After a crash, recovery would skip the segment and trust its indexes.
+		// So sync the indexes now.
 		if err := old.sync(true); err != nil {
 			return l.syncFailed(err)
 		}

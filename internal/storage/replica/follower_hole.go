@@ -13,21 +13,23 @@ import (
 // records after the hole stay in place.
 //
 // A fetch response may show that the leader's records do not fit into the hole. Only then does the
-// follower set aside the records after the hole, and fetch them again.
+// follower move the records after the hole out of its log, and fetch them again.
 //
-// Doing so before the leader has responded would be unsafe. After a stop of the whole cluster, the
-// leader may never return. Or the operator may have removed the same segments on every broker.
+// Until the leader has responded, the follower cannot count on getting any records back. After a
+// stop of the whole cluster, the leader may never return. Or the operator may have removed the same
+// segments on every broker.
 
-// fillHole writes fetched records into the hole of the log. If they do not fit, it truncates the
-// log at the hole.
+// fillHole writes fetched records into the gap that removed segment files have left in the log. If
+// the leader's records do not fit into the gap, it truncates the log where the gap begins.
 func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64) error {
 	err := l.FillHole(records, f.epoch)
 	if err == nil {
 		err = l.SkipMissing(leaderStart)
 	}
-	// The next fetch would start at the first offset that is still missing. If that offset has
-	// reached the high watermark, the leader would add this replica to the ISR although its log
-	// still has a gap. So give up filling the gap.
+	// This follower's next fetch would start at the first offset that is still missing. If that
+	// offset has reached the high watermark, the leader would add the follower to the ISR, although
+	// its log still has a gap. So stop filling only the gap. ErrNoFit makes the code below fetch
+	// the later segments again too.
 	if next, _, found := l.NextMissing(); err == nil && found && next >= highWatermark {
 		err = fmt.Errorf("%w: the leader has committed only the records below offset %d", log.ErrNoFit, highWatermark)
 	}

@@ -11,9 +11,9 @@ import (
 // higher log start offset may let it free space.
 //
 // As long as nothing is produced, the follower is caught up, so the leader would add it back to the
-// ISR. The next record would then stall commits for replica.lag.time.max.ms. To prevent that, the
-// follower sends an invalid directory id in its fetches, which the leader takes as a reason to keep
-// it out (see leader.hasLog).
+// ISR. The follower could not write the next record, and would stall commits for
+// replica.lag.time.max.ms. So the follower sends an invalid directory id in its fetches. That makes
+// the leader keep the follower out of the ISR (see leader.hasLog).
 
 // mustStayOut reports whether a follower must not join the ISR, because its disk is full.
 func (m *Manager) mustStayOut(p *Partition) bool {
@@ -33,8 +33,8 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 }
 
 // reviewFullDisks updates this broker's followers after a disk has filled up or regained space. A
-// follower's fetches tell the leader whether a full disk bars it from the ISR. Each follower for
-// which that has changed is restarted in the background.
+// follower on a full disk tells the leader, in its fetches, to keep it out of the ISR. If a
+// follower must now start or stop doing so, it is restarted in the background.
 func (m *Manager) reviewFullDisks() {
 	if !m.anyStaysOut.Swap(false) && len(m.o.Dirs.Full()) == 0 {
 		return

@@ -9,12 +9,12 @@ import (
 )
 
 // When a follower dies, the controller removes it from the ISR, and records a metadata.Departure.
-// If the leader has died at the same time, the follower still has all committed records, and may
-// lead when it returns. The controller assumes this until the leader tells it otherwise.
+// The controller assumes that the follower still has all committed records, until the leader says
+// otherwise. So if the leader has died at the same time, the follower may lead when it returns.
 //
-// So before the leader commits anything without that follower, it sends AlterPartition with the
-// unchanged ISR. It then waits until the controller has recorded that the follower may lack
-// committed records (Departure.Behind).
+// A leader that is still alive must correct that assumption before it commits anything without the
+// follower. It sends AlterPartition with the unchanged ISR. It then waits until the controller has
+// recorded that the follower may lack committed records (Departure.Behind).
 //
 // The request also carries an upper bound of the committed offsets. The bound tells the controller
 // which records the follower had when it left the ISR.
@@ -32,8 +32,9 @@ type departures struct {
 	// which offset that replica has the committed records.
 	lacksEnd bool
 	// answered is set if the controller turns out not to track the replicas that have left the ISR.
-	// The leader concludes this when it announces that it will commit without them, and the
-	// controller agrees without writing a metadata record.
+	// The leader finds out when it reports, with AlterPartition, that these replicas are about to
+	// fall behind. A controller without the tracking accepts the request, but writes no metadata
+	// record.
 	answered bool
 	// askAt is the earliest time for the next AlterPartition request that leaves the ISR unchanged.
 	askAt time.Time
@@ -61,9 +62,10 @@ func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
 // min.insync.replicas. It may then advance only over records of earlier leader epochs. The result
 // is -1 if some follower has not fetched yet. ld.mu is held.
 //
-// After a crash, the stored high watermark may be too low. Records above it are neither tiered nor
-// deleted. If the high watermark could not advance, a follower with a full disk would never free
-// the space that it needs to rejoin the ISR.
+// Freezing the high watermark completely could cause a deadlock:
+//  1. After a crash, the stored high watermark is too low.
+//  2. The records above it can be neither uploaded to tiered storage nor deleted.
+//  3. So a follower with a full disk cannot free space, and never rejoins the ISR.
 func (ld *leader) inheritedEnd() int64 {
 	end := ld.start
 	// Every replica must have the records, not only the ISR, because any replica may be elected.
@@ -73,12 +75,13 @@ func (ld *leader) inheritedEnd() int64 {
 	if end <= ld.log.Load().HighWatermark() {
 		return end
 	}
-	// The controller records an end offset for each replica that leaves the ISR. Elections assume
+	// For each replica that leaves the ISR, the controller records an end offset. Elections assume
 	// that the replica has not helped to commit any record beyond that offset. So the high
 	// watermark must not pass these offsets, with two exceptions:
-	//   - An offset that is not recorded yet can be ignored, because it will be at least ld.start.
-	//   - A replica that is known to lack committed records (Behind) matters only if it is needed
-	//     to reach min.insync.replicas.
+	//   - The controller has no offset for the replica yet. The offset will be at least the start
+	//     of this leader epoch (ld.start), and the result never exceeds ld.start anyway.
+	//   - The controller knows that the replica lacks committed records (Behind). Its offset
+	//     matters only if min.insync.replicas cannot be reached without the replica.
 	var behind []int64
 	for _, d := range ld.departures.recorded {
 		switch {
@@ -97,9 +100,10 @@ func (ld *leader) inheritedEnd() int64 {
 }
 
 // endInLog returns the offset up to which the leader's log matches the log of a replica that has
-// left the ISR. The result may be below the replica's end offset in d, because the replica may have
-// uncommitted records of a former leader. endInLog avoids Log.EndOffsetForEpoch, which could read
-// the disk while ld.mu is held.
+// left the ISR. The result may be below that replica's end offset (d.EndOffset), because the
+// replica may have uncommitted records of a former leader.
+//
+// Log.EndOffsetForEpoch cannot be used here, because it may read the disk, and ld.mu is held.
 func (ld *leader) endInLog(d metadata.Departure) int64 {
 	last := d.LastEpoch
 	if last < 0 {

@@ -41,9 +41,9 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	if mayLack && !restoring {
 		return w
 	}
-	// Also wait if the topic is being restored from the remote store. The setting
-	// remote.log.restore shows that, but an operator can remove it too early, so check
-	// topic.Restored as well.
+	// The leader must wait if its topic is being restored from the remote store. The variable
+	// restoring reflects the topic setting remote.log.restore. An operator may remove that setting
+	// too early, so check topic.Restored as well.
 	image := p.manager.current.Load()
 	topic := image.TopicByID(p.id)
 	if (restoring || topic != nil && topic.Restored) && (isEmpty || lacksMarkers(l)) {
@@ -194,8 +194,9 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []produce
 // as high as its own. The cluster metadata must then be older than the data in the remote store.
 // ReportRemoteEpoch tells the controller, which raises the leader epoch and the next producer id.
 func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
-	// Block leadership changes until the report is handed over. Otherwise this report to the
-	// controller could overwrite a newer one that was made after a leadership change.
+	// Block leadership changes until the report about this log is handed to the controller.
+	// Otherwise a leadership change could send a newer report first, and this outdated report
+	// would replace it.
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
 	m := p.manager

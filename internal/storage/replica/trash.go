@@ -12,9 +12,8 @@ import (
 )
 
 // trash keeps the logs of deleted topics that can still be restored, and reports the state of these
-// logs to the controller. A crash discards the reports that have not been sent yet. No records
-// depend on the reports, because the first leader election after a restore examines the logs
-// themselves.
+// logs to the controller. A crash discards the reports that have not been sent yet. That cannot
+// cause data loss, because the first leader election after a restore examines the logs themselves.
 type trash struct {
 	manager *Manager
 
@@ -22,8 +21,8 @@ type trash struct {
 	unsent []trashReport
 	asked  bool
 	// purged contains the ids of topics that were permanently removed from the trash while this
-	// process was running. It supplements the metadata's own list of permanently deleted topics,
-	// and omits the ids in that list.
+	// process was running. It omits a topic if the metadata already lists it as permanently
+	// deleted.
 	purged map[metadata.UUID]bool
 }
 

@@ -24,8 +24,8 @@ const (
 	// trimAge is how old a record must be before it is deleted from __remote_log_metadata. By then
 	// every running broker has long since read it.
 	trimAge = 30 * 24 * time.Hour
-	// minTrimRecords is the minimum number of records that a trim must remove, since each trim also
-	// appends a record.
+	// minTrimRecords is the smallest number of old records that is worth deleting from
+	// __remote_log_metadata, given that each deletion appends a record of its own.
 	minTrimRecords = 1000
 )
 
@@ -35,13 +35,13 @@ type TrimOptions struct {
 	// returns the position of one record that must stay, because that record proves that this
 	// cluster owns the remote store.
 	Allow func(context.Context) (catalog.Token, bool)
-	// RaiseStart raises the log start of a catalog partition, if this broker still leads it in
-	// leaderEpoch.
+	// RaiseStart raises the log start offset of a partition of __remote_log_metadata, if this
+	// broker still leads the partition in leaderEpoch.
 	RaiseStart func(partition int32, offset int64, leaderEpoch int32) error
 }
 
-// KeepTrimmed periodically deletes obsolete records from the start of the catalog partitions that
-// this broker leads. It runs until ctx ends.
+// KeepTrimmed periodically deletes obsolete records from the start of the __remote_log_metadata
+// partitions that this broker leads. It runs until ctx ends.
 func (f *Feed) KeepTrimmed(ctx context.Context, o TrimOptions) {
 	for wait := firstTrim; clock.Sleep(ctx, wait); wait = trimInterval {
 		topic := f.topic()
@@ -113,8 +113,11 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 }
 
 // repeat appends the given records to __remote_log_metadata a second time, because the originals
-// are about to be trimmed from that topic. The records show up to which offset a partition's log
-// was deleted, and come from [catalog.Needs.Repeats]. That partition must have no remote segments.
+// are about to be trimmed from that topic.
+//
+// The records belong to a tiered partition that has no remote segments left. They are still needed,
+// because they show up to which offset its log was deleted (see [catalog.Needs.Repeats]). repeat
+// fails if the partition has a remote segment again.
 func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []catalog.Record) error {
 	view, err := f.View(idle)
 	if err != nil {

@@ -110,9 +110,9 @@ func (o *Opened) MemoryBytes() int64 {
 	return int64(size)
 }
 
-// readIndexes downloads the wanted indexes of a remote segment, which all share one object. It
-// reads on to the end of that object, where gregor stores checksums, and keeps those in o.trailer
-// if they are present.
+// readIndexes downloads the wanted indexes of a remote segment. All of a segment's indexes are in
+// one object, at whose end gregor stores checksums. readIndexes also reads the checksums, if there
+// are any, into o.trailer.
 func (o *Opened) readIndexes(ctx context.Context, wanted []Index) (log.SegmentIndexes, error) {
 	var indexes log.SegmentIndexes
 	key := o.keys.Indexes

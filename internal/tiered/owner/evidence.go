@@ -71,8 +71,10 @@ type Evidence struct {
 // store's owner.json.
 type Past int
 
-// These say what a process found when it last read the remote store's owner.json: it has never
-// found the object, it was allowed to write, or it was only allowed to read.
+// These values record what this process has learned from the remote store's owner.json:
+//   - SawNoClaim: it has never found the object.
+//   - WasWriter: at the last read, the object allowed it to write to the store.
+//   - WasReader: at the last read, the object allowed it only to read.
 const (
 	SawNoClaim Past = iota
 	WasWriter
@@ -124,10 +126,10 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 		return e.checkOlderRelease(ctx, claim, failedReadings)
 	}
 	if !claim.HadWriters() {
-		// A tool wrote owner.json, so the operator has chosen this cluster as the store's owner.
-		// This broker would be the first with write access. It would then have to admit the
-		// cluster's other brokers, and with stale metadata it could reject them. So get current
-		// metadata first.
+		// No broker has written to the store under this owner.json. A tool created it, so the
+		// operator has chosen this cluster as the owner. The first broker with write access decides
+		// whether the other brokers get access too. With stale metadata it could wrongly refuse
+		// them, so get current metadata first.
 		return e.reachControllers(ctx)
 	}
 	if err := e.checkNotClone(ctx, claim, past); err != nil {
@@ -150,8 +152,8 @@ func (e *Evidence) reachControllers(ctx context.Context) error {
 // broker passes if owner.json in the remote store lists an earlier process that ran on the same
 // files.
 //
-// That entry may be missing because owner.json was deleted and recreated. So the broker also passes
-// if both of these hold:
+// If owner.json was deleted and recreated, it may no longer list that process. So the broker also
+// passes if both of these hold:
 //   - This process had write access when it last read owner.json.
 //   - The controllers confirm that no other process has taken over its broker id.
 //
@@ -173,10 +175,10 @@ func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) er
 // checkStoreIsCurrent returns ErrOtherStore if this broker is connected to an outdated copy of the
 // cluster's bucket.
 //
-// A copy has a valid owner.json. The brokers listed in it merely seem to have stopped, because they
-// use the real bucket. So the check looks for the cluster's newest remote segment, which an
-// outdated copy lacks. The check is skipped if that segment is older than the ownership token in
-// owner.json.
+// owner.json cannot reveal that: in a copy it looks as if the cluster's brokers had simply stopped.
+// So the check looks for the cluster's newest remote segment, which an outdated copy lacks. If the
+// ownership token in owner.json was renewed after that segment's upload, the bucket is recent
+// enough, and the check is skipped.
 func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 	loading, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -336,9 +338,9 @@ func (e *Evidence) checkUnused(ctx context.Context) error {
 	return nil
 }
 
-// firstToClaim chooses the one broker that may create owner.json while the cluster has no remote
-// segments. That object marks a prefix of the remote store as this cluster's. Apache Kafka brokers
-// never write it, so they are not chosen.
+// firstToClaim chooses the broker that may create owner.json, the object that marks a prefix of the
+// remote store as this cluster's. The choice applies while the cluster has no remote segments.
+// Apache Kafka brokers never write the object, so they are not chosen.
 func firstToClaim(image *metadata.Image) int32 {
 	isOurs := func(b *metadata.Broker) bool {
 		if b == nil || b.Fenced {

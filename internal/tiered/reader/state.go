@@ -60,9 +60,9 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	var state log.RemoteState
 	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
 		// If the wanted segment is lost, s is a substitute: another remote segment that contains
-		// the offset. The replica's local log will start after s. So if s ends later than the
-		// wanted segment, the replica skips more records. Check first that the remote store can
-		// serve them.
+		// the offset. The replica's local log will start after s. If s ends later than the wanted
+		// segment, the replica will have no local copy of the records in between. So check first
+		// that the remote store can serve s.
 		if s.Last > finished.Last {
 			if err := r.probe(ctx, s); err != nil {
 				return nil, err
@@ -77,11 +77,12 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-// copiesWithState yields remote segments that can stand in for a lost one, as the source of a
-// replica's leader epochs and producer state. Each of them meets two conditions:
+// copiesWithState yields substitutes for a remote segment that is lost. A replica needs one when it
+// starts its local log after a remote segment, and loads the leader epochs and producer state from
+// that segment. A substitute meets two conditions:
 //   - At the given offset, it has the same record as the lost segment.
-//   - All its records after that offset are available in completely uploaded segments. The replica
-//     will not have them locally, because its log will start after the chosen segment.
+//   - All its records after that offset are available in completely uploaded segments, because the
+//     replica will not have them locally.
 func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
 	rest := func(s tiered.Segment) catalog.Lineage {
 		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}

@@ -35,8 +35,8 @@ const (
 	producerMargin = metadata.ProducerIDMargin
 )
 
-// startsBytes limits the encoded log starts in remote.log.restore, because the value of a setting
-// has at most 32,767 bytes.
+// startsBytes limits the space for the partitions' log start offsets in the topic setting
+// remote.log.restore. A setting's value can have at most 32,767 bytes.
 const startsBytes = 32_000
 
 // planContinuation fills t.restore with the values that the restored topic starts with in the new
@@ -151,9 +151,9 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 	return settings
 }
 
-// checkBegun checks whether retention would delete records of a topic that an earlier attempt of
-// the restore has created. It uses the topic's current retention, unless Options.Settings overrides
-// it.
+// checkBegun handles a topic that an earlier attempt of the restore has already created. It checks
+// whether retention would delete the restored records. It uses the topic's current retention,
+// unless Options.Settings overrides it.
 func (r *restorer) checkBegun(ctx context.Context, plan *Plan, t *Topic) error {
 	retention, isSet := r.Settings[retentionKey]
 	if !isSet {

@@ -41,9 +41,9 @@ func (a *attempt) checkStore(ctx context.Context) error {
 	return err
 }
 
-// readBackup reads this cluster's backup from the remote store. It ignores the backups of clusters
-// that used the store before. Those may list records as deleted that a restore has since brought
-// back.
+// readBackup reads this cluster's metadata backup from the remote store. It ignores the backups of
+// earlier clusters that used the same store. Their backups may say that records are deleted,
+// although this cluster has restored those records.
 func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
 	own := r.o.Image().Topic(ident.RemoteLogTopic)
 	if own == nil {
@@ -114,8 +114,9 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 	return segments, err
 }
 
-// listCopies searches the remote store for segments of the partition that the remote log metadata
-// in view does not list as completely uploaded. The result contains these segments and the view.
+// listCopies lists the partition's segments in the remote store, and compares them with view, a
+// snapshot of __remote_log_metadata. The result contains the view, and the stored segments that the
+// view does not show as completely uploaded.
 func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, error) {
 	c := copies{view: view, listed: true}
 	objects, err := a.list(ctx)
@@ -135,10 +136,12 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	c.unreadable = a.unreadableOf(c, stored)
 	kept := finished(view)
 	c.found = slices.DeleteFunc(segments, func(s tiered.Segment) bool {
-		// A delayed upload can put a deleted segment back into the store. So ignore a segment whose
-		// offsets the remote log metadata records as deleted. Apply this rule only below the oldest
-		// segment that the metadata lists as uploaded. At higher offsets, a deletion only means
-		// that another upload of the same records has replaced the segment.
+		// A delayed upload can put a deleted segment back into the store. So ignore s if the remote
+		// log metadata says that its offsets were deleted.
+		//
+		// This applies only if s begins before all segments that the metadata lists as uploaded. A
+		// deletion at higher offsets has only removed a duplicate upload, and the records are still
+		// part of the log.
 		isFirst := len(kept) == 0 || s.First < kept[0].First
 		wasDeleted := isFirst && view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
 		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
@@ -216,8 +219,8 @@ func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error 
 // remote store. It returns the updated metadata.
 //
 // The history argument gives the log's offset range and leader epochs. A segment with other epochs
-// comes from a diverged replica. It is not added, because retention would then delete it from the
-// store.
+// comes from a diverged replica, and is left alone. If it were added to the metadata, retention
+// would delete it from the store.
 func (a *attempt) recordMissing(
 	ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment,
 ) (catalog.View, error) {

@@ -70,8 +70,8 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 	return true, t.tryCopy(ctx, p, l, f, next)
 }
 
-// tryCopy calls copySegment unless the retries are throttled by a store outage, and counts
-// failures.
+// tryCopy uploads a segment, and counts a failure in the metrics. During an outage of the remote
+// store, retries are throttled, and tryCopy may return the previous error without uploading.
 func (t *Tasks) tryCopy(ctx context.Context, p *partition, l *log.Log, f facts, next log.SealedSegment) error {
 	if err := t.outage.admit(p.id); err != nil {
 		return err
@@ -100,9 +100,9 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 	p.copier.checkedRole = role
 	p.copier.refusal = nil
 	p.copier.renewal = nil
-	// The remote store may have a segment with a higher leader epoch than this broker's. Then
-	// either this broker is no longer the leader, or the cluster has lost its metadata. In the
-	// second case, new uploads would reuse epochs and offsets that belong to other records.
+	// Refuse to upload if a remote segment has a higher leader epoch than this broker. Either this
+	// broker is no longer the leader, or the cluster has lost its metadata. In the second case, new
+	// uploads would reuse epochs and offsets that belong to other records.
 	if highest := view.HighestEpoch(); highest > role.Epoch {
 		p.copier.refusal = errors.New(laterEpochText(highest, role.Epoch))
 	}
@@ -111,8 +111,9 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 
 // copySegment adds a segment to the catalog, uploads it, and marks it as finished.
 func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f facts, next log.SealedSegment) error {
-	// Check that this broker may write to the remote store. The upload itself checks again. Failing
-	// early avoids using the quota and adding catalog records while the store is down.
+	// Check that this broker may write to the remote store. The upload itself checks again. But if
+	// the store is down, failing here saves the upload quota and a useless record in
+	// __remote_log_metadata.
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return err
 	}
@@ -138,11 +139,11 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		return fmt.Errorf("the leader epochs of the log do not fit its segment at offset %d", s.First)
 	}
 
-	// Add the segment to the catalog before uploading it, so that a crash leaves no untracked
-	// objects in the store.
+	// Add the segment to __remote_log_metadata before uploading it, so that a crash leaves no
+	// untracked objects in the store.
 	//
-	// Before that, publish its id in newestCopy. The deletion task may see the unfinished segment
-	// in the catalog, and must know that its upload is still running.
+	// From then on, the deletion task can see the unfinished segment. So first store its id in
+	// p.newestCopy, which tells that task that the upload is still running.
 	p.newestCopy.Store(new(s.ID))
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, s) })
 	if err != nil {
@@ -197,8 +198,8 @@ func withEmptyBatch(source log.SegmentCopy, epoch int32) *log.SegmentCopy {
 	return &source
 }
 
-// describeCopy returns the catalog entry for a new upload attempt. It has a new id, so delayed
-// requests of an earlier attempt cannot overwrite its objects.
+// describeCopy returns the remote segment metadata for a new upload attempt. Each attempt gets a
+// new segment id, so delayed requests of an earlier attempt cannot overwrite the new objects.
 func describeCopy(id tiered.Partition, source *log.SegmentCopy) tiered.Segment {
 	return tiered.Segment{
 		Partition:     id,

@@ -11,20 +11,20 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// withoutRenewals returns the remote segments in due that are safe to delete. It leaves out
-// unfinished uploads that may be replacing a segment that the remote store has lost.
+// withoutRenewals filters a list of remote segments that are due for deletion. It leaves out an
+// unfinished upload if that upload may be replacing a segment that the remote store has lost.
 //
-// A replacement looks redundant, because the metadata still lists the lost segment. But a delete
-// request can take effect much later, when the replacement is the only copy of its records. So an
-// unfinished upload is deleted only if the finished segments with the same offsets can be read.
+// A replacement looks redundant, because the metadata still lists the lost original. Yet it may be
+// the only copy of its records by the time a delete request takes effect. So an unfinished upload
+// is deleted only if the finished segments with the same offsets can be read.
 //
-// Deleting is then safe even if the uploading broker wrongly took the original for lost, because no
-// broker will rely on the replacement:
+// The uploading broker may wrongly believe that the original is lost. Deleting the replacement is
+// still safe. A broker relies on a replacement only after finishing its upload as the leader, and
+// no broker can do that any more:
 //
-//  1. A broker relies on a replacement only after finishing the upload itself, as the leader.
-//  2. This broker has just confirmed that it is the leader, so no other broker can finish one now.
-//     To catch uploads that were finished just before, the metadata is read again.
-//  3. This broker can finish only its newest upload, and that one is never returned.
+//   - Other brokers cannot, because this broker has just confirmed that it is the leader. To catch
+//     uploads that they finished just before, the metadata is read again.
+//   - This broker can finish only its newest upload, which is always left out of the result.
 func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) ([]tiered.Segment, error) {
 	var safe, unfinished []tiered.Segment
 	newest := p.newestCopy.Load()
@@ -33,8 +33,9 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 		case s.State != tiered.CopyStarted || isNotice(s) || s.Last < f.lineage.Start:
 			safe = append(safe, s)
 		case newest != nil && *newest == s.ID:
-			// Keep this broker's latest upload, and schedule the upload task. The record that marks
-			// the upload as finished may have to be sent again.
+			// Do not delete the segment that this broker uploaded last. Its upload may be complete,
+			// and lack only the CopyFinished record. Schedule the upload task, which resends that
+			// record if necessary.
 			t.copies.add(p.id)
 		default:
 			unfinished = append(unfinished, s)
@@ -75,12 +76,12 @@ func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segm
 	return nil
 }
 
-// withoutLastCopies returns the remote segments in due that are still safe to delete. It leaves out
-// a segment that now holds the only copy of some records. That can happen as follows:
+// withoutLastCopies filters a list of remote segments that are due for deletion. It leaves out any
+// segment that now holds the only copy of some records. That can happen as follows:
 //
-//  1. An upload fails. Its deletion begins while the records are still on the local disks.
-//  2. The deletion is interrupted.
-//  3. Before it resumes, both the local disks and a successful upload of the same records are lost.
+//  1. Upload A of a segment is treated as failed, and upload B of the same records succeeds.
+//  2. The deletion of A begins, but is interrupted.
+//  3. Before the deletion resumes, both B and the local disks are lost.
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
 	// To tell whether a segment is safe to delete, a test read from the remote store is sometimes
 	// needed. Once a test read fails, cancel the later ones instead of waiting for each. Segments

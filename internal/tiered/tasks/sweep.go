@@ -55,10 +55,11 @@ type progress struct {
 	since    time.Time
 }
 
-// TopicsDeleted schedules the deletion of all remote segments of topics, whether or not this broker
-// had replicas. The caller must have seen the committed deletion of each topic. Absence from the
-// metadata is not enough, because the metadata may lag or may have been restored. TopicsDeleted
-// does not block.
+// TopicsDeleted schedules the deletion of all remote segments of the given topics, even if this
+// broker had no replicas of them. It does not block.
+//
+// The caller must have seen the committed deletion of each topic. Absence from the metadata is not
+// enough, because the metadata may lag, or may come from an old backup.
 func (t *Tasks) TopicsDeleted(ids ...metadata.UUID) {
 	if len(ids) == 0 {
 		return
@@ -132,8 +133,9 @@ func (t *Tasks) isDeleted(id tiered.Partition, view catalog.View) bool {
 	return (view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o.TopicExists(id.TopicID)
 }
 
-// sweepCatalog calls sweep at each interval, and after each topic deletion. A sweep sends requests
-// only if there are deletions.
+// sweepCatalog looks for remote segments that no partition leader will delete, such as those of
+// deleted topics. It does so periodically, and after each topic deletion. It sends no requests
+// unless there is something to delete.
 func (t *Tasks) sweepCatalog(ctx context.Context) {
 	interval := time.NewTicker(t.o.Interval)
 	defer interval.Stop()
@@ -190,10 +192,10 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 			last = progress{segments: view.Len(), since: time.Now()}
 		}
 		deleting[id] = last
-		// The segments should be deleted by the broker that leads their partition of
-		// __remote_log_metadata. But that leader may have missed the topic's deletion, or may run
-		// Apache Kafka. So any other broker takes over if the number of segments has not changed
-		// for t.o.Interval.
+		// Normally only one broker deletes the remote segments: the leader of the
+		// __remote_log_metadata partition that lists them. But that leader may have missed the
+		// topic's deletion, or may run Apache Kafka. So any other broker takes over if the number
+		// of segments has not changed for t.o.Interval.
 		if !leads && time.Since(last.since) < t.o.Interval {
 			continue
 		}
@@ -211,8 +213,8 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 	return deleting
 }
 
-// readCatalog returns the partitions that have remote segments, and the topics that the catalog
-// marks as deleted.
+// readCatalog returns the partitions that have remote segments, and the topics that
+// __remote_log_metadata marks as deleted.
 func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bool) {
 	marked = map[metadata.UUID]bool{}
 	for _, id := range t.o.Catalog.Partitions() {
@@ -233,9 +235,9 @@ func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bo
 // markDeleted records in __remote_log_metadata that a partition's topic was deleted. The record
 // ensures that the remote segments get deleted, even after a restart or an outage of the store.
 //
-// The notOwner argument is non-nil if the segments belong to another cluster. markDeleted then
-// records nothing, forgets that the topic was deleted, and returns notOwner. Otherwise this cluster
-// would delete the segments if it became their owner later.
+// The notOwner argument is non-nil if the segments belong to another cluster. They must then not be
+// deleted, even if this cluster becomes their owner later. So markDeleted records nothing, forgets
+// that the topic was deleted, and returns notOwner.
 func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner error) error {
 	if notOwner != nil {
 		t.sweeper.forgetDeleted(id.TopicID)
@@ -257,7 +259,8 @@ func (t *Tasks) notOwner(ctx context.Context) error {
 }
 
 // segmentsOfDeletedTopic returns the next batch of remote segments to delete for a partition of a
-// deleted topic. It first records the topic's deletion in the catalog, if necessary.
+// deleted topic. It first records the topic's deletion in __remote_log_metadata, if that has not
+// been done yet.
 func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
 	if view.Len() > 0 && !view.PartitionDeleted() {
 		if err := t.markDeleted(ctx, id, t.notOwner(ctx)); err != nil {

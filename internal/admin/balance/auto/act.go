@@ -85,9 +85,9 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 		if !announced && (len(p.Moves) > 0 || d.Action == policy.CleanUp) {
 			announced = true
 			if len(p.Moves) > 0 {
-				// A failure is not logged if it repeats the previous one. This attempt has got as
-				// far as moving replicas, so forget the previous failure, and log the next one in
-				// any case.
+				// w.lastFailure keeps the same error from being logged again and again. This
+				// attempt has got as far as moving replicas, so clear it. The next error is then
+				// logged even if it equals the previous one.
 				delete(w.lastFailure, d.Action)
 			}
 			w.announce(d, p)

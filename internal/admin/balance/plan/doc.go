@@ -3,8 +3,8 @@
 //
 // # What a balanced cluster is
 //
-// A balanced cluster follows these rules. An earlier rule always takes precedence over a later
-// rule.
+// A broker's share is the part of the total load that it should ideally have. A balanced cluster
+// follows these rules. An earlier rule always takes precedence over a later rule.
 //
 //   - Racks: the replicas of a partition are spread over the racks as evenly as the brokers allow.
 //   - Space: a disk that is more than 85 % full is relieved to 80 %, and balancing fills no disk
@@ -27,15 +27,17 @@
 // Make builds a model of the cluster, moves replicas in the model, and compares the result with the
 // cluster. So a replica that the search moved three times is copied once, or not at all.
 //
-// First come the demanded moves, which empty brokers or directories, or change a replication
-// factor. The search then takes steps that bring the model closer to the rules, and looks for
-// cheaper ways to the same result. Finding the cheapest way is a bin-packing problem, so only small
-// clusters are searched exhaustively. Leaders come last, because changing them copies nothing.
+// First come the moves that the goal demands: they empty brokers or directories, or change a
+// replication factor. The search then takes steps that bring the model closer to the rules, and
+// looks for cheaper ways to the same result. Finding the cheapest way is a bin-packing problem, so
+// only small clusters are searched exhaustively. Leaders come last, because changing them copies
+// nothing.
 //
 // # Vocabulary
 //
 //   - A bin is a broker or a disk. A bin is open if it may receive replicas.
-//   - A gauge is a bin's replica count or size. Its band is the acceptable range around its share.
+//   - A gauge is a bin's replica count or size. A gauge's band is the range of acceptable values
+//     around the bin's share.
 //   - A step moves one replica to another disk. Its price is roughly the bytes that it copies.
 //   - The search works in rounds. A replica's home is its disk at the start of the round.
 //   - The given state is the Cluster that the caller passed in.

@@ -2,9 +2,9 @@ package plan
 
 import "math"
 
-// byteMargin returns a tolerance for a broker or disk whose ideal size is share bytes. Replicas are
-// moved only if the actual size is off by more than twice the tolerance. The moves then aim to get
-// within the tolerance.
+// byteMargin returns the size tolerance for a broker or disk, given its ideal size in bytes.
+// Replicas are moved only if the actual size is off by more than twice the tolerance. The moves
+// then aim to get within the tolerance.
 func byteMargin(share float64) float64 { return max(share/20, 512<<10) }
 
 // roundingError is the floating-point tolerance for rounding an ideal replica count, so that

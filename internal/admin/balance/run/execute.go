@@ -42,9 +42,9 @@ type runner struct {
 	stop error
 	// unfinished is the error to return after the rest of the plan has been executed.
 	unfinished error
-	// movesAtStall is how many reassignments had completed when the run last cancelled stalled
-	// ones, or -1 if it never has. If the number is still the same at the next stall, the run gives
-	// up.
+	// movesAtStall detects a rebalancing that makes no progress. Each time stalled reassignments
+	// are cancelled, it is set to the number of completed reassignments. If none has completed by
+	// the next stall, the rebalancing gives up. The initial value is -1.
 	movesAtStall int
 }
 

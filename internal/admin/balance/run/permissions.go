@@ -81,13 +81,14 @@ const unusedTopic = "-any-topic-at-all-"
 // checkSeesAll fails if ACLs hide any topic from the user. Metadata responses silently omit hidden
 // topics, so a broker could appear empty while it still has replicas.
 //
-// The unlisted argument names the topics that brokers store but Metadata omitted. They are
-// requested by name, to tell hidden topics from those just created or deleted.
+// The unlisted argument names the topics that have logs on the brokers, but were not in the
+// Metadata response. Requesting them by name shows whether they are hidden, or were just created or
+// deleted.
 //
-// If allDescribed is false, some broker or directory could not list its logs, and further topics
-// may be hidden. checkSeesAll then tests whether the user may describe every possible topic. It
-// requests a made-up name, which needs a wildcard permission, and each name that appears in a deny
-// ACL.
+// If allDescribed is false, some logs could not be listed, so that argument may be incomplete. The
+// user must then be allowed to describe every possible topic. This is tested by requesting:
+//   - a made-up topic name, which only a wildcard ACL allows
+//   - each topic name that appears in a deny ACL
 func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribed bool) error {
 	_, err := c.someTopics(ctx, unlisted)
 	if err != nil || allDescribed {

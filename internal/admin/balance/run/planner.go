@@ -28,8 +28,9 @@ type planner struct {
 	plans   int           // plans counts the plans that had new moves.
 	// notes are the messages for the user from the last plan that covered the whole goal.
 	notes []string
-	// withheld explains which broker settings, such as a shorter retention, have ruled out desired
-	// moves. Like the notes field, it comes from the last plan that covered the whole goal.
+	// withheld tells the user which desired moves were ruled out by broker settings, such as a
+	// shorter retention. It comes from the last complete plan. A follow-up plan that has only
+	// mandatory moves does not change it.
 	withheld string
 
 	moved map[ident.TopicPartition][]int32 // moved holds the assignments made by this run.
@@ -73,9 +74,10 @@ func (p *planner) fail(m *move, since time.Time, reason string) {
 }
 
 // plan makes the next plan of a rebalancing. If the last plan was executed and nothing else has
-// changed, the new plan has only mandatory moves, such as those that empty a broker. It does not
-// even out the load again. Partition sizes change all the time, so that would keep finding new
-// moves, and copy more data than the user was told.
+// changed, the new plan has only mandatory moves, such as those that empty a broker.
+//
+// Evening out the load again would always find new moves, because partition sizes keep changing.
+// The rebalancing would then copy more data than the user was told.
 func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	goal := p.goal
 	whole := true

@@ -11,13 +11,13 @@ import (
 
 // voterAddresses lists the addresses at which another voter may be listening.
 //
-// A voter that has moved needs a leader to store its new address in the log, but electing a leader
-// may need that voter. So if a voter is not at its stored address, this node also tries the address
-// that the voter has announced, and the controller addresses in the configuration. It uses such an
-// alternative only if the process at that address has the voter's node id and directory id.
+// The metadata log stores each voter's address. If the address changes, only a leader can update
+// the log, but electing a leader may need that voter. So this node also tries the address that the
+// voter gives in its own messages, and the controller addresses in the configuration. It uses one
+// of these only if the process there has the voter's node id and directory id.
 //
-// The stored address is always tried first, so a process that runs on a copy of the voter's
-// directory receives no messages while the real voter responds.
+// A process that runs on a copy of the voter's directory has the same ids. The stored address is
+// always tried first, so the copy receives no messages while the real voter responds.
 type voterAddresses struct {
 	voter journal.Voter
 	// stored is the voter's address in the log, or in controller.quorum.voters if the log names no
@@ -192,8 +192,8 @@ func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 }
 
 // addReturnAddress writes this node's address into r, so that the receiver can connect back. If
-// this node has several listeners, it picks the one with the same name as the receiver's first
-// listener. That is the name under which the receiver dials other voters.
+// this node has several listeners, it must pick the one that the receiver would dial. That is the
+// listener with the same name as the receiver's first listener.
 func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 	listener := e.o.Listener
 	if to := set.Find(r.To); to != nil && len(to.Endpoints) > 0 {

@@ -102,9 +102,9 @@ func (e *eventLoop) matching(offset int64, epoch int32) (index uint64, ok bool) 
 	return index, ok && end == offset && has == epoch
 }
 
-// handleAt processes an incoming Raft message that came with log offsets. If the message may be
-// passed to Raft, handleAt first replaces the sender's Raft indexes with the local indexes for
-// these offsets.
+// handleAt processes an incoming Raft message that came with log offsets. Raft indexes can differ
+// between nodes, but offsets cannot. So before Raft gets the message, the sender's indexes are
+// replaced with this node's indexes for the same offsets.
 func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	if ok, err := e.admits(m, at); !ok || err != nil {
 		return err
@@ -129,9 +129,9 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	case pb.MsgHeartbeat:
 		m.Commit = claimed(at.Commit)
 		if b := subject(m, at); b.End > e.log.Snapshot().End && e.log.IDAt(b.End).Excludes(b) {
-			// This voter once acknowledged a batch, but its log now has a different batch at that
-			// offset. Set the heartbeat's commit index beyond the end of the log. When e.handle
-			// sees that index, it treats this voter as having lost records.
+			// The heartbeat refers to a batch that this voter once acknowledged, but the local log
+			// now has a different batch at that offset. So the voter has lost records. Signal that
+			// to e.handle by setting the heartbeat's commit index beyond the end of the log.
 			m.Commit = new(e.log.LastIndex() + 1)
 		}
 	case pb.MsgAppResp:
@@ -189,8 +189,9 @@ func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 			return err
 		}
 		if at.End < e.log.OffsetAfter(e.applied) {
-			// The append starts before the commit index. Index 0 makes Raft reply with its commit
-			// index.
+			// The leader's entries start below this follower's commit index. Drop them, and set the
+			// message's index to 0. Raft then replies with the follower's commit index, from which
+			// the leader can continue.
 			m.Index, m.Entries = new(uint64(0)), nil
 			return nil
 		}

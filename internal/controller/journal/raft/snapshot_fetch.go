@@ -194,12 +194,13 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	if err := e.log.Replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
 		return err
 	}
-	// The Raft library has taken its voters from the leader's MsgSnap. But this node must use the
-	// voters in its own log, as it would after a restart. Copy the library's voters to e.config, so
-	// that adoptVoters sees the difference and corrects it.
+	// The Raft library now uses the voters from the leader's MsgSnap. But this node must use the
+	// voters in its own log, as it would after a restart. e.config mirrors the library's
+	// configuration, so update it. adoptVoters then corrects any difference between e.config and
+	// the log.
 	//
-	// If MsgSnap does not list this node as a voter, the node was listed as a learner, only to make
-	// the library accept the snapshot. Remove that learner from the library's configuration.
+	// If this node is not a voter in MsgSnap, stepOffer has added it as a learner to make the
+	// library accept the snapshot. Remove that learner again.
 	e.config = metalog.VoterSet{}
 	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
 		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})

@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeBack returns to the quorum the voters that gregor recover has left out. Each is added as soon
-// as it runs and has caught up as an observer.
+// takeBack adds back the voters that `gregor recover` has left out of the quorum. Each is added as
+// soon as it runs and has caught up as an observer.
 //
 // The file gregor-former-voters.json lists these voters. A voter is deleted from the file once its
-// addition is committed. So if the operator later removes it from the quorum, it stays out.
+// addition is committed, so that takeBack cannot undo a later removal by the operator.
 func (s *links) takeBack(ctx context.Context) {
 	e := s.e
 	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"

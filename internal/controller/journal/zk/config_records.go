@@ -48,8 +48,8 @@ func (c configChange) supportedKeys() []string {
 	return nil
 }
 
-// without returns a copy of c that neither sets nor deletes the given keys. The result of hasValues
-// stays the same.
+// without returns a copy of c that neither sets nor deletes the given keys. Set and Delete stay
+// non-nil if they were, so the copy still counts as a notification that lists its changes.
 func (c configChange) without(keys []string) configChange {
 	c.Set = maps.Clone(c.Set)
 	configChange{Delete: keys}.applyTo(c.Set)

@@ -29,7 +29,8 @@
 // # Kafka's znodes
 //
 // The log is the only source of truth. Kafka's znodes for topics and settings are a copy, which the
-// active controller writes, and which may lag behind. Tools also write to Kafka's znodes:
+// active controller writes, and which may lag behind. Tools also write to Kafka's znodes. The code
+// that handles their writes uses these terms:
 //
 //   - An order is a request below /admin: to delete a topic, reassign partitions or elect leaders.
 //   - An entity is a user or a broker with a znode below /config. kafka-configs --zookeeper writes
@@ -38,12 +39,13 @@
 //   - The baseline of an entity records which values in its znode the controller already knows.
 //     Only the differences from the baseline count as a change by a tool.
 //   - A client's request overtakes an announcement if it changes the same setting while the
-//     announcement is pending. A stamp records this, so that the announcement cannot undo the
-//     request.
+//     announcement is pending. The controller then writes a note to ZooKeeper, called a stamp, so
+//     that the announcement cannot undo the request.
 //
 // # Access control
 //
-// A cluster is open if everybody may change its znodes, and protected if only its owners may: the
-// identities in the ACL of /gregor. A znode is locked if its ACL excludes the brokers. An entity
-// whose znode was locked is distrusted: its data is ignored until the controller has corrected it.
+// A cluster is open if everybody may change its znodes, and protected if only its owners may. The
+// owners are the identities in the ACL of /gregor. A znode is locked if its ACL excludes the
+// brokers. An entity whose znode was locked is distrusted: its data is ignored until the controller
+// has corrected it.
 package zk

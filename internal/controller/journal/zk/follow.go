@@ -62,10 +62,10 @@ func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{})
 	for clock.Sleep(ctx, retryAfter) {
 		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
-			// The active controller writes the log itself, so it cannot miss a change. It only
-			// records whether ZooKeeper denies it access. A wrong ACL can lock out all brokers and
-			// make them seem dead. The controller must not fence them for that once the ACL is
-			// repaired.
+			// This node is the active controller. It writes the log itself, so it cannot miss a
+			// change. Only record whether ZooKeeper has denied access. A wrong ACL locks out the
+			// brokers too, and makes them seem dead. The record keeps the controller from fencing
+			// them as soon as the ACL is repaired.
 			e.c.noteAccess(err)
 			continue
 		}
@@ -83,9 +83,10 @@ func (e *Engine) catchUp(s *session, n znode) error {
 		if err != nil {
 			return corrupt(err)
 		}
-		// /gregor/head stores the end of the log. It only moves forward, and a read never returns
-		// older data than an earlier read (see Client.live). So if it has moved back, committed
-		// records are lost. Stop, because continuing would mix two histories.
+		// The end of the log in /gregor/head only moves forward, and a read never returns older
+		// data than an earlier read (see Client.live). So if the end has moved back, ZooKeeper has
+		// lost committed records. Stop, because this node has already applied those records, and
+		// new records would reuse their offsets.
 		if h.Last < e.position.entry || h.EndOffset < e.position.end || h.Epoch < e.head.Epoch {
 			return corrupt(fmt.Errorf(
 				"znode %s is older than before: it has offset %d, znode %d, epoch %d, but this node has offset %d, znode %d, epoch %d. This is another ZooKeeper, or it was restored from a backup",
@@ -193,10 +194,10 @@ func (e *Engine) begins(entry int64, data []byte) {
 	}
 }
 
-// hasMoved is called when a znode of the metadata log is missing. It reports whether the start of
-// the log has advanced, because old znodes were deleted after a snapshot. If the start has not
-// advanced, it returns an error that says that the log is corrupt. The int64 argument is the number
-// of the znode at which the log used to start.
+// hasMoved is called when a znode of the metadata log is missing. That is normal if the leader has
+// taken a snapshot and deleted the oldest znodes. So hasMoved returns true if the log now starts at
+// a higher znode number than the given one, which is the previous start. Otherwise it returns an
+// error, because the log is corrupt.
 func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
 	now, _, err := e.readHead(s)
 	if err != nil {

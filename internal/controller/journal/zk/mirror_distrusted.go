@@ -6,11 +6,12 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// reclaimDistrusted regains control of znodes whose ACLs have locked the brokers out at some time.
-// It runs before the data of these znodes is compared with the metadata.
+// reclaimDistrusted resets the ACLs of znodes that have locked the brokers out at some time. It
+// runs before the data of these znodes is compared with the metadata. A znode whose ACL cannot be
+// reset is left out of that comparison.
 //
-// If the cluster uses ZooKeeper ACLs, each znode's ACL is reset, and the znode is skipped if that
-// fails. Otherwise the ACLs stay unchanged, because a reset would open the znodes to everybody.
+// If the cluster does not use ZooKeeper ACLs, nothing is reset, because a reset would open the
+// znodes to everybody.
 func (w *mirrorWrite) reclaimDistrusted(distrusted subtrees) error {
 	if len(distrusted) == 0 {
 		return nil
@@ -56,10 +57,12 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	return w.yieldIfSlow()
 }
 
-// distrustAfterCorrection is the minimum time for which a znode stays untrusted after its data has
-// been rewritten from the metadata. A znode is untrusted if its ACL has locked the brokers out,
-// because its values may be forged. Apache Kafka's kafka-configs may have read the forged values
-// just before the rewrite, and may still write them back.
+// distrustAfterCorrection is the minimum time for which a znode stays untrusted after the
+// controller has corrected it.
+//
+// If a znode's ACL has locked the brokers out, its values may be forged. So the controller
+// overwrites them with the values from the metadata. But Apache Kafka's kafka-configs may have read
+// the forged values just before, and may still write them back.
 const distrustAfterCorrection = 3 * time.Second
 
 // correction records when an untrusted znode was first overwritten with the correct data from the
@@ -69,13 +72,14 @@ type correction struct {
 	at            time.Time
 }
 
-// trustAgain ends the extra checks on znodes whose ACLs once locked the brokers out. Each of these
-// znodes is flagged by a separate marker znode. While the marker exists, the znode's data is
-// repeatedly corrected from the metadata. trustAgain deletes the marker once
-// distrustAfterCorrection has passed since the first correction.
+// trustAgain deletes the markers that flag znodes as untrusted, once they are no longer needed.
 //
-// It first flushes all pending writes, because only their results show which znodes still lock the
-// brokers out.
+// A znode gets a marker if its ACL locks the brokers out, because its data may then be forged.
+// While the marker exists, the controller keeps overwriting the data with the values from the
+// metadata. The marker is deleted distrustAfterCorrection after the first overwrite.
+//
+// trustAgain first flushes all pending writes, because only their results show which znodes still
+// lock the brokers out.
 func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	if err := w.flush(); err != nil {
 		return err

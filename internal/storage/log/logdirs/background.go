@@ -13,9 +13,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and
-// of idle producers. Each directory has its own goroutines for all of that, so that a slow or hung
-// disk holds up no other.
+// background runs the periodic work: flushes, retention, checkpoints, the removal of deleted files,
+// and the expiry of idle producers. Each log directory has its own goroutines, so that a slow or
+// hung disk does not delay the other disks.
 type background struct {
 	d      *Dirs
 	ctx    context.Context
@@ -250,8 +250,8 @@ func (b *background) saveIndexes(dir *logDir) {
 }
 
 // saveFollowedStarts writes leader-epoch-checkpoint for each follower whose log start offset has
-// changed. Call it before checkpointing the start offsets: log.Open trusts a checkpointed start
-// offset only as far as leader-epoch-checkpoint confirms it.
+// changed. Call it before writing log-start-offset-checkpoint, because log.Open accepts a higher
+// start offset only if both files show it.
 func (b *background) saveFollowedStarts(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().SaveFollowedStart()) })
 }
@@ -294,8 +294,9 @@ func (b *background) releaseIdle(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false)) })
 }
 
-// sweeper closes idle files when too many are open: first those that were not used since the last
-// sweep, then those that are not used right now.
+// sweeper closes segment files when too many are open. A first pass closes the files that were not
+// used since the previous pass. If that is not enough, a second pass closes all files that are not
+// in use right now.
 func (b *background) sweeper(dir *logDir) {
 	for {
 		select {
@@ -308,9 +309,9 @@ func (b *background) sweeper(dir *logDir) {
 		for round := 0; round < 2 && files.NearLimit(); round++ {
 			b.sweep(dir)
 		}
-		// Wake the goroutines that wait for a descriptor only if one is free, or if this was the
-		// last running sweep. Otherwise they would request another sweep at once, and spin while a
-		// slower disk holds the open files.
+		// Some goroutines may be waiting to open a file. Wake them only if the limit on open files
+		// allows that now, or if no other log directory is still closing files. Otherwise they
+		// would fail, wake this sweeper again, and spin until the slower disk has closed its files.
 		if b.sweeping.Add(-1) == 0 || !files.Full() {
 			files.Swept()
 		}

@@ -222,8 +222,9 @@ func (p placed) compactionFailure() *cleanFailure {
 	return f
 }
 
-// failed records and logs a failed compaction. The caller must capture the log's CleanConditions
-// before the attempt, so that a change during the attempt leads to a retry.
+// failed records and logs a failed compaction. After a permanent error, the log is compacted again
+// only if its CleanConditions or the cleaner's settings change. The caller must pass the conditions
+// from before the attempt, so that a change during the attempt counts too.
 func (p *cleanerPool) failed(target placed, under log.CleanConditions, config CleanerConfig, err error) {
 	l := target.l
 	if errors.Is(err, log.ErrCleanStopped) || errors.Is(err, context.Canceled) ||
@@ -244,8 +245,9 @@ func (p *cleanerPool) failed(target placed, under log.CleanConditions, config Cl
 	}
 }
 
-// findDamage scrubs a log in which the cleaner has met an invalid batch. Damage is repaired only
-// once its exact range is known, and the periodic scrub may not reach this log for days.
+// findDamage scans a whole log for corruption, after the cleaner has met an invalid batch in it.
+// Damage can be repaired only once its exact range is known, and the periodic background scan may
+// not reach this log for days.
 func (p *cleanerPool) findDamage(l *log.Log) {
 	b := &p.d.background
 	b.run(func() {

@@ -62,9 +62,9 @@ func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 // Begin syncs the disk, and then starts deferring fsyncs. It defers nothing if the disk has had an
 // error or does not report errors reliably. l may be nil.
 //
-// Nobody may append to a log between Begin and End. A producer snapshot may be renamed into place
-// only after the records that it covers are durable. While fsyncs are deferred, only records from
-// before Begin are known to be durable.
+// Nobody may append to a log between Begin and End. Logs write producer snapshots in that time, and
+// recovery takes a snapshot as proof that all earlier records are durable. That holds only for
+// records that were appended before Begin.
 func (l *LateSync) Begin() {
 	if l != nil && l.syncDisk() == nil {
 		l.late.Store(l.disk.Reliable())

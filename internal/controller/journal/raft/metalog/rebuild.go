@@ -73,12 +73,12 @@ func SnapshotName(id journal.SnapshotID) string {
 	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
-// SetAsideBeforeRecovery backs up the snapshot file at path if it predates a run of `gregor
-// recover`. A recovery shows as a jump in the epoch: the epoch argument is at least
-// RecoveryEpochGap above the file's epoch.
+// SetAsideBeforeRecovery backs up the snapshot file at path if `gregor recover` has run since the
+// file was written. That command raises the metadata epoch by at least RecoveryEpochGap. So it is
+// detected by comparing the file's epoch with the given current epoch.
 //
-// The file is moved into a new subdirectory, whose path is returned. If the file is more recent or
-// unreadable, it stays in place and the result is "".
+// The file is moved into a new subdirectory, whose path is returned. If there was no recovery, or
+// the file is unreadable, it stays in place and the result is "".
 func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, error) {
 	s, err := ReadSnapshotFile(fsys, path)
 	if err != nil || int64(s.Epoch)+RecoveryEpochGap > int64(epoch) {
