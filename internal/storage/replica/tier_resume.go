@@ -194,8 +194,8 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []produce
 // as high as its own. The cluster metadata must then be older than the data in the remote store.
 // ReportRemoteEpoch tells the controller, which raises the leader epoch and the next producer id.
 func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
-	// Block leadership changes until the report about this log is handed to the controller.
-	// Otherwise a leadership change could send a newer report first, and this outdated report
+	// Block leadership changes until the report about this log is queued for the controller.
+	// Otherwise a leadership change could queue a newer report first, and this outdated report
 	// would replace it.
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
