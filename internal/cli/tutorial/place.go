@@ -40,10 +40,12 @@ func (p place) makeDir() (dir string, created bool, err error) {
 	if strings.Contains(dir, ",") {
 		return "", false, tool.Usagef("--dir %s: log.dirs cannot hold a path with a comma; give another directory", dir)
 	}
+	// Ask Stat, because on Windows ReadDir reports ErrNotExist for a regular file too.
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return dir, true, os.MkdirAll(dir, 0o755)
+	}
 	entries, err := os.ReadDir(dir)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return dir, true, os.MkdirAll(dir, 0o755)
 	case err != nil:
 		return "", false, fmt.Errorf("--dir: %w; give a new or empty directory", err)
 	case len(entries) > 0:
