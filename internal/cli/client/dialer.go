@@ -38,7 +38,7 @@ func (e *UnreachableError) Error() string {
 	}
 	return fmt.Sprintf(
 		"No %s could be reached at %s within %s: %v. Is one running there? Correct %s, or wait longer with default.api.timeout.ms in the --command-config file.",
-		kind, strings.Join(e.Seeds, ","), e.After, tool.Cause(e.Last), option)
+		kind, strings.Join(e.Seeds, ","), e.After, dialFailure(e.Last), option)
 }
 
 // Complete marks the message as self-explanatory, so that tool.Explain adds no advice.
@@ -185,5 +185,11 @@ func (d *dialer) warn(address string, err error) {
 		return
 	}
 	d.warned = time.Now()
-	fmt.Fprintf(d.warnings, "WARN Connection to %s could not be established: %v. Trying again.\n", address, tool.Cause(err))
+	fmt.Fprintf(d.warnings, "WARN Connection to %s could not be established: %v. Trying again.\n", address, dialFailure(err))
+}
+
+// dialFailure returns the cause of a failed dial, for use inside a sentence. Windows ends its error
+// texts with a period.
+func dialFailure(err error) string {
+	return strings.TrimSuffix(fmt.Sprint(tool.Cause(err)), ".")
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/cli/tooltest"
 )
 
@@ -21,7 +22,11 @@ func TestDialerGivesUpAndSaysWhatToChange(t *testing.T) {
 	if !errors.As(err, &unreachable) {
 		t.Fatal(err)
 	}
-	for _, part := range []string{address, "connection refused", "--bootstrap-server", "default.api.timeout.ms"} {
+	if !neterr.IsRefused(unreachable.Last) {
+		t.Fatalf("got %v, want a refused connection", unreachable.Last)
+	}
+	refused := strings.TrimSuffix(neterr.Root(unreachable.Last).Error(), ".")
+	for _, part := range []string{address, refused + ". Is one running", "--bootstrap-server", "default.api.timeout.ms"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%q is not in: %v", part, err)
 		}
