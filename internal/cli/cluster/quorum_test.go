@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -111,7 +112,8 @@ func TestNewVoterIsReadFromItsProperties(t *testing.T) {
 		t.Fatal(err)
 	}
 	id, role, dir, name :=
-		"node.id=4\n", "process.roles=controller\n", "log.dirs="+formatted+",/other\n", "controller.listener.names=controller\n"
+		"node.id=4\n", "process.roles=controller\n",
+		properties.Line("log.dirs", formatted+",/other"), "controller.listener.names=controller\n"
 	for text, want := range map[string]string{
 		role:           "node.id not found in configuration file. Is this a valid controller configuration file?",
 		"node.id=-4\n": "node.id was negative in configuration file. Is this a valid controller configuration file?",

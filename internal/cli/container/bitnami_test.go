@@ -2,6 +2,7 @@ package container
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -129,7 +130,7 @@ func TestBitnamiVariablesBecomeProperties(t *testing.T) {
 	} {
 		s, root := read(t, c.env, c.files)
 		for key, want := range c.want {
-			if got := s.Properties[key]; got != strings.Replace(want, "ROOT", root, 1) {
+			if got := filepath.ToSlash(s.Properties[key]); got != filepath.ToSlash(strings.Replace(want, "ROOT", root, 1)) {
 				t.Errorf("%s: %s is %q, want %q", name, key, got, want)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -75,12 +76,10 @@ func TestDumpLogPrintsKafkasLines(t *testing.T) {
 }
 
 func withoutPaths(s string) string {
+	path := regexp.MustCompile(` (/|[A-Za-z]:\\).*`)
 	var lines []string
 	for line := range strings.Lines(s) {
-		if head, _, ok := strings.Cut(line, " /"); ok {
-			line = head
-		}
-		lines = append(lines, strings.TrimSpace(line))
+		lines = append(lines, strings.TrimSpace(path.ReplaceAllString(line, "")))
 	}
 	return strings.Join(lines, "\n")
 }

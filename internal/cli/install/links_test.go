@@ -3,6 +3,7 @@ package install
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -10,14 +11,20 @@ import (
 )
 
 func TestLinksAreCreatedAndRemoved(t *testing.T) {
-	dir := tooltest.WriteFiles(t, map[string]string{"foreign.sh": "kept", "confluents": "kept"})
+	foreign := linkName("foreign.sh")
+	// A script gets a link with .sh and one without, but only one batch file on Windows.
+	first, more, removed := "Created 2 links in", "Created 4 links in", "Removed 5 links in"
+	if runtime.GOOS == "windows" {
+		first, more, removed = "Created 1 link in", "Created 2 links in", "Removed 3 links in"
+	}
+	dir := tooltest.WriteFiles(t, map[string]string{foreign: "kept", "confluents": "kept"})
 	for _, step := range []struct{ names, option, want string }{
-		{"a.sh foreign.sh", "", "foreign.sh exists and is not a link to this program"},
-		{"a.sh", "", "Created 2 links in"},
+		{"a.sh foreign.sh", "", foreign + " exists and is not a link to this program"},
+		{"a.sh", "", first},
 		{"a.sh confluents", "", "confluents is another program, and stays"},
 		{"confluents.sh", "", "Created 1 link in"},
-		{"a.sh b.sh c.sh", "", "Created 4 links in"},
-		{"a.sh b.sh foreign.sh missing.sh confluents.sh", "--remove", "Removed 5 links in"},
+		{"a.sh b.sh c.sh", "", more},
+		{"a.sh b.sh foreign.sh missing.sh confluents.sh", "--remove", removed},
 	} {
 		command := LinksCommand(func() []string { return strings.Fields(step.names) })
 		if _, out, errs := tooltest.Run(t, command, "",
@@ -25,7 +32,7 @@ func TestLinksAreCreatedAndRemoved(t *testing.T) {
 			t.Errorf("%+v: %s%s", step, out, errs)
 		}
 	}
-	if text, err := os.ReadFile(filepath.Join(dir, "foreign.sh")); string(text) != "kept" {
+	if text, err := os.ReadFile(filepath.Join(dir, foreign)); string(text) != "kept" {
 		t.Errorf("the foreign file: %q, %v", text, err)
 	}
 }

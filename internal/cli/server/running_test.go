@@ -1,6 +1,7 @@
 package server
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,16 +85,17 @@ func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 		"elsewhere/meta.properties":  "",
 		"other/data/meta.properties": "",
 	})
+	mine, other := filepath.Join(dir, "mine", "gregor"), filepath.Join(dir, "other", "gregor")
 	start := func(pid int, program, where string, args ...string) process.Running {
 		return process.Running{Pid: pid, Program: program, Dir: filepath.Join(dir, where), Args: append([]string{"gregor"}, args...)}
 	}
 	brokers := brokersAmong([]process.Running{
-		start(1, "/mine/gregor", "", "server-start", "one.properties"),
-		start(2, "/other/gregor", "", "server-start", "two.properties"),
-		start(3, "/mine/gregor", "", "up", "--data", "data/up"),
-		start(4, "/other/gregor", "other", "up"),
+		start(1, mine, "", "server-start", "one.properties"),
+		start(2, other, "", "server-start", "two.properties"),
+		start(3, mine, "", "up", "--data", "data/up"),
+		start(4, other, "other", "up"),
 		// For this process, the operating system does not report the executable's path.
-		{Pid: 5, Dir: dir, Args: []string{"/other/gregor", "server-start", "one.properties"}},
+		{Pid: 5, Dir: dir, Args: []string{other, "server-start", "one.properties"}},
 	})
 	for _, c := range []struct {
 		name  string
@@ -108,7 +110,7 @@ func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 		{"--data of up by default", scope{data: filepath.Join(dir, "other", "data")}, []int{4}},
 		{"both", scope{data: filepath.Join(dir, "data"), config: filepath.Join(dir, "two.properties")}, nil},
 	} {
-		c.scope.program = "/mine/gregor"
+		c.scope.program = mine
 		got := pids(slices.DeleteFunc(slices.Clone(brokers), func(s runningServer) bool { return !c.scope.has(s) }))
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
@@ -118,12 +120,13 @@ func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 
 func TestStopOptionsAreValidated(t *testing.T) {
 	dir := t.TempDir()
+	_, missing := os.Stat(dir + "/none")
 	for args, want := range map[string]string{
 		"--node-id 3 --data " + dir: "",
 		"--node-id=3 --all":         "",
 		"--node-id=":                "option node-id requires an argument",
 		"--nothing=3":               "nothing is not a recognized option",
-		"--config " + dir + "/none": "--config: stat " + dir + "/none",
+		"--config " + dir + "/none": "--config: " + missing.Error(),
 	} {
 		var id string
 		s := stopCommand{options: map[string]*string{"--node-id": &id}}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -51,7 +52,7 @@ func TestServerStartRefusesInvalidInput(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "s.properties")
 	data := filepath.Join(dir, "data")
-	if err := os.WriteFile(file, []byte("log.dirs="+data+"\nnum.partitions=0\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(properties.Line("log.dirs", data)+"num.partitions=0\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

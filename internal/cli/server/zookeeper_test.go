@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
 )
@@ -28,7 +29,7 @@ func TestZooKeeperStartsOrReportsWhyNot(t *testing.T) {
 		}
 		return path
 	}
-	data := "dataDir=" + filepath.Join(dir, "data") + "\n"
+	data := properties.Line("dataDir", filepath.Join(dir, "data"))
 	for _, c := range []struct {
 		args []string
 		code int

@@ -52,7 +52,7 @@ func TestCheckReportsDamagedFiles(t *testing.T) {
 	}
 	fill(false)
 	properties := filepath.Join(t.TempDir(), "server.properties")
-	if err := os.WriteFile(properties, []byte("node.id=1\nlog.dirs="+dir+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(properties, []byte("node.id=1\nlog.dirs="+filepath.ToSlash(dir)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{dir}, {"--config", properties}} {

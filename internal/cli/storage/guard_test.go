@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/base/vfs"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -31,7 +32,7 @@ func twoDisks(t *testing.T, files ...string) (file, a, b string) {
 		}
 	}
 	write(file, "node.id=1\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://localhost:1,CONTROLLER://localhost:2\n"+
-		"controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:2\nlog.dirs="+a+","+b+"\n")
+		"controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:2\n"+properties.Line("log.dirs", a+","+b))
 	for _, name := range files {
 		text := "data"
 		if filepath.Base(name) == "meta.properties" {

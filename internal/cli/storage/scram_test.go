@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/properties"
 )
 
 // The test parses valid and invalid --add-scram arguments. The error messages match Apache Kafka's,
@@ -69,7 +70,7 @@ func TestFormatReadsArgumentsFromFile(t *testing.T) {
 	dir := t.TempDir()
 	data, config, args := filepath.Join(dir, "data"), filepath.Join(dir, "s.properties"), filepath.Join(dir, "args")
 	for file, text := range map[string]string{
-		config: "node.id=1\nlog.dirs=" + data + "\n",
+		config: "node.id=1\n" + properties.Line("log.dirs", data),
 		args:   "--cluster-id\nabcabcabcabcabcabcabcA\n--add-scram\nSCRAM-SHA-512=[name=admin,password=s3cret]\n",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

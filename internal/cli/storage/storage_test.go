@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/tool"
 )
 
@@ -22,7 +23,8 @@ func storage(t *testing.T, args ...string) (code int, out, err string) {
 // 3.9.
 func TestNodeOnZooKeeperIsNotFormatted(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "s.properties")
-	if err := os.WriteFile(file, []byte("broker.id=1\nzookeeper.connect=localhost:2181\nlog.dirs="+t.TempDir()+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(file,
+		[]byte("broker.id=1\nzookeeper.connect=localhost:2181\n"+properties.Line("log.dirs", t.TempDir())), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, text := storage(t, "format", "-c", file, "-t", "AAAAAAAAAAAAAAAAAAAAAg"); code != 1 ||
@@ -35,7 +37,7 @@ func TestDirectoriesAreFormattedAndDescribed(t *testing.T) {
 	dir := t.TempDir()
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	file := filepath.Join(dir, "s.properties")
-	if err := os.WriteFile(file, []byte("node.id=1\nlog.dirs="+a+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("node.id=1\n"+properties.Line("log.dirs", a)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	code, id, _ := storage(t, "random-uuid")
@@ -50,7 +52,7 @@ func TestDirectoriesAreFormattedAndDescribed(t *testing.T) {
 			t.Errorf("storage %s: exit code %d\n%s\n%s", args, code, out, err)
 		}
 	}
-	step("info -c "+file, 1, "Found problem:\n  "+a+" does not exist\n\n", "")
+	step("info -c "+file, 1, "Found problem:\n  "+regexp.QuoteMeta(a)+" does not exist\n\n", "")
 	for flags, want := range map[string]string{
 		"-f z": "Can't parse feature=level string z", "-f z=1": "unknown feature z", "-f transaction.version=3": "use a level from 0 to 2",
 		"-r 2.8": "Unknown metadata.version '2.8'", "-r 4.5-IV0": "metadata.version=34 is not supported",
@@ -61,21 +63,21 @@ func TestDirectoriesAreFormattedAndDescribed(t *testing.T) {
 	} {
 		step("format -c "+file+" -t "+id+" "+flags, 1, "", want)
 	}
-	step("format -c "+file+" -t "+id, 0, "Formatting metadata directory "+a+" with metadata.version 4.4-IV2.\n", "")
+	step("format -c "+file+" -t "+id, 0, "Formatting metadata directory "+regexp.QuoteMeta(a)+" with metadata.version 4.4-IV2.\n", "")
 	step("format -c "+file+" -t "+id, 1, "",
 		"Log directory "+a+" is already formatted. Use --ignore-formatted to ignore this directory and format the others.")
 	step("format --config="+file+" --cluster-id="+id+" --ignore-formatted --standalone",
 		0, "All of the log directories are already formatted.\n", "")
 	step("format -c "+file+" -t other -g", 1, "", "Expected other, but read "+id)
-	step("info --config "+file, 0, "Found log directory:\n  "+a+"\n\nFound metadata: {cluster.id="+
+	step("info --config "+file, 0, "Found log directory:\n  "+regexp.QuoteMeta(a)+"\n\nFound metadata: {cluster.id="+
 		id+", directory.id=[A-Za-z0-9_-]{22}, node.id=1, version=1}\n\n", "")
-	if err := os.WriteFile(file, []byte("node.id=1\nlog.dirs="+a+","+b+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("node.id=1\n"+properties.Line("log.dirs", a+","+b)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	step("format -c "+file+" -t "+id+" -g", 0, "Formatting data directory "+b+" with metadata.version 4.4-IV2.\n", "")
-	step("info -c "+file, 0, "Found log directories:\n  "+a+"\n  "+b+"\n\nFound metadata: .*\n\n", "")
+	step("format -c "+file+" -t "+id+" -g", 0, "Formatting data directory "+regexp.QuoteMeta(b)+" with metadata.version 4.4-IV2.\n", "")
+	step("info -c "+file, 0, "Found log directories:\n  "+regexp.QuoteMeta(a)+"\n  "+regexp.QuoteMeta(b)+"\n\nFound metadata: .*\n\n", "")
 	step("info -c "+file+" --output json", 0, `\{.*"directories".*\}\s*`, "")
-	if err := os.WriteFile(file, []byte("node.id=2\nlog.dirs="+a+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("node.id=2\n"+properties.Line("log.dirs", a)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	step("format -c "+file+" -t "+id+" -g", 1, "", "Expected 2, but read 1")
@@ -109,8 +111,8 @@ func TestFormatValidatesAndStoresInitialVoters(t *testing.T) {
 	config := func(id, more string) string {
 		t.Helper()
 		data := filepath.Join(dir, "data-"+id)
-		text := "node.id=" + id + "\nlog.dirs=" + data +
-			"\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:9093\n" + more
+		text := "node.id=" + id + "\n" + properties.Line("log.dirs", data) +
+			"controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:9093\n" + more
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package tool_test
 import (
 	"net"
 	"os"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,7 +48,8 @@ func TestOnlyASocketIsBrokenOff(t *testing.T) {
 		err  error
 		want bool
 	}{
-		{&net.OpError{Op: "write", Err: os.NewSyscallError("write", syscall.EPIPE)}, true},
+		{&net.OpError{Op: "write", Err: os.NewSyscallError("write", syscall.EPIPE)}, runtime.GOOS != "windows"}, // Winsock has no EPIPE
+		{&net.OpError{Op: "write", Err: os.NewSyscallError("write", syscall.ECONNRESET)}, true},
 		{&net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}, false},
 		{&os.PathError{Op: "write", Path: "/dev/stdout", Err: syscall.EPIPE}, false},
 	} {

@@ -16,7 +16,7 @@ import (
 // The tutorial's configuration files must use the chosen ports and directory. The cleanup must keep
 // any files that the user has added to the directory.
 func TestChosenDirectoryAndPortsAreUsed(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), `my \tutorial`)
+	dir := filepath.Join(t.TempDir(), `my own\tutorial`)
 	var s *stage
 	var ports []int
 	for ctx := kit.Context(t); s == nil; { // another test may take a port in between

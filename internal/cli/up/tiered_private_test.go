@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
 )
 
 func TestCopiedDataMayOwnTheStoreBesideItUnlessThatIsALink(t *testing.T) {
@@ -15,6 +16,7 @@ func TestCopiedDataMayOwnTheStoreBesideItUnlessThatIsALink(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir+"-tiered", owner.AnyDirectoriesName)); err != nil {
 		t.Error(err)
 	}
+	kit.SkipOnWindows(t, "symbolic links need privileges")
 	link := filepath.Join(t.TempDir(), "link")
 	if err := errors.Join(os.Symlink(dir+"-tiered", link), createPrivateStore(link)); err != nil {
 		t.Fatal(err)
