@@ -240,6 +240,7 @@ func (k *keys) text() (string, error) {
 		return ask(k.client, req)
 	}
 	info, err := os.Stat(filePath(k.address))
+	_ = os.SameFile(info, info) // Record the file's identity now. On Windows, Stat leaves that to the first comparison.
 	k.mu.Lock()
 	k.file = info
 	k.mu.Unlock()

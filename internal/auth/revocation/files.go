@@ -181,6 +181,7 @@ func readFile(path string, before *file, inDirectory bool) *file {
 		before = &file{}
 	}
 	info, err := os.Stat(path)
+	_ = os.SameFile(info, info) // Record the file's identity now. On Windows, Stat leaves that to the first comparison.
 	if err != nil {
 		return &file{lists: before.lists, err: err}
 	}
