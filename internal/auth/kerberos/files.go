@@ -63,6 +63,9 @@ func filePath(name string) string {
 		if rest, ok := strings.CutPrefix(path, "//localhost/"); ok {
 			path = "/" + rest
 		}
+		if rest := strings.TrimLeft(path, "/"); filepath.VolumeName(rest) != "" {
+			path = rest // Drop the slashes before the Windows drive in file:///C:/kafka.keytab.
+		}
 		if decoded, err := url.PathUnescape(path); err == nil && !exists(path) {
 			return decoded
 		}
