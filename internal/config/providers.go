@@ -92,7 +92,7 @@ func (all providers) replace(text string) (replacement, error) {
 		if get == nil {
 			continue
 		}
-		value, ok, err := get(m[2], m[3])
+		value, ok, err := get(rejoinDrive(m[2], m[3]))
 		if err != nil {
 			return r, fmt.Errorf("%s cannot be replaced: %w", reference, err)
 		}
@@ -110,6 +110,16 @@ func (all providers) replace(text string) (replacement, error) {
 	}
 	r.text = out.String() + text[end:]
 	return r, nil
+}
+
+// rejoinDrive corrects the path and key of a Windows reference such as ${file:C:/secrets:admin},
+// which [variable] splits at the colon of the drive. On other systems it changes nothing.
+func rejoinDrive(path, key string) (string, string) {
+	drive := path + ":"
+	if rest, realKey, ok := strings.Cut(key, ":"); ok && filepath.VolumeName(drive) == drive && filepath.IsAbs(drive+rest) {
+		return drive + rest, realKey
+	}
+	return path, key
 }
 
 // IsProviderKey reports whether name is config.providers or one of the config.providers.* settings.
