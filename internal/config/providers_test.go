@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // write creates a file and returns its path.
@@ -108,6 +110,7 @@ func TestClientsCanUseProviders(t *testing.T) {
 
 // A path with ".." after a symbolic link must not escape from allowed.paths.
 func TestAllowedPathIsThePathThatIsRead(t *testing.T) {
+	kit.SkipOnWindows(t, "symbolic links need privileges, and Windows removes .. before it follows them")
 	allowed, outside := filepath.Dir(write(t, "secrets", "key=inside")), filepath.Dir(write(t, "secrets", "key=outside"))
 	if err := errors.Join(os.Mkdir(filepath.Join(outside, "below"), 0o700),
 		os.Symlink(filepath.Join(outside, "below"), filepath.Join(allowed, "link"))); err != nil {

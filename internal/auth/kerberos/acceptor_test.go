@@ -23,6 +23,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
+	"gregor/test/kit"
 )
 
 const (
@@ -58,7 +59,7 @@ func setUp(
 		"principal": "kafka/host", "serviceName": "kafka",
 	}
 	maps.Copy(all, options)
-	all["keyTab"] = strings.ReplaceAll(all["keyTab"], "DIR", dir)
+	all["keyTab"] = strings.NewReplacer("file://DIR", kit.FileURL(dir), "DIR", dir).Replace(all["keyTab"])
 	conf := write(t, filepath.Join(dir, "krb5.conf"),
 		"[libdefaults]\ndns_lookup_kdc = false\ndefault_realm = "+realm+"\n"+strings.ReplaceAll(lines, "DIR", dir))
 	return settingsOf(append(properties, ConfigKey, conf)...), []sasl.LoginModule{

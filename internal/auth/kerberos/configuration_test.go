@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/config"
+
+	"gregor/test/kit"
 )
 
 func write(t testing.TB, path, text string) string {
@@ -110,6 +112,7 @@ func TestIncludedFilesAreRead(t *testing.T) {
 		file("d/"+name, "[realms]\nA = {\nkdc = "+name+"\n}\n")
 	}
 	realm := file("with blank", "[libdefaults]\ndefault_realm = A")
+	wrong := file("wrong", "[realms]\n\n}")
 	file("wide/0", "[libdefaults]")
 	for i := 1; i <= 3; i++ {
 		file(fmt.Sprint("wide/", i), strings.Repeat(fmt.Sprintf("include %s/wide/%d\n", dir, i-1), 20))
@@ -118,9 +121,9 @@ func TestIncludedFilesAreRead(t *testing.T) {
 		"include " + realm + "\n  includedir\t" + dir + "/d":                                "A [a-1_A:88 b.conf:88]",
 		"[realms]\nA = {\ninclude " + realm + "\ninclude " + realm + "\nkdc = after\n}":     "A [after:88]",
 		"include " + file("loop", "include "+dir+"/krb5.conf"):                              "krb5.conf includes itself",
-		"include " + dir + "/missing":                                                       "missing: no such file",
-		"includedir " + dir + "/missing":                                                    "missing: no such file",
-		"\ninclude " + file("wrong", "[realms]\n\n}"):                                       "krb5.conf: line 2: " + dir + "/wrong: line 3",
+		"include " + dir + "/missing":                                                       "missing: " + kit.NotFound,
+		"includedir " + dir + "/missing":                                                    "missing: " + kit.NotFound,
+		"\ninclude " + wrong:                                                                "krb5.conf: line 2: " + wrong + ": line 3",
 		"include " + dir + "/wide/3":                                                        "more than 1000 files",
 		"include " + file("large", "[libdefaults]"+strings.Repeat("\n", maxProfileBytes+1)): "is larger than",
 	} {
@@ -132,7 +135,7 @@ func TestIncludedFilesAreRead(t *testing.T) {
 	if got := summary(settingsOf()); !strings.HasPrefix(got, "A [a-1_A:88 b.conf:88]") {
 		t.Errorf("a list in KRB5_CONFIG: got %s, want all of it that exists", got)
 	}
-	if got := summary(settingsOf(ConfigKey, dir+"/missing")); !strings.Contains(got, "no such file") {
+	if got := summary(settingsOf(ConfigKey, dir+"/missing")); !strings.Contains(got, kit.NotFound) {
 		t.Errorf("a named file that is missing: got %s, want a refusal", got)
 	}
 }

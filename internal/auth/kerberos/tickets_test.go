@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
+
+	"gregor/test/kit"
 )
 
 const otherRealm = "OTHER.COM"
@@ -60,6 +63,10 @@ func (k referringKDC) issue(req messages.KDCReqBody, service types.PrincipalName
 // startKDC starts a fake KDC, and returns the krb5.conf lines that point to it.
 func startKDC(t *testing.T, keys *keytab.Keytab) string {
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+	const notSupported = syscall.Errno(10045) // WSAEOPNOTSUPP
+	if errors.Is(err, notSupported) {
+		kit.SkipOnWindows(t, "Wine lacks an option that Go sets on every UDP socket")
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func keysFile(t *testing.T) string {
 	if err := os.WriteFile(path, []byte(`{"keys":[{"kty":"oct","k":"`+strings.Repeat("A", 43)+`"}]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return "file://" + path
+	return kit.FileURL(path)
 }
 
 func withTokens(url string, allowed ...string) map[string]string {
@@ -161,7 +161,8 @@ func TestKerberosLoginCannotBePlayedAgainAtAnotherListener(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	login := `com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true principal="kafka/host" keyTab="` + dir + `/keytab";`
+	login := `com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true principal="kafka/host" keyTab="` +
+		filepath.ToSlash(dir) + `/keytab";`
 	v := parse(t, map[string]string{
 		"java.security.krb5.conf": dir + "/krb5.conf", "listener.name.clients.gssapi.sasl.jaas.config": login,
 		"listener.name.other.gssapi.sasl.jaas.config": login,

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
+	"gregor/test/kit"
 )
 
 func write(t *testing.T, name, text string) string {
@@ -108,7 +109,7 @@ func TestFilesAreFoundAsInJava(t *testing.T) {
 		options []string
 		want    string
 	}{
-		{[]string{named + "file://" + strings.ReplaceAll(general, " ", "%20")}, "general"},
+		{[]string{named + kit.FileURL(general)}, "general"},
 		{[]string{named + "${dir}/own.conf", "dir=" + filepath.Dir(own)}, "own"},
 		{[]string{named + general, "login.config.url.1=file:" + own}, "own"},
 		{[]string{named + "=" + general, "login.config.url.1=file:" + own}, "general"},

@@ -256,12 +256,13 @@ func TestKeyFileIsValidatedAndReloaded(t *testing.T) {
 	}
 	write(t, filepath.Join(dir, "my keys"), first.keys())
 	write(t, filepath.Join(dir, "as%20written"), first.keys())
+	onLocalhost := strings.Replace(kit.FileURL(dir), "//", "//localhost", 1)
 	for url, want := range map[string]string{
-		"file://" + dir + "/my%20keys":                      "",
+		kit.FileURL(dir) + "/my%20keys":                     "",
 		"FILE:" + dir + "/my keys":                          "",
-		"file://localhost" + dir + "/as%20written":          "",
-		"file://" + dir + "/missing":                        "no such file",
-		"file://" + dir:                                     "not a regular file",
+		onLocalhost + "/as%20written":                       "",
+		kit.FileURL(dir) + "/missing":                       kit.NotFound,
+		kit.FileURL(dir):                                    "not a regular file",
 		write(t, filepath.Join(dir, "other"), "opensesame"): "not a set of keys",
 		write(t, filepath.Join(dir, "empty"), setOf()):      "no key that can verify",
 	} {

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/auth/tls"
 
 	"github.com/golang-jwt/jwt/v5"
+	"gregor/test/kit"
 )
 
 // provider is an identity provider with one key.
@@ -86,7 +87,7 @@ func write(t testing.TB, path, text string) string {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return "file://" + path
+	return kit.FileURL(path)
 }
 
 func TestOnlyValidSignedTokensAreAccepted(t *testing.T) {

@@ -40,11 +40,11 @@ func TestAProviderThatHangsLeavesTimeToLogInWithTheLastToken(t *testing.T) {
 
 func TestTokenIsReadFromAFile(t *testing.T) {
 	p, path := newProvider(t, "one"), filepath.Join(t.TempDir(), "token")
-	s, err := NewSource(settingsOf(map[string]string{tokenURL: "file://" + path}), nil)
+	s, err := NewSource(settingsOf(map[string]string{tokenURL: kit.FileURL(path)}), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.CheckFile(); err == nil || !strings.Contains(err.Error(), "no such file") {
+	if err := s.CheckFile(); err == nil || !strings.Contains(err.Error(), kit.NotFound) {
 		t.Errorf("a missing file: got %v, want an error that says so", err)
 	}
 	write(t, path, "opensesame")

@@ -50,7 +50,7 @@ func TestFilesThatCannotBeUsedAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		filepath.Join(t.TempDir(), "none"):          "no such file",
+		filepath.Join(t.TempDir(), "none"):          kit.NotFound,
 		t.TempDir():                                 "has no revocation list",
 		tempFile(t):                                 "has no revocation list",
 		tempFile(t, ca.cert.Raw):                    "has no revocation list",
@@ -126,7 +126,7 @@ func TestABadFileNeverTakesARevocationBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		holds()
-		r.expectLogged("no such file", 1)
+		r.expectLogged(kit.NotFound, 1)
 		save(t, path, before)
 		holds()
 		r.expectLogged("replaced by an older one", 1)

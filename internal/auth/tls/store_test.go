@@ -52,7 +52,7 @@ func TestNoFallbackToTheSystem(t *testing.T) {
 		{props("ssl.truststore.certificates", " \n"), "it holds no certificate", false},
 		{props("ssl.truststore.location", corpusFile("keytool-trust-empty.jks")), "it holds no certificate", false},
 		{props("ssl.truststore.location", corpusFile("keytool-trust.p12")), "set ssl.truststore.password", false},
-		{props("ssl.truststore.location", corpusFile("missing")), "no such file", false},
+		{props("ssl.truststore.location", corpusFile("missing")), kit.NotFound, false},
 		{props("ssl.truststore.location", corpusFile("keytool-trust.jks"), "ssl.truststore.certificates", read(t, "ca.pem")),
 			"remove one of the two", false},
 	} {

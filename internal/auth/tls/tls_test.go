@@ -123,7 +123,7 @@ func TestWrongSettingsAreRefusedByName(t *testing.T) {
 		want     string
 	}{
 		{props(), "ssl.keystore.location is not set"},
-		{props("ssl.keystore.location", "/nowhere"), "no such file"},
+		{props("ssl.keystore.location", "/nowhere"), kit.NotFound},
 		{props("ssl.keystore.location", empty), "the file is empty"},
 		{props("ssl.keystore.location", "tls_test.go"), "neither a JKS, a PKCS12 nor a PEM file"},
 		{props("ssl.keystore.location", file("server.p12"), "ssl.keystore.password", "wrong"), "wrong password"},

@@ -229,7 +229,7 @@ func TestJavaTrustStoreIsTheFallback(t *testing.T) {
 			"that javax.net.ssl.trustStore does not have"},
 	})
 	for want, settings := range map[string][]string{
-		"no such file":            {"javax.net.ssl.trustStore", path + ".missing"},
+		kit.NotFound:              {"javax.net.ssl.trustStore", path + ".missing"},
 		"PKCS11 is not supported": {"javax.net.ssl.trustStore", "NONE", "javax.net.ssl.trustStoreType", "PKCS11"},
 		"trustStorePassword":      {"javax.net.ssl.trustStore", file("trust.p12"), "javax.net.ssl.trustStorePassword", "wrong"},
 	} {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 type pairs = map[string]string
@@ -15,12 +17,13 @@ type pairs = map[string]string
 func read(t *testing.T, p Program, env, files pairs) Options {
 	t.Helper()
 	dir := t.TempDir()
+	withDir := strings.NewReplacer("file://DIR", kit.FileURL(dir), "DIR", filepath.ToSlash(dir)).Replace
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "DIR", dir)), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(withDir(text)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return Read(p, func(name string) string { return strings.ReplaceAll(env[name], "DIR", dir) })
+	return Read(p, func(name string) string { return withDir(env[name]) })
 }
 
 func texts(options Options) []string {
