@@ -180,7 +180,8 @@ func (c *Config) check(r *reader) error {
 		c.DataLogDir = c.DataDir
 	}
 	for _, dir := range []string{c.DataDir, c.DataLogDir} {
-		if !filepath.IsAbs(dir) && !strings.HasPrefix(dir, "."+string(filepath.Separator)) {
+		// On Windows, /tmp is not absolute, but it starts at the root of the current drive.
+		if slashed := filepath.ToSlash(dir); !filepath.IsAbs(dir) && !strings.HasPrefix(slashed, "/") && !strings.HasPrefix(slashed, "./") {
 			r.warn("%s is relative to the working directory of the server; write ./%[1]s if that is intended", dir)
 		}
 	}
