@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"time"
 
 	"gregor/internal/auth/tls"
@@ -52,7 +53,13 @@ func (c *secureConn) begin() (subject string, err error) {
 		}
 		return "", errNoTLS
 	}
-	secured := c.port.tls.Accept(&replay{c.Conn, first})
+	socket := c.Conn
+	if runtime.GOOS == "windows" {
+		// A handshake that refuses a certificate closes its socket before linger can drain it. On
+		// Windows, the resulting reset discards the alert that the client has not read yet.
+		socket = keptOpen{socket}
+	}
+	secured := c.port.tls.Accept(&replay{socket, first})
 	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
 	if err := secured.HandshakeContext(context.Background()); err != nil {
 		return "", err
@@ -80,6 +87,11 @@ func (c *secureConn) CloseWrite() error {
 	}
 	return errors.ErrUnsupported
 }
+
+// keptOpen is a connection that ignores Close, because its owner closes the socket.
+type keptOpen struct{ net.Conn }
+
+func (keptOpen) Close() error { return nil }
 
 // replay is a connection that first returns the bytes that were already read from it.
 type replay struct {
