@@ -150,7 +150,8 @@ func TestRequestQuotaExemptsOtherNodes(t *testing.T) {
 	tb.createTopic("t", 1)
 	c := tb.dial()
 	kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 15_000))))
-	tb.quota("request_percentage", 1e-6)
+	// With the coarse clock of Windows, a request may count as just one nanosecond.
+	tb.quota("request_percentage", 1e-9)
 	tb.quota("consumer_byte_rate", 1)
 	follower := fetchRequest(12, "t", 0)
 	follower.ReplicaID = 2

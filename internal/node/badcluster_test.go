@@ -171,7 +171,8 @@ func TestBrokerChecksItsAdvertisedAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kit.AwaitText(t, out.String, "WARN", "advertised.listeners", gone, "connection refused")
+	kit.AwaitText(t, out.String, "WARN", "advertised.listeners", gone)
+	kit.AwaitMatch(t, out.String, "[Cc]onnection refused|actively refused")
 	if err := n.Err(); err != nil {
 		t.Errorf("the node stopped: %v", err)
 	}

@@ -37,7 +37,7 @@ func (d *sickDisks) wrap(below vfs.FS) vfs.FS {
 func (d *sickDisks) hang(t *testing.T, prefix string) (heal func()) {
 	hung, heal := context.WithCancel(t.Context())
 	d.hook.Store(new(func(_ vfs.Op, name string) error {
-		if strings.HasPrefix(name, prefix) {
+		if strings.HasPrefix(name, filepath.ToSlash(prefix)) {
 			<-hung.Done()
 		}
 		return nil
@@ -47,7 +47,7 @@ func (d *sickDisks) hang(t *testing.T, prefix string) (heal func()) {
 
 func (d *sickDisks) fill(_ *testing.T, prefix string) (heal func()) {
 	d.hook.Store(new(func(op vfs.Op, name string) error {
-		if strings.HasPrefix(name, prefix) && op == vfs.OpWrite {
+		if strings.HasPrefix(name, filepath.ToSlash(prefix)) && op == vfs.OpWrite {
 			return vfs.ErrNoSpace
 		}
 		return nil

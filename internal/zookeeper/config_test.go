@@ -191,12 +191,12 @@ func TestBadSecureConfigPreventsTheStart(t *testing.T) {
 		{"secureClientPort=2\nssl.clientAuth=maybe", "ssl.clientAuth=maybe: must be need, want or none"},
 		{"secureClientPortAddress=localhost", "secureClientPort is not"},
 		{"authProvider.1=" + saslProvider, "no login configuration"},
-		{"authProvider.1=" + saslProvider + "\njava.security.auth.login.config=" + empty, "no section Server"},
-		{"authProvider.1=" + saslProvider + "\njava.security.auth.login.config=" + kerberos, "Kerberos is not supported"},
+		{"authProvider.1=" + saslProvider + "\njava.security.auth.login.config=" + filepath.ToSlash(empty), "no section Server"},
+		{"authProvider.1=" + saslProvider + "\njava.security.auth.login.config=" + filepath.ToSlash(kerberos), "Kerberos is not supported"},
 		{"requireClientAuthScheme=sasl", "no authProvider.sasl"},
 		{"enforce.auth.enabled=true\nenforce.auth.schemes=x", "scheme x"},
 	} {
-		cfg, err := parseText(t, "dataDir="+t.TempDir()+"\nclientPort=0\nclientPortAddress=localhost\n"+c.text)
+		cfg, err := parseText(t, "dataDir="+filepath.ToSlash(t.TempDir())+"\nclientPort=0\nclientPortAddress=localhost\n"+c.text)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -29,6 +30,8 @@ func TestFourLetterWordsMatchApaches(t *testing.T) {
 	server := `Latency min/avg/max: \d+/\d+\.\d+/\d+\nReceived: \d+\nSent: \d+\nConnections: 2\nOutstanding: 0\nZxid: 0x3\nMode: standalone\nNode count: 7\n`
 	version := `Zookeeper version: 3\.8\.4-\S+, built on [^\n]+\n`
 	date := `\w{3} \w{3} \d\d \d\d:\d\d:\d\d \w+ \d{4}`
+	dir, err := filepath.Abs("/zk/version-2")
+	kit.Must(t, err)
 	for word, want := range map[string]string{
 		"ruok": `imok`,
 		"isro": `rw`,
@@ -39,8 +42,8 @@ func TestFourLetterWordsMatchApaches(t *testing.T) {
 			`,lop=EXIS,est=\d+,to=60000,lcxid=0x4,lzxid=0x3,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)\n` +
 			` /127\.0\.0\.1:\d+\[0\]\(queued=0,recved=1,sent=0\)\n\n`,
 		"conf": fmt.Sprintf(
-			`clientPort=%d\nsecureClientPort=-1\ndataDir=/zk/version-2\ndataDirSize=\d+\ndataLogDir=/zk/version-2\ndataLogSize=\d+\ntickTime=100\nmaxClientCnxns=0\nminSessionTimeout=200\nmaxSessionTimeout=60000\nclientPortListenBacklog=-1\nserverId=0\n`,
-			port),
+			`clientPort=%d\nsecureClientPort=-1\ndataDir=%[2]s\ndataDirSize=\d+\ndataLogDir=%[2]s\ndataLogSize=\d+\ntickTime=100\nmaxClientCnxns=0\nminSessionTimeout=200\nmaxSessionTimeout=60000\nclientPortListenBacklog=-1\nserverId=0\n`,
+			port, regexp.QuoteMeta(dir)),
 		"dump": `SessionTracker dump:\nSession Sets \(1\)/\(1\):\n1 expire at ` + date + `:\n\t` +
 			sid + `\nephemeral nodes dump:\nSessions with Ephemerals \(1\):\n` + sid + `:\n\t/a/e\n` +
 			`Connections dump:\nConnections Sets \(1\)/\(2\):\n2 expire at ` + date + `:\n\tip: /` +

@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"io/fs"
+	"path/filepath"
 )
 
 // Op is a kind of file operation that a Fault passes to its hook.
@@ -44,14 +45,15 @@ func (e *LostSync) Error() string { return e.Err.Error() }
 func (e *LostSync) Unwrap() error { return e.Err }
 
 // Fault is a file system that asks Hook before each operation. If the hook returns an error, the
-// operation is skipped and returns that error.
+// operation is skipped and returns that error. The hook gets names with forward slashes on every
+// operating system.
 type Fault struct {
 	FS
 	Hook func(op Op, name string) error
 }
 
 func (f *Fault) ask(op Op, name string) error {
-	if err := f.Hook(op, name); err != nil {
+	if err := f.Hook(op, filepath.ToSlash(name)); err != nil {
 		return &fs.PathError{Op: string(op), Path: name, Err: err}
 	}
 	return nil
@@ -161,7 +163,7 @@ func (f *faultFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (f *faultFile) WriteAt(p []byte, off int64) (int, error) {
-	err := f.f.Hook(OpWrite, f.Name())
+	err := f.f.Hook(OpWrite, filepath.ToSlash(f.Name()))
 	if err == nil {
 		return f.File.WriteAt(p, off)
 	}

@@ -179,6 +179,8 @@ func TestFrameSourceBehavesLikeNetConn(t *testing.T) {
 		if err != nil || !bytes.Equal(buf[:n], []byte(" bytes")) || len(buf) != 16<<10 {
 			t.Fatalf("%q, %v", buf[:n], err)
 		}
+	} else if rest, err := io.ReadAll(io.LimitReader(r, 6)); err != nil || string(rest) != " bytes" {
+		t.Fatalf("%q, %v", rest, err)
 	}
 	_ = c.SetReadDeadline(time.Unix(1, 0))
 	if _, err := r.Read(b); !errors.Is(err, os.ErrDeadlineExceeded) {

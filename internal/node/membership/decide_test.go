@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -387,7 +388,7 @@ func TestEachSceneGetsItsVerdict(t *testing.T) {
 		for _, f := range findings {
 			reached[f.Case] = true
 		}
-		said := fmt.Sprint(findings)
+		said := filepath.ToSlash(fmt.Sprint(findings))
 		switch {
 		case d.Verdict != e.want.verdict:
 			t.Errorf("%s: got %s %s, want %s", e.name, d.Verdict, said, e.want.verdict)

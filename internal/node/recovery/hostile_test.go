@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -42,7 +43,7 @@ func TestNamesCannotForgeLinesOfThePlan(t *testing.T) {
 	user := &metadata.UserScramCredentialRecord{Name: "x\x1b[2J\nDone.", Mechanism: 1}
 	d.metadataLog("/2/"+metalog.TopicDir, append(orders(1, 1, 2), user)...)
 	o := d.options("/2")
-	o.Prefer = "/1/" + metalog.TopicDir
+	o.Prefer = filepath.Join("/1", metalog.TopicDir)
 	p, err := Prepare(t.Context(), o)
 	kit.Must(t, err)
 	expectText(t, textOf(p), `user x\x1b[2J\nDone.`)

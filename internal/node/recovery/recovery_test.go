@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -150,7 +151,7 @@ func textOf(p *Plan) string {
 func expectText(t *testing.T, text string, pieces ...string) {
 	t.Helper()
 	for _, piece := range pieces {
-		if !strings.Contains(text, piece) {
+		if !strings.Contains(filepath.ToSlash(text), filepath.ToSlash(piece)) {
 			t.Errorf("want %q in:\n%s", piece, text)
 		}
 	}

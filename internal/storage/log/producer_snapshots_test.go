@@ -1,6 +1,7 @@
 package log
 
 import (
+	"path/filepath"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -18,9 +19,9 @@ func TestSnapshotComesAfterItsRecords(t *testing.T) {
 	synced := false
 	fault.Hook = func(op vfs.Op, name string) error {
 		switch {
-		case op == vfs.OpSync && name == logfile.SegmentPath(f.opts.Dir, 0, logfile.LogSuffix):
+		case op == vfs.OpSync && name == filepath.ToSlash(logfile.SegmentPath(f.opts.Dir, 0, logfile.LogSuffix)):
 			synced = true
-		case op == vfs.OpRename && name == path+vfs.TmpSuffix && !synced:
+		case op == vfs.OpRename && name == filepath.ToSlash(path)+vfs.TmpSuffix && !synced:
 			t.Error("the snapshot is there before its records are synced")
 		}
 		return nil

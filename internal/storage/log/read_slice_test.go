@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"path/filepath"
 	"sync"
 	"testing"
 
@@ -146,7 +147,7 @@ func TestFilesAreReleased(t *testing.T) {
 	if _, err := l.DeleteOldSegments(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	if n := open["/data/t-0/00000000000000000000.log"]; n != 1 {
+	if n := open[filepath.FromSlash("/data/t-0/00000000000000000000.log")]; n != 1 {
 		t.Fatal("a slice does not keep its file", open)
 	}
 	s.Close()

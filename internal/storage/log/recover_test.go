@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -21,7 +22,7 @@ import (
 // must fail to open.
 func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 	size := int64(len(logtest.Batch("0")))
-	const first, second = "/data/t-0/00000000000000000000.log", "/data/t-0/00000000000000000005.log"
+	first, second := filepath.FromSlash("/data/t-0/00000000000000000000.log"), filepath.FromSlash("/data/t-0/00000000000000000005.log")
 	for _, c := range []struct {
 		name          string
 		path          string

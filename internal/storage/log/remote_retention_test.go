@@ -2,6 +2,7 @@ package log_test
 
 import (
 	"errors"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -192,7 +193,7 @@ func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
 			n := newTieredNode(t).fill().settle()
 			n.l.SetCopied(4, 1)
 			n.hook = func(_ vfs.Op, name string) error {
-				if name == logfile.SegmentPath(tieredDir, 4, logfile.SnapshotSuffix) {
+				if name == filepath.ToSlash(logfile.SegmentPath(tieredDir, 4, logfile.SnapshotSuffix)) {
 					change(n.l)
 				}
 				return nil

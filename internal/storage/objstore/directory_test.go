@@ -104,6 +104,7 @@ func TestNoKeyAndNoPrefixLeavesTheRoot(t *testing.T) {
 }
 
 func TestDeletionsRemoveEmptyDirectoriesButNoLinks(t *testing.T) {
+	kit.SkipOnWindows(t, "symbolic links need privileges")
 	root := t.TempDir()
 	kit.Must(t, os.Symlink(t.TempDir(), filepath.Join(root, "link")))
 	store := open(t, vfs.OS{}, root)

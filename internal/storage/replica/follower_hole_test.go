@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -124,7 +125,7 @@ func TestMoveWaitsUntilTheHoleIsFilled(t *testing.T) {
 		w.publish(elect("t", 2, 2))
 		w.settle()
 		w.same("t", all, 1, 2)
-		if dir := w.partition(1, "t").Log().Dir(); dir != "/d/t-0" {
+		if dir := w.partition(1, "t").Log().Dir(); dir != filepath.FromSlash("/d/t-0") {
 			t.Errorf("the log is in %s, want /d/t-0", dir)
 		}
 	}

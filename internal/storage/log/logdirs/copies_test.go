@@ -1,7 +1,6 @@
 package logdirs
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -50,7 +49,7 @@ func TestBestOfTwoCopiesIsServed(t *testing.T) {
 			f.must(d.Select(Placement{TopicPartition: topicT, TopicID: idOfT, Dir: dirID(d, c.named), Sole: c.sole}))
 			for range 2 {
 				l := d.Get("t", 0)
-				if l == nil || filepath.Dir(l.Dir()) != c.want || l.HighWatermark() != l.EndOffset() {
+				if l == nil || logDirOf(l) != c.want || l.HighWatermark() != l.EndOffset() {
 					t.Fatalf("the log is %+v, want the one in %s with its high watermark", l, c.want)
 				}
 				aside := append(f.setAside("/a"), f.setAside("/b")...)

@@ -208,7 +208,7 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	unreadable := is != nil && string(is) != string(was)
 	advice := func(err error) {
 		t.Helper()
-		if err == nil || !strings.Contains(err.Error(), filepath.Dir(path)) || !strings.Contains(err.Error(), ";") {
+		if err == nil || !strings.Contains(filepath.FromSlash(err.Error()), filepath.Dir(path)) || !strings.Contains(err.Error(), ";") {
 			t.Fatalf("%q: the error does not name the file and what to do: %v", is, err)
 		}
 	}

@@ -3,7 +3,6 @@ package logdirs
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -61,7 +60,7 @@ func TestScrubFindsDamageThatNobodyReads(t *testing.T) {
 		got[0].Partition != 0 || got[0].Offset > 3 || got[0].Position > 200 {
 		t.Fatalf("%+v", got)
 	}
-	failing = filepath.Dir(b.Dir())
+	failing = logDirOf(b)
 	d.scrub(t.Context(), func(int) error { return nil })
 	if dir := <-told; dir.Path != failing {
 		t.Fatal(dir.Path)
@@ -70,7 +69,7 @@ func TestScrubFindsDamageThatNobodyReads(t *testing.T) {
 		l := d.Get("t", p)
 		b := logtest.BatchAt(time.Now().UnixMilli(), "more")
 		_, err := appendLeader(l, b, 0, log.Client)
-		if broken := filepath.Dir(l.Dir()) == failing; broken != errors.Is(err, log.ErrDirOffline) || !broken && err != nil {
+		if broken := logDirOf(l) == failing; broken != errors.Is(err, log.ErrDirOffline) || !broken && err != nil {
 			t.Errorf("partition %d: %v", p, err)
 		}
 	}

@@ -87,7 +87,7 @@ func TestLogsAreCreatedAndFoundAfterARestart(t *testing.T) {
 			t.Fatalf("%+v", dirs)
 		}
 		l, err := d.Create("chosen", [16]byte{1}, 0, dirs[1].ID, nil)
-		if err != nil || filepath.Dir(l.Dir()) != "/b" || d.DirOf(l) != dirs[1].ID {
+		if err != nil || logDirOf(l) != "/b" || d.DirOf(l) != dirs[1].ID {
 			t.Fatal(err, l.Dir())
 		}
 		_, err = d.Create("chosen", [16]byte{1}, 1, [16]byte{77}, nil)
@@ -328,7 +328,7 @@ func TestOnlyTheFailedDirectoryGoesOffline(t *testing.T) {
 		_, err = appendLeader(a2, logtest.BatchAt(0, "x"), 0, log.Client)
 		logtest.ExpectError(t, err, log.ErrDirOffline)
 		put(t, b, "x")
-		if l := f.create(d, "t", 3); filepath.Dir(l.Dir()) != "/b" {
+		if l := f.create(d, "t", 3); logDirOf(l) != "/b" {
 			t.Fatal(l.Dir())
 		}
 		f.close(d)
@@ -354,7 +354,7 @@ func TestUnreadableDirectoryStartsOffline(t *testing.T) {
 		if dirs := d.Dirs(); dirs[0].Err == nil || dirs[1].Err != nil {
 			t.Fatalf("%+v", dirs)
 		}
-		if l := f.create(d, "t", 0); filepath.Dir(l.Dir()) != "/b" {
+		if l := f.create(d, "t", 0); logDirOf(l) != "/b" {
 			t.Fatal(l.Dir())
 		}
 		f.close(d)
@@ -454,3 +454,6 @@ func roll(l *log.Log) error {
 	l.SetConfig(&overdue)
 	return cmp.Or(l.RollIfOld(), l.Err())
 }
+
+// logDirOf returns the log directory that holds a log, with forward slashes.
+func logDirOf(l *log.Log) string { return filepath.ToSlash(filepath.Dir(l.Dir())) }

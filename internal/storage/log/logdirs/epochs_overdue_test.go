@@ -21,7 +21,7 @@ func TestRetentionOnAFullDiskLeavesNoFalseHole(t *testing.T) {
 		l.SetConfig(c)
 		full := true
 		*hook = func(op vfs.Op, name string) error {
-			if full && op == vfs.OpCreate && strings.HasPrefix(name, filepath.Join(l.Dir(), logfile.EpochCheckpointFile)) {
+			if full && op == vfs.OpCreate && strings.HasPrefix(name, filepath.ToSlash(l.Dir())+"/"+logfile.EpochCheckpointFile) {
 				return vfs.ErrNoSpace
 			}
 			return nil

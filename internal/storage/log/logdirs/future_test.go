@@ -77,7 +77,7 @@ func moveIt(fsys vfs.FS, clock *logtest.Clock) error {
 	if _, err := appendLeader(l, logtest.Batch("x"), 0, log.Client); !errors.Is(err, log.ErrClosed) {
 		return fmt.Errorf("the old log takes records: %v", err)
 	}
-	if filepath.Dir(moved.Dir()) != "/b" || d.Get("t", 0) != moved ||
+	if logDirOf(moved) != "/b" || d.Get("t", 0) != moved ||
 		d.Future("t", 0) != nil || moved.HighWatermark() != l.HighWatermark() {
 		return fmt.Errorf("moved to %s, high watermark %d", moved.Dir(), moved.HighWatermark())
 	}
@@ -136,7 +136,7 @@ func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 		if n := len(l.Producers()); n != 1 {
 			t.Fatalf("%s: %d producers", what, n)
 		}
-		if filepath.Dir(l.Dir()) == "/b" {
+		if logDirOf(l) == "/b" {
 			if d.Future("t", 0) != nil {
 				t.Fatal(what, ": there is a future log after the move")
 			}

@@ -57,7 +57,7 @@ func TestHungDiskHoldsUpNoOther(t *testing.T) {
 		if b, _ := logio.ReadFile(f.disk, "/b/"+logfile.HighWatermarkCheckpointFile); !strings.Contains(string(b), "healthy 0 1") {
 			t.Errorf("the checkpoint of the healthy disk is %q, want the high watermark 1", b)
 		}
-		if l := f.create(d, "new", 0); !strings.HasPrefix(l.Dir(), "/b") {
+		if l := f.create(d, "new", 0); logDirOf(l) != "/b" {
 			t.Errorf("a new log is in %s, want it on the healthy disk", l.Dir())
 		}
 		go func() { _, _ = d.Create("stuck", [16]byte{9}, 0, d.dirs[0].id, nil) }()

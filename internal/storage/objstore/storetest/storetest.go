@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -219,13 +220,17 @@ func (s suite) listings() {
 }
 
 func (s suite) deletions() {
-	for _, key := range []string{"p/1", "p/2", "p/3 <&>", "q/1", "r"} {
+	markup := "p/3 <&>"
+	if runtime.GOOS == "windows" { // file names cannot contain < or >
+		markup = "p/3 &"
+	}
+	for _, key := range []string{"p/1", "p/2", markup, "q/1", "r"} {
 		s.put(key, []byte(key))
 	}
 	s.must(s.store.Delete(s.ctx))
 	s.must(s.store.Delete(s.ctx, s.prefix+"never"))
 	s.must(s.store.Delete(s.ctx, s.prefix+"r"))
-	s.must(s.store.Delete(s.ctx, s.prefix+"p/1", s.prefix+"no/thing", s.prefix+"p/3 <&>", s.prefix+"q/1", s.prefix+"q/1"))
+	s.must(s.store.Delete(s.ctx, s.prefix+"p/1", s.prefix+"no/thing", s.prefix+markup, s.prefix+"q/1", s.prefix+"q/1"))
 	s.wantKeys("", "p/2")
 	s.put("q/1", nil)
 	s.wantKeys("", "p/2", "q/1")
