@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"runtime"
 	"time"
 
 	"gregor/internal/auth/tls"
@@ -53,13 +52,9 @@ func (c *secureConn) begin() (subject string, err error) {
 		}
 		return "", errNoTLS
 	}
-	socket := c.Conn
-	if runtime.GOOS == "windows" {
-		// A handshake that refuses a certificate closes its socket before linger can drain it. On
-		// Windows, the resulting reset discards the alert that the client has not read yet.
-		socket = keptOpen{socket}
-	}
-	secured := c.port.tls.Accept(&replay{socket, first})
+	// A handshake that refuses a certificate closes its connection. Keep the socket open until
+	// linger has drained it, because a reset can discard the alert before the client reads it.
+	secured := c.port.tls.Accept(&replay{keptOpen{c.Conn}, first})
 	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
 	if err := secured.HandshakeContext(context.Background()); err != nil {
 		return "", err
