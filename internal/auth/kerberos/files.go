@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/vfs"
 )
 
 // keytabPath returns the path of the keytab, from the first of these sources that is set:
@@ -29,6 +31,7 @@ func (id identity) keytabPath() string {
 		home, _ := os.UserHomeDir()
 		paths = []string{"/etc/krb5.keytab", filepath.Join(home, "krb5.keytab")}
 	}
+	exists := func(path string) bool { return vfs.Exists(vfs.OS{}, path) }
 	return paths[max(slices.IndexFunc(paths, exists), 0)]
 }
 
@@ -39,7 +42,7 @@ func (id identity) cachePath() (string, error) {
 	if name == "" {
 		usual := fmt.Sprintf("/tmp/krb5cc_%d", os.Getuid())
 		name = cmp.Or(expand(id.config.profile.sub("libdefaults").value("default_ccache_name")), usual)
-		if !exists(filePath(name)) && exists(usual) {
+		if !vfs.Exists(vfs.OS{}, filePath(name)) && vfs.Exists(vfs.OS{}, usual) {
 			name = usual
 		}
 	}
@@ -66,7 +69,7 @@ func filePath(name string) string {
 		if rest := strings.TrimLeft(path, "/"); filepath.VolumeName(rest) != "" {
 			path = rest // Drop the slashes before the Windows drive in file:///C:/kafka.keytab.
 		}
-		if decoded, err := url.PathUnescape(path); err == nil && !exists(path) {
+		if decoded, err := url.PathUnescape(path); err == nil && !vfs.Exists(vfs.OS{}, path) {
 			return decoded
 		}
 		return path
@@ -79,9 +82,4 @@ func expand(name string) string {
 	uid := strconv.Itoa(os.Getuid())
 	return strings.NewReplacer("%{uid}", uid, "%{USERID}", uid, "%{euid}", strconv.Itoa(os.Geteuid()), "%{TEMP}", os.TempDir(),
 		"%{username}", os.Getenv("USER"), "%{null}", "").Replace(name)
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

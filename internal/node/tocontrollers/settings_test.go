@@ -41,9 +41,7 @@ func moved(t *testing.T, lines ...string) (*node, map[string]string) {
 }
 
 func TestNewSettingsAddTheControllerListener(t *testing.T) {
-	// The path in a reference ends at the first colon, so it cannot have a drive letter.
-	dir, secrets := filepath.Split(writeFile(t, "key=secret"))
-	t.Chdir(dir)
+	secrets := writeFile(t, "key=secret")
 	for name, c := range map[string]struct{ old, want []string }{
 		"defaults and a generated id": {
 			[]string{"broker.id=-1", "reserved.broker.max.id=0"},

@@ -162,7 +162,6 @@ func TestRepairRefusesBatchesThatDoNotFit(t *testing.T) {
 	l := damagedLog(t, 20, func(fsys vfs.FS, dir string) {
 		logtest.Flip(t, fsys, logfile.SegmentPath(dir, 0, logfile.LogSuffix), 300, 3)
 	})
-	other := damagedLog(t, 3, func(vfs.FS, string) {})
 	readAll(t, l, 100)
 	list := l.Damages()
 	if len(list) != 1 {
@@ -177,7 +176,6 @@ func TestRepairRefusesBatchesThatDoNotFit(t *testing.T) {
 			t.Errorf("%d bytes: %v, %v", len(records), more, err)
 		}
 	}
-	_ = other
 	if len(l.Damages()) != 1 {
 		t.Error("the damage is forgotten")
 	}
