@@ -192,7 +192,7 @@ func timestampKnown(timestamp int64, version int16) bool {
 	return timestamp >= 0
 }
 
-// repeatedPartitions maps each partition of a request to whether the request names it more than
+// repeatedPartitions returns a map that is true for each partition that appears in req more than
 // once.
 func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[ident.TopicPartition]bool {
 	repeated := make(map[ident.TopicPartition]bool)

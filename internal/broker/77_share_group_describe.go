@@ -33,7 +33,8 @@ func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		// A small request must not get the same large description many times.
+		// Describe each group only once. Otherwise a small request could cause a huge response by
+		// repeating a group id.
 		return &kmsg.ShareGroupDescribeResponse{Groups: response.AnswerAll(lists.Distinct(req.GroupIDs), describe)}
 	})
 }

@@ -51,13 +51,13 @@ func (p *produceState) postpone(w producedBatch) {
 	conn.postponed.waiting = append(conn.postponed.waiting, w)
 }
 
-// Run writes all batches. It implements [server.Task].
+// Run appends the waiting batches, one partition at a time. It implements [server.Task].
 func (t *postponedAppends) Run() {
 	t.count()
 	t.conn.postponed = nil
 	for left := t.waiting; len(left) > 0; {
-		// Take out all batches of one partition. Both lists keep the request order, so batches are
-		// reordered only across partitions, where Kafka promises no order.
+		// Move all batches of one partition to t.same, in request order. Batches are thus reordered
+		// only across partitions, where Kafka promises no order.
 		part, rest := left[0].part, left[:0]
 		for _, w := range left {
 			if w.part == part {

@@ -33,7 +33,8 @@ func checkGroups(v *Values) error {
 	return nil
 }
 
-// groupBounds names the broker keys that limit what a group may set.
+// groupBounds lists group settings, each with the broker settings that give its minimum and
+// maximum.
 var groupBounds = []struct{ key, low, high string }{
 	{"consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"},
 	{"consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"},
@@ -52,10 +53,11 @@ var groupBounds = []struct{ key, low, high string }{
 	{"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", ""},
 }
 
-// EffectiveGroup returns the settings that apply to a group on this broker. The controller
-// validated the overrides when it stored them, but against its own bounds at that time. So, as in
-// Kafka, a number outside this broker's bounds is clamped. An invalid override is ignored, and the
-// other overrides still apply. Each correction produces a warning.
+// EffectiveGroup applies a group's overrides to the broker's settings, and returns the result.
+//
+// It ignores an invalid override and, like Kafka, clamps a number to this broker's bounds. It
+// returns a warning for each such correction. They can be needed because the controller may have
+// validated the overrides against different bounds.
 func EffectiveGroup(broker *Values, overrides map[string]string) (*Values, []Warning) {
 	var warnings []Warning
 	valid := map[string]string{}
@@ -132,8 +134,8 @@ func checkGroup(v *Values) error {
 	return nil
 }
 
-// Assignors returns the built-in assignors that a setting lists, by name or by Java class. If it
-// lists no built-in assignor, Assignors returns the setting's default.
+// Assignors returns the built-in assignors listed in the setting key. The setting may give short
+// names or Java class names. If it lists no built-in assignor, its default is returned.
 func (v *Values) Assignors(key string) []string {
 	known, _ := v.splitAssignors(key)
 	return known

@@ -30,7 +30,7 @@ type env struct {
 	random       func(n int) int // returns a number in [0, n)
 	// hasAuthorizer is true if an authorizer is configured. Otherwise ACL requests are refused.
 	hasAuthorizer bool
-	// hosts are the host names in the request that can be resolved.
+	// hosts is the set of the request's host names that resolve to an address.
 	hosts map[string]bool
 	// mayPostpone is true if the request may still be delayed until brokers have reported the state
 	// of their logs. See decision.awaitsReports.
@@ -42,8 +42,8 @@ type env struct {
 	// epoch is this controller's leader epoch in the metadata log.
 	epoch       int32
 	isOnlyVoter bool // no other controller can be elected
-	// isStandby reports whether the node id is a running voter other than this node. It may wait
-	// for the disk, so it must be called only for rare requests.
+	// isStandby reports whether the given node is another voter that is running. It may block on
+	// disk I/O, so it must not be called for frequent requests.
 	isStandby func(id int32) bool
 }
 
@@ -186,7 +186,7 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	return decision{reply: failAll(req, standardError(kerr.UnsupportedVersion))}
 }
 
-// tick handles timeouts. It returns in how many milliseconds the next tick is needed.
+// tick handles timeouts. nextMs is the delay until it must be called again.
 func (m *machine) tick(e env) (d decision, nextMs int64) {
 	sessionMs := max(e.config.Int64("broker.session.timeout.ms"), 0) // Kafka accepts negative values too
 	period := max(sessionMs/4, 1)

@@ -14,8 +14,7 @@ import (
 // The feature is never finalized, so a controller that does not know it simply stores it.
 const ignoresCaseFeature = "gregor.log.dirs.ignore.case"
 
-// AnnounceCase adds to a broker's registration whether its file system ignores upper and lower
-// case.
+// AnnounceCase records in a broker's registration whether its file system is case-insensitive.
 func AnnounceCase(req *kmsg.BrokerRegistrationRequest, ignoresCase bool) {
 	if ignoresCase {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: ignoresCaseFeature, MaxSupportedVersion: 1})

@@ -75,7 +75,8 @@ func (d *Delta) Apply(record Record) error {
 		return d.applyTrash(r)
 	case *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:
-		// The reader of the log handles transactions, see controller.loader.
+		// There is nothing to apply. controller.loader handles metadata transactions when it reads
+		// the log.
 	default:
 		return fmt.Errorf("%w: unknown record %s", ErrInconsistent, record.TypeName())
 	}

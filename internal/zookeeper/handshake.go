@@ -99,7 +99,7 @@ func (l *loop) expireSessions() {
 	}
 }
 
-// closeSession ends a session that the client did not close.
+// closeSession ends a session on the server's initiative, for example because it has expired.
 func (l *loop) closeSession(id int64, cxid int32) tree.Result {
 	res := l.commit(l.tree.Decide(&proto.CloseSessionRequest{}, tree.Origin{Session: id, Cxid: cxid, TimeMs: l.wallMs()}))
 	l.expiry.forget(id)

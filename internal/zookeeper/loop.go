@@ -47,15 +47,19 @@ type loop struct {
 	start    time.Time
 
 	nextSession int64
-	durable     int64      // last transaction on disk
-	held        []outgoing // answers that wait for the disk, in order
-	scratch     []byte     // buffer for encoding a reply, including its length prefix
-	entry       []byte     // buffer for encoding a transaction
-	event       []byte     // the encoding of eventOf, shared by all its watchers
-	eventOf     tree.Event
-	resumes     []*conn
-	latency     latency
-	sizes       sizes
+	// durable is the zxid of the last transaction on disk.
+	durable int64
+	// held lists the responses that wait for a sync of the transaction log, in order.
+	held    []outgoing
+	scratch []byte // buffer for encoding a reply, including its length prefix
+	entry   []byte // buffer for encoding a transaction
+	// event caches the encoding of the watch event in eventOf, so that it is encoded only once for
+	// all watchers.
+	event   []byte
+	eventOf tree.Event
+	resumes []*conn
+	latency latency
+	sizes   sizes
 
 	snapshot           *snapshotter
 	chunk              []byte
@@ -103,8 +107,9 @@ func (l *loop) run() {
 	}
 }
 
-// handleWaiting handles the events that are already in the inbox, which avoids the large select in
-// run for each. It stops after 64 events so that timers and syncs are not starved.
+// handleWaiting handles the events that are already queued. That is cheaper than returning to the
+// large select in loop.run for each event. It stops after 64 events so that timers and syncs are
+// not starved.
 func (l *loop) handleWaiting() {
 	for range 64 {
 		select {
@@ -139,8 +144,8 @@ func (l *loop) handle(e event) {
 		return
 	case evWord:
 		c.send([]byte(l.word(c, string(e.frame))))
-		// Remove the connection now, so that a cons command that the client sends next does not
-		// list it.
+		// Remove the connection now. The client may next send the four-letter command "cons", which
+		// lists the open connections and should not show this one.
 		delete(l.conns, tree.Watcher(c.number))
 		c.finish()
 		return
@@ -163,15 +168,18 @@ func (l *loop) handle(e event) {
 	}
 }
 
-// full reports whether the client has so much unread data that its requests must wait.
+// full reports whether so many responses are queued for c that its next requests must wait.
 func (l *loop) full(c *conn) bool { return c.heldBytes+c.backlog() > softBacklogBytes }
 
-// resume handles the deferred requests of a connection until its backlog of answers is full again.
+// resume handles the requests that were deferred because too many responses were queued for c. It
+// stops if the queue fills up again.
 func (l *loop) resume(c *conn) {
 	for len(c.deferred) > 0 && !c.detached {
 		if l.full(c) {
 			if c.heldBytes > softBacklogBytes/2 || c.stall() {
-				return // release or evDrained calls resume again
+				// The event loop calls this method again after the next disk sync (loop.release),
+				// or when the client has read its responses (evDrained).
+				return
 			}
 			continue
 		}
@@ -244,8 +252,9 @@ func (l *loop) authenticate(c *conn, r request, a replyInfo, req *proto.AuthRequ
 	l.replyAt(c, r, a, proto.ReplyHeader{Xid: a.cxid, Err: code}, nil)
 }
 
-// commit applies a transaction, queues it for the log and fires its watches. It does not wait for
-// the sync: emit holds back all answers until then.
+// commit applies a transaction, queues it for the transaction log and fires its watches. It does
+// not wait for the disk. Instead, loop.emit holds back all responses until the transaction is
+// synced.
 func (l *loop) commit(h proto.TxnHeader, txn proto.Txn) tree.Result {
 	res := l.tree.Apply(h, txn)
 	l.entry = proto.AppendTxn(l.entry[:0], h, txn, l.tree.Digest())

@@ -27,7 +27,7 @@ const (
 // editors and package managers.
 var includedName = regexp.MustCompile(`^(?:[a-zA-Z0-9_-]+|[^.].*\.conf)$`)
 
-// profileReader reads files into one profile.
+// profileReader reads krb5.conf and the files that it includes into one configuration.
 type profileReader struct {
 	root    *section
 	reading []os.FileInfo // the stack of files being read, to detect include cycles

@@ -24,9 +24,9 @@ const (
 // A decrypter returns the plain text, or nil if the key is evidently wrong.
 type decrypter func(key, iv, data []byte) []byte
 
-// decrypt decrypts a private key or a PKCS12 safe by trying each password. A password is correct if
-// the result is a valid SEQUENCE. Weak ciphers are supported only so that existing files can be
-// read.
+// decrypt decrypts a private key or a group of PKCS12 entries by trying each password. A password
+// is correct if the result is a valid ASN.1 SEQUENCE. Weak ciphers are supported only so that
+// existing files can be read.
 func (r *reader) decrypt(algorithm pkix.AlgorithmIdentifier, data []byte, passwords []string) ([]byte, error) {
 	for _, password := range passwords {
 		var (

@@ -61,7 +61,7 @@ func (c *digestClient) prove(challenge []byte) ([]byte, error) {
 		quoted(l.user), quoted(l.realm), quoted(l.nonce), firstUse, l.cnonce, l.uri, l.response(digestMethod, c.credentials.Password)), nil
 }
 
-// check makes sure that the server knows the password too.
+// check verifies the server's final message, which proves that the server knows the password.
 func (c *digestClient) check(final []byte) error {
 	values, err := directives(final)
 	if err != nil {

@@ -28,8 +28,8 @@ const (
 	DigestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
 )
 
-// ParseJAAS reads the value of sasl.jaas.config. The semicolon at its end may be missing, which
-// Java does not allow.
+// ParseJAAS parses the value of sasl.jaas.config. Unlike Java, it accepts a value without the final
+// semicolon.
 func ParseJAAS(text string) (LoginModule, error) {
 	p := &jaasParser{text: text}
 	p.next()
@@ -43,7 +43,7 @@ func ParseJAAS(text string) (LoginModule, error) {
 	return m, err
 }
 
-// ParseJAASFile reads a login configuration file: the modules of each section.
+// ParseJAASFile parses the text of a JAAS file, and returns its login modules by section name.
 func ParseJAASFile(text string) (map[string][]LoginModule, error) {
 	p := &jaasParser{text: text, braces: true}
 	sections := map[string][]LoginModule{}
@@ -86,8 +86,9 @@ const (
 )
 
 type jaasParser struct {
-	text   string
-	braces bool // { and } are tokens, as they are in a file
+	text string
+	// braces is true if { and } are tokens, which is the case in a JAAS file.
+	braces bool
 
 	at     int
 	kind   rune
@@ -183,8 +184,8 @@ func (p *jaasParser) skip() {
 			if end < 4 {
 				end = len(rest)
 			}
-		// After "=", a single slash starts an unquoted path and not a comment. Java does not allow
-		// such values.
+		// As in Java, even a single slash starts a line comment. Unlike in Java, a slash after "="
+		// starts an unquoted path instead.
 		case strings.HasPrefix(rest, "//"), rest[0] == '/' && p.kind != '=':
 			end = strings.IndexAny(rest, "\r\n")
 			if end < 0 {

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/auth/keystore"
 )
 
-// store is a key store or a trust store, as its settings name it.
+// store holds the settings of a key store or a trust store.
 type store struct {
 	setting     string // "ssl.keystore" or "ssl.truststore", or one of Java's: "javax.net.ssl.keyStore"
 	kind        string // JKS, JCEKS, PKCS12 or PEM (case-insensitive); "" accepts any format

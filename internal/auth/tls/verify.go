@@ -70,8 +70,8 @@ func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *ve
 	return v, v.readRevocation(s, h, w)
 }
 
-// readTrust reads ssl.truststore, or else Java's trust store. The system's authorities count only
-// if neither is named.
+// readTrust loads the trusted certificates from the ssl.truststore settings, or else from
+// javax.net.ssl.trustStore. If neither is set, the system's CAs are trusted.
 func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 	store := s.trustStore()
 	v.trustStore = store.setting
@@ -100,7 +100,7 @@ func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 	return nil
 }
 
-// peer contains the information about the other side of a handshake that verify needs.
+// peer describes the other side of a TLS handshake, for verifying its certificates.
 type peer struct {
 	certs    []*x509.Certificate // the certificates that the peer sent, leaf first
 	resumed  []*x509.Certificate // the verified chain of a resumed session; nil in a full handshake
@@ -135,8 +135,8 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	if p.selfTest {
 		return accepted[0], v.checkOwn(accepted)
 	}
-	// Tell the monitoring of certificate expiry that a peer depends on this chain's CA. A peer with
-	// several valid chains depends on no single CA.
+	// Mark the chain's CA as in use, so that its expiry is monitored. Skip this if the peer has
+	// several valid chains, because it then depends on no single CA.
 	if len(accepted) == 1 {
 		v.expiries.noteChain(accepted[0])
 	}

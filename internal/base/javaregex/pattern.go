@@ -35,7 +35,8 @@ type Pattern struct {
 	full *regexp2.Regexp
 }
 
-// SyntaxError describes a pattern that is invalid in Java too, or that cannot be translated.
+// SyntaxError describes a pattern that is invalid in Java's syntax, or that this package cannot
+// translate.
 type SyntaxError struct {
 	Pattern string
 	Index   int // Index is the position of the error, counted in characters.
@@ -71,7 +72,8 @@ func Compile(text string) (*Pattern, error) {
 	}
 	p := &Pattern{text: text}
 	if !t.needsFull {
-		// An error means that a repetition is too large for package regexp.
+		// Package regexp rejects very large repeat counts. Such a pattern falls through to
+		// compileFull below.
 		if re, err := regexp.Compile(`\A(?:` + t.linear.String() + `)\z`); err == nil {
 			p.source, p.linear = t.linear.String(), re
 		}

@@ -34,11 +34,13 @@ type Watchdog struct {
 	answered atomic.Bool
 	hung     atomic.Bool
 
-	mu    sync.Mutex
-	hangs chan struct{} // closed while the disk hangs
+	mu sync.Mutex
+	// This channel is closed when a hang is detected.
+	hangs chan struct{}
 }
 
-// NewWatchdog returns a watchdog that does nothing until Run, or nil if timeout is 0.
+// NewWatchdog returns a watchdog for the disk of dir, or nil if timeout is not positive. Call
+// [Watchdog.Run] to start it.
 func NewWatchdog(fsys FS, dir string, timeout time.Duration) *Watchdog {
 	if timeout <= 0 {
 		return nil
@@ -49,7 +51,8 @@ func NewWatchdog(fsys FS, dir string, timeout time.Duration) *Watchdog {
 // Hung reports whether the disk hangs.
 func (w *Watchdog) Hung() bool { return w != nil && w.hung.Load() }
 
-// Hangs returns a channel that is closed if the disk hangs, or as soon as it does.
+// Hangs returns a channel that is closed when the disk starts to hang. If the disk is hanging now,
+// the channel is already closed.
 func (w *Watchdog) Hangs() <-chan struct{} {
 	if w == nil {
 		return nil
@@ -93,8 +96,10 @@ func AwaitAll(disks []*Watchdog, work func()) (ended bool) {
 // Try is like Await, but does not start work if the disk already hangs.
 func (w *Watchdog) Try(work func()) (ended bool) { return !w.Hung() && w.Await(work) }
 
-// Run probes the disk until stop is closed. It waits for a running probe before it returns, unless
-// that probe hangs. Run calls changed, which must not block, whenever the result of Hung changes.
+// Run probes the disk until the stop channel is closed. Before it returns, it waits for the current
+// probe to finish, unless that probe hangs.
+//
+// It invokes the callback whenever the disk starts or stops hanging. The callback must not block.
 func (w *Watchdog) Run(stop <-chan struct{}, changed func()) {
 	if w == nil {
 		return
@@ -166,8 +171,8 @@ func (w *Watchdog) set(hung bool) {
 	}
 }
 
-// Probe rewrites and syncs the first byte of a file, and returns when the disk has answered, even
-// with an error. Unlike a Watchdog it creates no file and changes no content. Nobody may change
+// Probe tests whether a disk responds. It overwrites the first byte of an existing file with the
+// same value, and syncs it. It blocks while the disk hangs, and ignores errors. Nobody may change
 // that byte during the call.
 func Probe(fsys FS, path string) {
 	f, err := fsys.Reopen(path)

@@ -123,7 +123,9 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 			case g.ErrorCode != 0:
 			case everything[i]:
 				g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
-					return !c.Sees(toDescribe, topics, t.Topic) // the coordinator sets the name in all versions
+					// The coordinator fills in t.Topic even for versions that identify topics by
+					// id.
+					return !c.Sees(toDescribe, topics, t.Topic)
 				})
 			default:
 				g.Topics = append(g.Topics, response.FailedOffsets(deniedTopics[i], topicDenied)...)

@@ -45,7 +45,7 @@ func newSessionCache(slots int, now func() time.Time, newID func() int32) *sessi
 	return &sessionCache{slots: slots, now: now, newID: newID, sessions: make(map[int32]*session)}
 }
 
-// use returns the session with this id, or nil, and protects it from eviction.
+// use returns the session with this id, or nil. It marks the session as recently used.
 func (c *sessionCache) use(id int32) *session {
 	now := c.now()
 	c.mu.Lock()
@@ -156,8 +156,8 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 	return nil
 }
 
-// dropIdleFollowers closes the fetch sessions that followers have abandoned. A session is left
-// behind if the follower's connection closes at a moment when none of its fetches is waiting.
+// dropIdleFollowers closes the fetch sessions that followers have abandoned. That happens when a
+// follower disconnects between two fetches.
 func (c *sessionCache) dropIdleFollowers(now time.Time) {
 	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed) > maxFollowerIdle }) {
 		if !s.state().Waiting {

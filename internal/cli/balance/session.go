@@ -94,8 +94,8 @@ func (s *session) watched(showFirst func(*plan.Cluster, *plan.Plan)) run.Options
 	return settings
 }
 
-// endRun prints a summary of the executed moves, followed by conclusions, and returns the command's
-// error.
+// endRun prints a summary of the executed moves. If err is nil, it also prints the given concluding
+// sentences. It returns the error with which the command should exit.
 func (s *session) endRun(ctx context.Context, result run.Result, conclusions []string, err error) error {
 	s.screen.SetStatus("")
 	done := report.Done(result)

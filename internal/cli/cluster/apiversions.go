@@ -172,7 +172,8 @@ func (b brokerAPIs) print(io tool.IO) {
 	fmt.Fprintln(io.Out, ")")
 }
 
-// usable formats the broker's version range, and the highest version that this tool supports too.
+// usable formats the broker's version range and the highest version that both the broker and this
+// tool support, as in "0 to 13 [usable: 12]".
 func (v apiVersion) usable() string {
 	if v.Max < 0 {
 		return "UNSUPPORTED"

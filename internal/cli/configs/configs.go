@@ -92,8 +92,8 @@ type configsClient struct {
 	io      tool.IO
 }
 
-// ask routes a config request. A request for a broker's settings goes to that broker, unless the
-// tool uses --bootstrap-controller.
+// ask sends a config request and returns the responses. A request for a broker's settings goes to
+// that broker, unless the tool uses --bootstrap-controller.
 func (c *configsClient) ask(ctx context.Context, req kmsg.Request) ([]kmsg.Response, error) {
 	if c.cluster.Direct {
 		resp, err := c.cluster.Request(ctx, req)

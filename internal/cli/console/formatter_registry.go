@@ -16,8 +16,8 @@ import (
 )
 
 // errNotSkipped marks a formatting failure that is not the record's fault, such as an unreachable
-// schema registry. The consumer must not skip the record. All following records would fail in the
-// same way, and be consumed without being printed.
+// schema registry. The consumer must not skip the record. Otherwise it would skip all following
+// records too, because they fail in the same way.
 var errNotSkipped = errors.New("the record stays unread")
 
 // newRegistryFormatter is like newFormatter, but also supports Confluent's formatters and

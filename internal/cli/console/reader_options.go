@@ -39,8 +39,8 @@ func (f *readerFlags) declareCommon() {
 	f.events = f.Switch("enable-systest-events", "Print shutdown_complete at the end (for Kafka's system tests).")
 }
 
-// settings merges the properties file with --command-property. It also returns the group id from
-// these or from --group, if any.
+// settings returns the client properties from the file and from --command-property. It also returns
+// the group id, if one is given as a property or with --group.
 func (f *readerFlags) settings() (props map[string]string, group string, err error) {
 	fromFile, err := f.connection.Properties()
 	if err != nil {
@@ -81,7 +81,8 @@ func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, kafka kafkaC
 	return newRegistryFormatter(ctx, f.formatter.Value(), props, kafka, io.Err)
 }
 
-// newConsumer creates a consumer. The caller must set its print field and call connect.
+// newConsumer creates a console consumer from the flags. Before using it, the caller must set
+// consoleConsumer.print and call consoleConsumer.connect.
 func (f *readerFlags) newConsumer(ctx context.Context, io tool.IO, props map[string]string) (*consoleConsumer, error) {
 	print, err := f.formatterFor(ctx, io, kafkaClient{f.connection.Bootstrap.Value(), props})
 	if err != nil {

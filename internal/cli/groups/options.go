@@ -57,7 +57,8 @@ func newOptions(flags *tool.Flags, k kind) *options {
 	f.toOffset = f.Long("to-offset", "offset", "Reset to this offset.")
 	f.toDatetime = f.String("to-datetime",
 		"datetime", "Reset to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, with or without a zone (without: UTC).")
-	// Tools without these options get placeholders whose Seen method always returns false.
+	// Not every tool has --by-duration and --shift-by. The others get placeholder flags that are
+	// never set.
 	f.byDuration, f.shiftBy = new(tool.Flag), new(tool.Flag)
 	if k.relativeResets {
 		f.byDuration = f.String("by-duration", "duration", "Reset to the first record of the last PnDTnHnMnS, for example PT1H.")

@@ -20,7 +20,7 @@ func fixed(name string, width int) column { return column{name: name, width: wid
 
 func growing(name string, least int) column { return column{name: name, width: least, grows: true} }
 
-// last returns a column without padding.
+// last returns a column for the end of a row, which needs no padding.
 func last(name string) column { return column{name: name} }
 
 // when hides the column unless shown is true. Rows must still include a cell for a hidden column.
@@ -68,7 +68,7 @@ func (t *table) String() string {
 	return text.String()
 }
 
-// dash prints a value, or - if there is none.
+// dash formats *v, or returns "-" if v is nil.
 func dash[T any](v *T) string {
 	if v == nil {
 		return "-"

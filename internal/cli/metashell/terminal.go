@@ -48,8 +48,8 @@ func (s *shell) terminalReader(ctx context.Context, streams tool.IO) (lineReader
 	}, true
 }
 
-// rawTerminal ends the tool at Ctrl-C, which a terminal in raw mode sends as a character and not as
-// a signal.
+// rawTerminal wraps a terminal in raw mode, where Ctrl-C arrives as a character instead of a
+// signal. It makes that character exit the tool.
 type rawTerminal struct {
 	in io.Reader
 	io.Writer

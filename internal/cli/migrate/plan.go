@@ -89,8 +89,8 @@ func (g goal) steps(c *cluster) (list []step) {
 	return list
 }
 
-// before returns a text that says what step s must wait for, or "" if s may begin. A step may stop
-// a node only while all other nodes are healthy.
+// before describes the condition that delays the start of s, or returns "" if s may begin. A step
+// may stop a node only while all other nodes are healthy.
 func (s step) before(c *cluster) string {
 	if m := c.node(s.Node); s.Action == move || s.Action == unregister || !m.serves && m.Program == "" {
 		return ""

@@ -30,7 +30,8 @@ func (o fileOptions) read(stdin io.Reader) (s registry.Schema, err error) {
 	if err != nil {
 		return s, err
 	}
-	// A registry would treat an empty schema as the latest version, and report success.
+	// Reject an empty file. Given an empty schema, a registry would use the subject's latest
+	// version instead, and report success.
 	if strings.TrimSpace(s.Text) == "" {
 		return s, fmt.Errorf("--file %s is empty", o.file.Value())
 	}

@@ -166,7 +166,7 @@ func (s *session) say(format string, args ...any) { fmt.Fprintf(s.text, format+"
 
 func (s *session) sayLine(line string) { s.say("%s", line) }
 
-// sayAll prints a paragraph, if it has any line.
+// sayAll prints the lines after a blank line. It prints nothing if there are no lines.
 func (s *session) sayAll(lines []string) {
 	if len(lines) > 0 {
 		s.say("\n%s", strings.Join(lines, "\n"))
@@ -188,7 +188,8 @@ func place(store, prefix string) string {
 	return fmt.Sprintf("%s, prefix %s", store, prefix)
 }
 
-// namesIn returns the names in the values of an option, each of which may be a list.
+// namesIn returns the topic names given with flag. The flag may be repeated, and each value may be
+// a comma-separated list.
 func namesIn(flag *tool.Flag) ([]string, error) {
 	var names []string
 	for _, list := range flag.Values() {

@@ -121,7 +121,9 @@ func ThisProgram() (string, error) {
 	if resolved, err := filepath.EvalSymlinks(file); err == nil {
 		return resolved, nil
 	}
-	return file, nil // A new build may be replacing the executable right now.
+	// Fall back to the unresolved path. The executable can be missing for a moment while a new
+	// build replaces it.
+	return file, nil
 }
 
 func SameFile(a, b string) bool {

@@ -17,7 +17,7 @@ func IsTerminal(v any) bool {
 	return f == os.Stdin || windows.SetConsoleMode(windows.Handle(f.Fd()), mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
 }
 
-// Columns returns the width of the console at the other end of a writer, 80 when it is not known.
+// Columns returns the width of the console that v writes to, or 80 if that is unknown.
 func Columns(v any) int {
 	f, ok := v.(*os.File)
 	var info windows.ConsoleScreenBufferInfo
@@ -27,5 +27,6 @@ func Columns(v any) int {
 	return int(info.Window.Right-info.Window.Left) + 1
 }
 
-// SurvivePipe does nothing: without SIGPIPE a write to a pipe that nobody reads is an error anyway.
+// SurvivePipe does nothing on Windows, which has no SIGPIPE. A write to a closed pipe just returns
+// an error.
 func SurvivePipe() (stop func()) { return func() {} }

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/cli/screen"
 )
 
-// narrator prints the tutorial's progress: each command after a prompt, and its output after the
-// name of its terminal. It uses colours only if the output is a terminal.
+// narrator prints the tutorial's commands and their output. It prefixes each line with the name of
+// the tutorial's terminal window that it belongs to. It uses colours only when printing to a real
+// terminal.
 type narrator struct {
 	screen *screen.Screen
 	colour bool

@@ -16,9 +16,9 @@ import (
 // watchTopic polls a topic's metadata in the background until ctx ends. It closes the returned
 // channel when the topic exists, or after a permanent error.
 //
-// franz-go counts a failed metadata request against the retries of the waiting records. With
-// retries=0 the first records would therefore fail while the topic is being created or the broker
-// is starting. The Java producer waits for max.block.ms instead.
+// The caller uses the channel to wait for the topic for up to max.block.ms, like the Java producer.
+// franz-go would instead count each failed metadata request as a retry. With retries=0, the first
+// records would then fail while the topic is being created or the broker is starting.
 func watchTopic(ctx context.Context, cl *kgo.Client, topic string, warnings io.Writer) <-chan struct{} {
 	settled := make(chan struct{})
 	go func() {

@@ -21,11 +21,12 @@ func (m *Machine) assignor(g *epochGroup) string {
 }
 
 // subscribedTopics lists the topics that a member subscribes to. The slices are never modified in
-// place, so a job may read them.
+// place, so an assignor may read them in the background.
 type subscribedTopics struct {
-	named   []string
-	regex   string
-	matched []string // the topics that the group stores for regex
+	named []string
+	regex string
+	// matched is the group's stored list of the topics that match the regular expression.
+	matched []string
 	hidden  []string // matching topics that the member may not describe
 }
 
@@ -81,8 +82,8 @@ func (m *Machine) partitionAssignor(g *epochGroup, members []*epochMember) (cost
 	}
 }
 
-// setLookup turns subscriptions into the input of an assignor. It looks each topic up once, and
-// members with the same subscription share one list.
+// setLookup converts the members' subscriptions into lists of topic ids for an assignor. It looks
+// each topic up once, and members with the same subscription share one list.
 type setLookup struct {
 	topics     Topics
 	assignable func(*metadata.Topic) int32

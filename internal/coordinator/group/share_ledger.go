@@ -130,8 +130,8 @@ func (m *Machine) ledger(g *epochGroup) stateLedger {
 	return l
 }
 
-// storeLedger writes the record of l if it differs from the group's stored record. It returns false
-// if l does not fit into a record.
+// storeLedger writes l to __consumer_offsets, unless it equals what is already stored for the
+// group. It returns false if the record would exceed max.message.bytes.
 func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 	r := l.record(g.id)
 	if bytes.Equal(records.Encode(r).Value, records.Encode(&g.shared).Value) {

@@ -21,9 +21,9 @@ const (
 	CloseEpoch = -1
 )
 
-// Session is the set of partitions that one consumer fetches from this broker. It ends with the
-// connection that opened it, which releases the consumer's records. So the records of a consumer
-// that dies are delivered again at once.
+// Session is the set of partitions that one share consumer fetches from this broker. When the
+// connection that opened it closes, the session ends and releases the consumer's acquired records.
+// So if a consumer dies, its records are redelivered at once.
 type Session struct {
 	m             *Manager
 	group, member string
@@ -33,11 +33,12 @@ type Session struct {
 
 	mu      sync.Mutex
 	sources map[ident.TopicIDPartition]*source
-	// active lists the partitions that are not idle, in the order of the last fetch. Fetches skip
-	// all other partitions.
+	// active lists the partitions that a fetch must read, in the order of the last fetch. It omits
+	// idle partitions, whose recent fetches were all empty.
 	active []*source
 	polls  []*poll
-	access any // Fetch.Access of the last fetch
+	// access identifies the consumer's permissions at its last fetch; see [Fetch.Access].
+	access any
 }
 
 // Session validates the session epoch of a request, and returns the member's session. OpenEpoch

@@ -27,7 +27,7 @@ func AllowsWaiting(req *kmsg.AddPartitionsToTxnRequest) bool {
 	return tagged.Has(&req.UnknownTags, waitTag)
 }
 
-// waiter is a request that waits for the markers of a transaction.
+// waiter is a request that the coordinator holds until a transaction's markers have been written.
 type waiter struct {
 	to       coordinator.Token
 	event    Event

@@ -40,7 +40,8 @@ func AcceptsLoss(t *kmsg.CreateTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, acceptLossTag)
 }
 
-// EndsWait reports whether a request to restore a topic from the trash has the EndWait option set.
+// EndsWait reports whether t asks to abort the unresolved transactions of a topic that was restored
+// from the trash; see [Request.EndWait].
 func EndsWait(t *kmsg.CreateTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, endWaitTag) && AcceptsLoss(t)
 }
@@ -51,9 +52,9 @@ func IsPurge(t *kmsg.DeleteTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, trashTag)
 }
 
-// RequireName asks the controller to delete the topic with the id in t only if the topic still has
-// the given name. A topic keeps its id when it is restored under another name, but other ACLs then
-// apply to it.
+// RequireName makes a deletion by topic id conditional on the topic still having the given name.
+// ACLs go by name, and a topic can be restored from the trash with the same id but a new name. The
+// client may have no permission to delete it under that name.
 func RequireName(t *kmsg.DeleteTopicsRequestTopic, name string) {
 	t.UnknownTags.Set(requiredNameTag, []byte(name))
 }

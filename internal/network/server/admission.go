@@ -61,8 +61,8 @@ func (s *Server) admit(c *Conn) bool {
 	return true
 }
 
-// awaitRoom returns "" when there is room for one more connection of the listener, or the reason
-// why the connection is refused. The caller holds s.mu, which awaitRoom releases while it waits.
+// awaitRoom waits until the limits on the number and rate of connections admit c, and returns "".
+// If c is refused, it returns the reason. The caller holds s.mu, which is released during the wait.
 func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 	if s.quotas.listeners[c.listener] == nil {
 		return "the listener is closed"
@@ -86,9 +86,8 @@ func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 		s.mu.Unlock()
 		if full != "" && !logged {
 			logged = true
-			// Report the limit as a health problem in two ways, so that it shows only if it
-			// persists. s.problems shows it if this one connection waits for a long time.
-			// s.refusals shows it if many connections each wait briefly.
+			// The connection limit becomes a health problem if one connection waits for a long time
+			// (s.problems), or if many connections each wait briefly (s.refusals).
 			s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)

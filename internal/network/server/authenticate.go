@@ -28,12 +28,12 @@ type tlsConn interface {
 	NetConn() net.Conn
 	ReadFromSocket(io.Reader)
 	// OnRevoked sets the function that closes the connection when the client's certificate is
-	// revoked. The TLS connection must not simply close its socket, because a suspended reader
-	// would not notice.
+	// revoked. Closing only the socket is not enough, because the server would not notice while it
+	// has paused reading from it.
 	OnRevoked(closeConn func())
 }
 
-// handshakeTimeout limits the time for the handshake, and for the first login.
+// handshakeTimeout limits the time for a connection's TLS handshake, and for its first SASL login.
 const handshakeTimeout = 30 * time.Second
 
 // authenticate performs the TLS handshake if the connection implements [Authenticator].

@@ -32,8 +32,8 @@ type Transactions struct {
 	trash  *trashEnds
 	logger *slog.Logger
 
-	// calls tracks the goroutines of verifications, and of requests from this broker to itself.
-	// Each needs a goroutine because the callers are event loops, which must not block.
+	// calls tracks the goroutines that verify transactions or serve this broker's requests to
+	// itself. That work is started by event loops, which must not block.
 	calls  sync.WaitGroup
 	mu     sync.Mutex
 	closed bool
@@ -82,8 +82,8 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 	return t
 }
 
-// Publish implements metadata.Publisher. It must receive an image before the coordinator learns
-// which partitions it leads in that image.
+// Publish implements metadata.Publisher. It must be called with each new image before the
+// transaction coordinator is told of that image's leader changes.
 func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
 	// Update t.trash, the index of deleted topics, before t.image. Otherwise the coordinator could
 	// briefly find a deleted topic in neither of them. It would then complete a transaction without

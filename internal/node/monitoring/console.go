@@ -78,9 +78,9 @@ func (h *Listener) openToEverybody(v *config.Values, address *url.URL) func(*htt
 	return func(r *http.Request) bool { return web.AllowsHost(hosts, r) }
 }
 
-// consoleMechanisms returns the SASL mechanisms with which the console checks passwords at listener
-// l, or nil if the console has no login. It returns an error if the console would be unsafe at
-// address.
+// consoleMechanisms returns the SASL mechanisms of listener l that the console can use to check
+// passwords, or nil if the console has no login. It returns an error if serving the console at the
+// given address would be unsafe, for example with a login over plain HTTP from other hosts.
 func consoleMechanisms(v *config.Values, address *url.URL, l config.Listener) ([]string, error) {
 	key, mode := consoleAddressKey(v), v.String("web.console")
 	local := config.IsLoopback(address.Hostname())

@@ -20,7 +20,7 @@ import (
 	"gregor/internal/node/monitoring/collect"
 )
 
-// Options are what the listener needs before the other parts start.
+// Options configure a [Listener]. They are available before the rest of the node has started.
 type Options struct {
 	Live      *config.Live
 	Listeners *listeners.Set
@@ -31,16 +31,18 @@ type Options struct {
 	Logger    *slog.Logger
 }
 
-// Parts are the parts of a running node.
+// Parts are the components of a running node that the HTTP endpoints use.
 type Parts struct {
 	NodeID     int32
 	Controller *controller.Controller
 	Probes     controlplane.Probes
 	Broker     *collect.Broker // nil if the node is not a broker; Start fills in Broker.Send
 	Brokers    interbroker.Dialer
-	SetAside   func() (directories int, bytes int64) // returns the amount of data that is kept but not served
-	// RegistrySocketURL is the URL of this broker's schema registry with its bound, numeric
-	// address. It is "" if the registry is off.
+	// SetAside returns the number and total size of the directories that are kept on disk but no
+	// longer served, such as stray logs.
+	SetAside func() (directories int, bytes int64)
+	// RegistrySocketURL is the URL of this broker's schema registry, with the IP address and port
+	// that it listens on. It is "" if the registry is off.
 	RegistrySocketURL string
 	// InService returns an error unless the active controller has recently confirmed that the
 	// broker is unfenced. The field is nil if the node is not a broker.
@@ -71,8 +73,9 @@ func New(o Options) *Listener { return &Listener{o: o} }
 
 func (h *Listener) isBroker() bool { return h.parts.Broker != nil }
 
-// Open opens the ports before the other parts start, so that /health answers during a long
-// recovery. The caller must call Close, also after an error. A second call does nothing.
+// Open opens the HTTP ports. It is called before the rest of the node starts, so that /health
+// answers during a long log recovery. A second call does nothing. The caller must call Close even
+// if Open fails.
 func (h *Listener) Open(ctx context.Context) (err error) {
 	if len(h.servers()) > 0 {
 		return nil
@@ -131,10 +134,11 @@ func (h *Listener) Start(ctx context.Context, parts Parts) error {
 	return nil
 }
 
-// URL returns the address of web.listener, or "".
+// URL returns the URL of the HTTP listener, or "" if the setting web.listener is empty.
 func (h *Listener) URL() string { return h.url }
 
-// Drain makes the readiness check fail, and waits until no HTTP request uses the node's parts.
+// Drain prepares for shutdown. It makes the readiness check fail, and waits for the HTTP requests
+// that still use the node's components.
 func (h *Listener) Drain() {
 	h.running.Store(false)
 	for _, server := range h.servers() {

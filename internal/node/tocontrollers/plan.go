@@ -24,8 +24,9 @@ type Options struct {
 	Voters    string // broker ids, or a value for controller.quorum.voters; "" uses defaultVoters
 	Rollback  bool
 
-	FS   vfs.FS      // the file system of the log directories
-	Dial peer.Dialer // connects without TLS and SASL
+	FS vfs.FS // the file system of the log directories
+	// Dial opens raw connections. TLS and SASL are added on top.
+	Dial peer.Dialer
 }
 
 // Plan contains the remaining steps of the migration for the brokers of this machine. Its texts are
@@ -39,7 +40,7 @@ type Plan struct {
 	changed []*node // the nodes whose directories the steps change
 }
 
-// Step is a change that can be repeated after a crash.
+// Step is one step of the migration. It is safe to repeat after a crash.
 type Step struct {
 	Text string
 	do   func(context.Context) error

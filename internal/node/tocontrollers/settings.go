@@ -17,7 +17,7 @@ const (
 	authorizerKey  = "authorizer.class.name"
 )
 
-// isOnlyForZooKeeper reports whether a setting has no meaning with controllers.
+// isOnlyForZooKeeper reports whether a setting is obsolete after the migration to KRaft.
 func isOnlyForZooKeeper(key string) bool {
 	others := []string{"broker.id", "broker.id.generation.enable", "reserved.broker.max.id", "control.plane.listener.name"}
 	return strings.HasPrefix(key, "zookeeper.") || slices.Contains(others, key)

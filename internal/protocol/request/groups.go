@@ -2,8 +2,8 @@ package request
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// maxAssignmentBytes limits the assignments that are decoded. A client chooses these bytes, and
-// their decoded form can be many times larger.
+// maxAssignmentBytes is the size of the largest member assignment that AssignmentOf decodes.
+// Assignments come from untrusted clients, and can be many times larger once decoded.
 const maxAssignmentBytes = 1 << 20
 
 // AssignmentOf decodes the assignment of a member of a classic consumer group. ok is false if the

@@ -19,7 +19,7 @@ const (
 	AllVersions = 0 // accepted only by Check and Delete
 )
 
-// Schema is the content that a schema id identifies.
+// Schema is the definition of a schema, without its id, subject or version.
 type Schema struct {
 	Type       schema.Type     `json:"schemaType,omitempty"` // always set in a schema that the Client returns
 	Text       string          `json:"schema"`

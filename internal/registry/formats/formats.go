@@ -55,7 +55,8 @@ func checkSizes(source schema.Source) error {
 	case totalBytes > schema.MaxTotalBytes:
 		return tooLarge(totalBytes, "bytes together with its references", schema.MaxTotalBytes)
 	case !source.Stored && strings.TrimSpace(source.Text) == "":
-		// A Protobuf file with only comments is stored as an empty text.
+		// Only a new schema must be non-empty. A stored one is empty if it was a Protobuf file with
+		// nothing but comments.
 		return errors.New("the schema is empty")
 	}
 	return nil

@@ -37,8 +37,8 @@ func (p *parser) option() option {
 		}
 	}
 	p.expect('=')
-	// Each path component counts toward the depth limit, because withoutPath turns it into a nested
-	// aggregate.
+	// Each part of a dotted option name counts toward the depth limit, because "(a).b = 1" is later
+	// rewritten as "(a) = {b: 1}".
 	p.descend(len(o.path))
 	o.value = p.value()
 	p.depth -= len(o.path)

@@ -153,7 +153,10 @@ func consumeValue(number protowire.Number, wireType protowire.Type, data []byte)
 // keepLastOfOneofs drops the values of oneof fields that are overridden by a later, different field
 // of the same oneof.
 func keepLastOfOneofs(found []datum) []datum {
-	last := map[*oneof]*slot{} // the winning field of each oneof; nil once a different field was seen
+	// The loop runs backward, so the first field that it sees of each oneof wins. This map holds
+	// the winners. An entry becomes nil at a different field of the same oneof, which discards all
+	// earlier values.
+	last := map[*oneof]*slot{}
 	for i, d := range slices.Backward(found) {
 		o := d.slot.oneof
 		switch winner, seen := last[o]; {
@@ -168,7 +171,8 @@ func keepLastOfOneofs(found []datum) []datum {
 	return slices.DeleteFunc(found, func(d datum) bool { return d.slot == nil })
 }
 
-// valuesOf returns the values of one field number from the result of split.
+// valuesOf returns the decoded values with the given field number. The list must be sorted by field
+// number.
 func valuesOf(found []datum, number int) []datum {
 	compare := func(d datum, number int) int { return cmp.Compare(d.slot.number, number) }
 	start, _ := slices.BinarySearchFunc(found, number, compare)
@@ -176,7 +180,7 @@ func valuesOf(found []datum, number int) []datum {
 	return found[start:end]
 }
 
-// slotsOf yields each field that has a value in found, once. The values must be sorted by field.
+// slotsOf yields the distinct fields of the given values, which must be sorted by field.
 func slotsOf(found []datum) iter.Seq[*slot] {
 	return func(yield func(*slot) bool) {
 		for i, d := range found {

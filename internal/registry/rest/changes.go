@@ -20,8 +20,9 @@ func register(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Most registrations come from starting producers whose schema is already registered. Serve
-	// them as reads, so that they also succeed during an outage.
+	// Most registrations come from producers that have just started, and whose schema is already
+	// registered. Answer these without a write, so that they succeed even while the schemas topic
+	// is unavailable.
 	if recent, err := c.recent(); err == nil && registered(recent, r).Version != nil {
 		d, err := c.currentOrLastKnown(func(decide.Decider) bool { return r.Version != subjects.Latest && r.Text != "" })
 		if err != nil {

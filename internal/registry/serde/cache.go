@@ -18,8 +18,9 @@ const (
 	// schemaLifetime is how long a schema is cached. Schemas never change, but a schema can be
 	// deleted, or the user can lose the permission to read it.
 	schemaLifetime = 5 * time.Minute
-	// failureLifetime is how long a failed lookup is cached. Binary data often looks like a schema
-	// id, and a search through a topic must not query the registry for every such record.
+	// failureLifetime is how long a failed lookup is cached. Records without a schema often start
+	// with bytes that look like a schema id. Scanning a topic must not query the registry for each
+	// of them.
 	failureLifetime = 5 * time.Second
 )
 

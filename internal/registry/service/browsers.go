@@ -20,7 +20,8 @@ const hostsKey = "schema.registry.allowed.hosts"
 //   - Reads are stopped by checking the Host header. A page can see the response to a GET only
 //     through DNS rebinding, and the header then names the page's host.
 type browserFilter struct {
-	hosts   []string // the names allowed in the Host header; nil allows all
+	// origins lists the hosts allowed in the Origin header, such as that of a web UI.
+	hosts   []string
 	origins []string // hosts whose pages may send requests, such as a user interface with a proxy
 }
 

@@ -21,10 +21,11 @@ import (
 
 const controllerTimeout = 5 * time.Second
 
-// NewTopic returns the definition with which the registry creates its topic. Producers use an id as
-// soon as they receive it, so a schema must be at least as durable as any record that refers to it.
-// The topic therefore syncs every write before acknowledging it, regardless of the cluster's
-// defaults.
+// NewTopic returns the CreateTopics entry for the registry's schemas topic.
+//
+// The topic syncs every write before acknowledging it, regardless of the cluster's defaults.
+// Producers use a schema id as soon as they receive it, so the schema must be at least as durable
+// as their records.
 func NewTopic(name string, replicationFactor int16) kmsg.CreateTopicsRequestTopic {
 	minInSync := "1"
 	if replicationFactor >= 3 {

@@ -72,9 +72,9 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 	return false, nil
 }
 
-// fill takes another replica's batches, and returns how many of their leading bytes are needed to
-// overwrite the damage that starts at pos. It returns -1 if the batches end before the damage does.
-// The last batch may be incomplete.
+// fill returns how many bytes of records are needed to overwrite the damage that starts at pos, or
+// -1 if there are not enough. The records come from another replica, and may end with an incomplete
+// batch.
 func (n *inspection) fill(pos int64, records []byte) (int64, error) {
 	at := pos
 	for rest := records; at < n.size; {

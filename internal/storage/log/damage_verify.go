@@ -45,8 +45,8 @@ func (l *Log) addDamage(s *segment, d *Damage, seen revision) error {
 	defer l.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// A failed truncation takes the log offline, and can leave offsets that do not match the file.
-	// That is not damage.
+	// Do not record damage in a removed segment or an offline log. After a failed truncation, the
+	// log is offline and its offsets may not match the file, which would only look like damage.
 	if s.gone || l.usable() != nil {
 		return errGone
 	}
@@ -60,9 +60,9 @@ func (l *Log) addDamage(s *segment, d *Damage, seen revision) error {
 	return nil
 }
 
-// VerifyDamage reads the damaged ranges again, and serves those that turn out to be intact: the
-// disk may have returned wrong bytes only once, or the operator may have restored the file. It
-// stops reading a range at its first invalid batch.
+// VerifyDamage rereads the ranges of the log that are marked as damaged, and makes the intact ones
+// readable again. A range can be intact if the disk returned wrong bytes only once, or if the
+// operator has restored the file. The check of a range stops at its first invalid batch.
 func (l *Log) VerifyDamage() {
 	if len(l.Damages()) == 0 {
 		return

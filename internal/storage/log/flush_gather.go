@@ -16,20 +16,24 @@ import (
 // single client is delayed.
 type gathering struct {
 	arrived int // appends since the last flush began; guarded by the flusher's mu
-	served  int // appends that the last flush served; guarded by the flusher's mu
+	// served is the number of appends that the last flush synced. flusher.mu guards it.
+	served int
 	// wanted is the number of appends that the next flush waits for. flusher.mu guards it.
 	wanted int
 	// enough is signalled when the wanted number of appends has arrived. Its capacity is 1.
 	enough chan struct{}
 
-	ended time.Time     // end of the last flush; used by the flushing goroutine only
-	took  time.Duration // took is the last flush's duration, capped at gatherLimit; flushing goroutine only.
+	ended time.Time // end of the last flush; used by the flushing goroutine only
+	// took is the duration of the last flush, capped at gatherLimit. Only the flushing goroutine
+	// uses it.
+	took time.Duration
 }
 
 // gatherLimit caps the delay of a flush, which would otherwise be long on a slow disk.
 const gatherLimit = time.Millisecond
 
-// arrive counts an append. The flusher's mu is held.
+// arrive counts an append, and wakes the flusher if this is the last append that it was waiting
+// for. The caller holds flusher.mu.
 func (g *gathering) arrive() {
 	g.arrived++
 	if g.arrived == g.wanted {
@@ -37,7 +41,8 @@ func (g *gathering) arrive() {
 	}
 }
 
-// gather delays the next flush briefly if more appends are expected to share it; see gathering.
+// gather delays the next flush briefly if more appends are expected, so that one fsync covers them
+// all.
 func (f *flusher) gather() {
 	runtime.Gosched() // lets running appends finish
 	g := &f.gathering

@@ -54,9 +54,11 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	return r
 }
 
-// sync syncs the files that r lists. saved is false if the leader epochs could not be written, as
-// on a full disk. The records are durable even then, and recovery can read the epochs from them.
-// After a temporary error, the next flush repeats all the work.
+// sync syncs the files that r lists. After a retriable I/O error, the next flush repeats all the
+// work.
+//
+// The boolean result is false if leader-epoch-checkpoint could not be written, as on a full disk.
+// The records are durable even then, and recovery can read the epochs from them.
 func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	if err := syncEach(r.spans, flushSpan.sync); err != nil {
 		return false, err
@@ -80,8 +82,8 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	return saved, nil
 }
 
-// publish makes the synced records visible, and raises the recovery point. It returns errFlushAgain
-// if a truncation or a roll has invalidated the flush.
+// publish completes a flush. It makes the synced records visible to readers, and raises the
+// recovery point. It returns errFlushAgain if the log was truncated or rolled during the sync.
 func (r *flushRound) publish(l *Log, saved bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,11 +9,12 @@ import (
 // maxSendfile is the maximum number of bytes that one call of sendfile(2) transfers.
 const maxSendfile = 0x7ffff000
 
-// sendfile sends the slice to a socket, without using the file's own position. If the kernel does
-// not support sendfile for these descriptors, it sends nothing and returns handled=false.
+// sendfile sends the slice to a socket with sendfile(2). It does not use or change the file's seek
+// position. If the kernel does not support sendfile for these descriptors, it sends nothing and
+// returns handled=false.
 //
-// A client may take minutes to read a response, so the slice is checked for truncation before each
-// system call.
+// A client may take minutes to read a response. So before each system call, sendfile checks that
+// the remaining bytes have not been truncated from the log.
 func (s Slice) sendfile(conn syscall.Conn, file int) (sent int64, handled bool, err error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {

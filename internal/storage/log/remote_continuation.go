@@ -15,8 +15,8 @@ const ContinuationTag = 26530
 // replica's high watermark in eight bytes.
 const HighWatermarkTag = 26539
 
-// CleanSinceTag is a tagged field that carries, in four bytes, the leader epoch since which all
-// elections are known to be clean.
+// CleanSinceTag is a tagged field of a partition in a ListOffsets response. It carries a four-byte
+// leader epoch. The partition is known to have had no unclean election since that epoch.
 const CleanSinceTag = 26538
 
 // Continuation describes where a new leader of a tiered partition has resumed writing. It applies

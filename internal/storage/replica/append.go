@@ -72,9 +72,9 @@ func (p *Partition) AppendAndWait(ctx context.Context, records []byte) error {
 	return p.WaitCommitted(ctx, appended)
 }
 
-// WaitCommitted is like [Partition.AwaitCommit], but blocks until the appended records are
-// committed or ctx ends. It leaves no waiter queued, so a caller that retries on a stalled
-// partition does not accumulate waiters.
+// WaitCommitted is the blocking form of [Partition.AwaitCommit]. It returns when the appended
+// records are committed or ctx ends. In the latter case it cancels its wait, so retries on a
+// stalled partition do not leak memory.
 func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error {
 	if appended.Committed {
 		return nil
@@ -93,9 +93,8 @@ func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error 
 	}
 }
 
-// appendUnlessHung appends with acks=all, but stops waiting if the disk hangs (see OnDisk). It is
-// for writes that the broker makes itself. Unlike a client, which can close its connection, the
-// broker has no other way to give up.
+// appendUnlessHung appends with acks=all, but returns an error if the disk hangs (see OnDisk). The
+// broker uses it for its own writes, which could otherwise block forever.
 func (p *Partition) appendUnlessHung(epoch int32, a appendArgs) (Appended, error) {
 	return OnDisk(p, func() (Appended, error) { return p.append(AcksAll, epoch, a) })
 }
@@ -183,7 +182,7 @@ func (p *Partition) AwaitCommit(lastOffset int64, epoch int32, done func(error))
 }
 
 // AwaitFlush is like AwaitCommit, but calls done as soon as the records are synced to this broker's
-// disk. It serves acks=1 when the result of the append has Pending set.
+// disk. It is used for acks=1 if the append still waits for its fsync (log.AppendInfo.Pending).
 func (p *Partition) AwaitFlush(lastOffset int64, epoch int32, done func(error)) (cancel func() bool) {
 	ld, err := p.leaderIn(epoch)
 	if err != nil {

@@ -27,7 +27,8 @@ import (
 type Doubt struct {
 	Partition *Partition
 	Producer  producer.State
-	// WrittenAs is the name under which the transaction coordinator knows the topic.
+	// WrittenAs is the topic's name as the transaction coordinator knows it. It differs from the
+	// current name if the topic was restored from the trash under a new name.
 	WrittenAs string
 	// FirstEpoch is the leader epoch of the transaction's first record. If the log no longer knows
 	// that record's epoch, FirstEpoch is a later epoch.
@@ -112,7 +113,7 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 	if d == nil || !m.Commit || d.mayCommit.Load() || m.TransactionVersion >= 2 && m.ProducerEpoch-1 == d.Producer.ProducerEpoch {
 		return nil
 	}
-	// This error is chosen because Apache Kafka's coordinator also retries the marker after it.
+	// This error makes the transaction coordinator retry the marker, even if it runs Apache Kafka.
 	return p.errorf(ErrNotEnoughReplicas)
 }
 
@@ -196,9 +197,11 @@ func (q *doubtQueue) take() []*Doubt {
 	return taken
 }
 
-// settleDoubts asks the coordinators for the outcomes of the queued transactions, unless the
-// previous inquiry is still running. If two inquiries overlapped, one could let a producer write
-// again, and a late marker from the other could then end that producer's next transaction.
+// settleDoubts asks the transaction coordinators for the outcomes of the transactions that may have
+// missed their markers.
+//
+// It does nothing while the previous inquiry is still running. Otherwise one inquiry could unblock
+// a producer, and a late marker from the other could then end that producer's next transaction.
 func (m *Manager) settleDoubts() {
 	q := &m.doubts
 	if m.o.SettleDoubts == nil || q.asking.Load() {

@@ -16,8 +16,8 @@ type ReadOptions struct {
 	MaxBytes    int   // MaxBytes limits the records returned for this partition.
 	AtLeastOne  bool  // AtLeastOne returns the first batch even if it exceeds MaxBytes.
 	LeaderEpoch int32 // LeaderEpoch is the epoch that the reader expects, or NoEpoch.
-	// LastFetchedEpoch is the leader epoch of the reader's record before Offset, or NoEpoch
-	// (KIP-595).
+	// LastFetchedEpoch is the leader epoch of the last record that the reader has fetched, or
+	// NoEpoch (KIP-595).
 	LastFetchedEpoch int32
 	// Committed selects read_committed, which reads only up to the last stable offset.
 	Committed bool
@@ -68,12 +68,12 @@ type ReadResult struct {
 	// Remote is set, even with an error, if the offset is below the local log start. Available and
 	// IsReadable cannot predict the result of such a read.
 	Remote bool
-	// MovedBack is set, even with an error, if this read has lowered the follower's position as the
-	// leader knows it.
+	// MovedBack is set if the follower has fetched from a lower offset than the leader had recorded
+	// for it. It is valid even if the read fails.
 	MovedBack bool
 }
 
-// EpochEnd is where the records of a leader epoch end.
+// EpochEnd is a leader epoch and its end offset.
 type EpochEnd struct {
 	Epoch     int32
 	EndOffset int64
@@ -177,7 +177,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	return res, err
 }
 
-// readRecords puts the records below limit into a result.
+// readRecords reads the records from o.Offset up to limit into res.
 func (p *Partition) readRecords(l *log.Log, o *ReadOptions, limit int64, res *ReadResult) (err error) {
 	if o.Committed && o.Replica == nil {
 		res.Slice, res.Aborted, err = l.ReadCommitted(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
@@ -198,8 +198,8 @@ func (p *Partition) outOfRange(offset, start, end int64) error {
 }
 
 // Available estimates how many bytes a Read would return, without reading a file. For an offset in
-// the remote tier it returns a value that satisfies any minimum size, although a Read may return
-// Pending.
+// the remote tier it returns math.MaxInt32, which satisfies any fetch.min.bytes, even if the
+// records have not been downloaded yet.
 func (p *Partition) Available(o *ReadOptions) int64 {
 	l, limit := p.readable(o)
 	if o.Offset >= limit {
@@ -230,14 +230,16 @@ func (p *Partition) IsReadable(o *ReadOptions) bool {
 	return o.Offset < limit
 }
 
-// CanWait reports whether records may still come for a Read. They cannot if the disk hangs, another
-// broker leads, or the log has been truncated below the offset.
+// CanWait reports whether it makes sense for a fetch to wait for more records. It returns false if
+// the disk hangs, another broker has become the leader, or the log has been truncated below
+// o.Offset.
 func (p *Partition) CanWait(o *ReadOptions) bool {
 	l, _ := p.readable(o)
 	return l != nil && o.Offset <= l.EndOffset()
 }
 
-// readable returns the log and the offset up to which it may be read; -1 if it cannot be read here.
+// readable returns the log to read for o, and the offset at which the read must stop. It returns
+// nil and -1 if this replica cannot serve the read.
 func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 	l = p.following(o)
 	if l == nil {
@@ -256,8 +258,9 @@ func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 	return l, l.HighWatermark()
 }
 
-// diverging compares the last epoch of a reader's log with l (KIP-595). It returns nil if the
-// reader's log is a prefix of l.
+// diverging checks whether a reader's log, which ends at the given offset and epoch, has diverged
+// from l (KIP-595). It returns the diverging epoch for the Fetch response, or nil if the reader's
+// log is a prefix of l.
 func (p *Partition) diverging(l *log.Log, current int32, offset int64, epoch int32) (*EpochEnd, error) {
 	found, end := l.EndOffsetForEpoch(epoch)
 	if epoch == current && found < 0 { // nothing was written in the current epoch yet

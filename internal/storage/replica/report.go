@@ -39,7 +39,8 @@ type reports struct {
 }
 
 const (
-	// reportInterval is shorter than tickInterval, so that every tick sends a request.
+	// reportInterval is the pause between periodic requests to the controller. Manager.Tick sends
+	// them, so the pause is shorter than tickInterval to avoid skipping a tick.
 	reportInterval = 400 * time.Millisecond
 	// maxReports limits the number of logs in one request.
 	maxReports = 10000
@@ -96,8 +97,8 @@ func (m *Manager) sendReports() {
 	})
 }
 
-// request returns the next request with log reports and the replicas that it covers, or nil if none
-// is due.
+// request builds the next request that reports the state of logs to the controller. It also returns
+// the replicas in that request. Both results are nil if no request is due.
 func (r *reports) request(broker int32, brokerEpoch int64, now time.Time) (*logreport.Request, []*Partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,9 +21,9 @@ const (
 	generationsFolder = owner.Folder + "generations/"
 	keyTimeFormat     = "20060102T150405.000Z"
 
-	// The object key of each backup version ends with a label. If the backup refers to a stored
-	// copy of the registry's schemas, the label is the id of that copy. Otherwise it is one of
-	// these constants.
+	// The object key of each [Generation] ends with a label. A record of data loss has lossLabel. A
+	// backup that refers to a stored copy of the registry's schemas has the id of that copy. Any
+	// other backup has plainLabel.
 	plainLabel = "plain"
 	lossLabel  = "loss"
 )

@@ -57,8 +57,8 @@ func (s *State) Load(chunk []byte) error {
 		s.keep(state)
 	}
 	// Each chunk says how much of the partition has been deleted. Merge that with the values from
-	// earlier chunks, which can differ: if a topic id has had several names, older releases saved
-	// the deletions separately for each name.
+	// earlier chunks. They can differ in a snapshot from an older release, if the topic was
+	// restored under a new name: the deletions were then saved separately for each name.
 	state.deleted = d.Bool() || state.deleted
 	ends := codec.ReadArray(d, func(d *codec.Decoder) epochEnd {
 		return epochEnd{epoch: d.Int32(), end: d.Int64()}

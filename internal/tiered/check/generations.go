@@ -57,7 +57,8 @@ func (c *Check) keepForGenerations(ctx context.Context) error {
 	})
 }
 
-// lowestStarts returns the lowest start offset of each log in any generation of the backup.
+// lowestStarts returns each partition's lowest log start offset across all stored versions of the
+// cluster's backup.
 func (c *Check) lowestStarts(ctx context.Context) (map[ident.TopicIDPartition]int64, error) {
 	starts := map[ident.TopicIDPartition]int64{}
 	err := backup.VisitGenerations(ctx, c.bucket.Store(), c.Prefix, c.writers, func(_ backup.Generation, f *backup.File, err error) {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// deletionsAtOnce is the number of segments that are deleted between two ownership checks.
+// deletionsAtOnce is how many orphaned segments are deleted before checking again that this cluster
+// still owns the remote store.
 const deletionsAtOnce = 300
 
 // These are reasons for not deleting an orphaned segment; see Orphan.Kept.
@@ -49,9 +50,9 @@ func (c *Check) findOrphans() {
 	}
 }
 
-// deletedTopics returns the topics whose deletion a broker has recorded in __remote_log_metadata.
-// It ignores the cluster's backup in the remote store, which cannot tell a deleted topic from one
-// that vanished when the cluster's metadata was lost.
+// deletedTopics returns the topics that __remote_log_metadata marks as deleted. A topic's absence
+// from the cluster's backup is no proof of deletion, because the cluster may have lost its
+// metadata.
 func (c *Check) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, p := range c.partitions() {

@@ -102,8 +102,8 @@ func (f *Feed) stamped(s tiered.Segment) tiered.Segment {
 	return s
 }
 
-// checkState checks that a record has had its effect. Another broker may have changed the segment
-// first.
+// checkState verifies that a remote segment has reached the state that this broker has just
+// written. The update may have been ignored because another broker changed the segment first.
 func (f *Feed) checkState(want tiered.Segment) error {
 	view, err := f.View(want.Partition)
 	if err != nil {
@@ -132,8 +132,8 @@ func (f *Feed) appendUntilDone(ctx context.Context, p tiered.Partition, values [
 	})
 }
 
-// appendOnce sends one Produce, waits until the records are applied, and returns the offset after
-// them.
+// appendOnce writes records to __remote_log_metadata, without retries. It waits until the feed has
+// read them back and applied them, and returns the offset after the last one.
 func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]byte) (int64, error) {
 	to, err := f.awaitLeader(ctx, p)
 	if err != nil {
@@ -154,8 +154,8 @@ func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]by
 	return end, f.awaitOffset(ctx, to, end)
 }
 
-// retry calls try until it succeeds, fails permanently, or ctx ends. If ctx ends, the error
-// includes the last failure before that.
+// retry calls the given function until it succeeds or fails permanently. If ctx ends first, the
+// returned error includes the most recent failure.
 func (f *Feed) retry(ctx context.Context, try func() error) error {
 	pause := newBackoff()
 	var previous error
@@ -196,9 +196,9 @@ func (d destination) wrap(err error) error {
 	return fmt.Errorf("%s at broker %d: %w", d.shard.name(), d.broker, err)
 }
 
-// awaitLeader returns the leader of the __remote_log_metadata partition that stores the records
-// about p. It waits until this broker has loaded that partition, and has verified its state against
-// that leader's log.
+// awaitLeader returns the leader of the __remote_log_metadata partition that lists the remote
+// segments of p. It waits until this broker has read that metadata partition, and has checked that
+// the records it read match the leader's log.
 func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination, error) {
 	var to destination
 	name := ident.RemoteLogTopic
@@ -219,8 +219,9 @@ func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination
 	return to, nil
 }
 
-// awaitOffset waits until the records below an offset of a leader's log are applied. An offset
-// means nothing in the log of another leader, so the wait fails when the leader changes.
+// awaitOffset waits until the feed has applied a partition of __remote_log_metadata up to offset.
+// It fails if the partition's leader changes, because the new leader may have different records at
+// those offsets.
 func (f *Feed) awaitOffset(ctx context.Context, at destination, offset int64) error {
 	s := at.shard
 	reached := false

@@ -29,12 +29,12 @@ type Key struct {
 // KeyOf returns the key of a segment.
 func KeyOf(s tiered.Segment) Key { return Key{Partition: s.Partition, First: s.First, ID: s.ID} }
 
-// Segment returns a segment in which only the fields of the key are set.
+// Segment converts k to a segment with only the partition, first offset and id set.
 func (k Key) Segment() tiered.Segment {
 	return tiered.Segment{Partition: k.Partition, First: k.First, ID: k.ID}
 }
 
-// Stored describes the listed objects of one segment.
+// Stored describes the objects that were found in the remote store for one segment.
 type Stored struct {
 	Key
 	Log, Indexes, Manifest int64     // size of each object, or Absent
@@ -79,8 +79,8 @@ type Inventory struct {
 	byKey map[Key]*Stored
 }
 
-// Find returns the listed objects of a segment. It never returns nil: for an unknown segment all
-// sizes are Absent.
+// Find returns what the remote store has of a segment. It never returns nil: for an unknown segment
+// all sizes are Absent.
 func (inv *Inventory) Find(key Key) *Stored {
 	if stored := inv.byKey[key]; stored != nil {
 		return stored
@@ -93,8 +93,9 @@ func Take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
 	return takeBelow(ctx, bucket, bucket.Prefix())
 }
 
-// OfPartition lists the segments of one partition under each of the given topic names, sorted by
-// first offset.
+// OfPartition lists the remote segments of one partition, sorted by first offset. Object keys
+// contain the topic's name, and a topic can be restored under a new name. So OfPartition looks
+// under each of the given names.
 func OfPartition(ctx context.Context, bucket *layout.Bucket, p tiered.Partition, names []string) (*Inventory, error) {
 	all := &Inventory{byKey: map[Key]*Stored{}}
 	for _, name := range names {

@@ -71,7 +71,7 @@ type Manifest struct {
 	aad        []byte
 }
 
-// LogBytes returns the size of the object with the records.
+// LogBytes returns the stored size of the segment's .log object.
 func (m *Manifest) LogBytes() int64 { return m.chunks.storedStart(m.chunks.count()) }
 
 // IndexBytes returns the total size of the indexes, without the trailer that gregor appends to

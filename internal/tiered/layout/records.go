@@ -54,8 +54,9 @@ func (p *bufferPool) get() *chunkBuffers {
 	return &chunkBuffers{}
 }
 
-// Records opens the byte range [from, end) of the records, with one request. Both positions must be
-// a multiple of BlockSize or the segment's size. The caller must close the range.
+// Records opens the byte range [from, end) of the segment's records, with one request to the store.
+// Each bound must either be a multiple of BlockSize or equal the segment's size. The caller must
+// close the range.
 func (o *Opened) Records(ctx context.Context, from, end int64) (*Range, error) {
 	if from < 0 || from >= end || end > o.Segment.Size || !o.isBlockBoundary(from) || !o.isBlockBoundary(end) {
 		return nil, fmt.Errorf("the bytes %d to %d are not whole blocks of %s", from, end, o.keys.Log)

@@ -51,8 +51,8 @@ type Evidence struct {
 	Catalog Catalog
 	Image   func() *metadata.Image
 	Self    Process
-	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the
-	// controllers.
+	// AwaitMetadata blocks until this broker's cluster metadata is up to date. It fails if the
+	// broker cannot reach the controllers.
 	AwaitMetadata func(context.Context) error
 	// Registered reports whether a process is the one that is currently registered under its broker
 	// id.
@@ -303,8 +303,8 @@ func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 }
 
 // checkUnused returns an error if another cluster seems to use this cluster's key prefix in the
-// remote store. The sign is that there are segments below the prefix, but none of a topic that this
-// cluster knows.
+// remote store. That is assumed if the prefix has segments, and they all belong to topics that this
+// cluster does not know.
 func (e *Evidence) checkUnused(ctx context.Context) error {
 	known := map[metadata.UUID]bool{}
 	for _, p := range e.Catalog.Partitions() {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxReadBytes limits the size of a read, and thus the time spent copying. Only a first batch
-	// may be larger.
+	// maxReadBytes limits the size of a read, and thus the time spent copying. A read exceeds it
+	// only if its first batch alone is larger.
 	maxReadBytes = 8 << 20
 	// smallReadBytes limits a read while unsent responses have exhausted their memory budget.
 	smallReadBytes = 256 << 10
@@ -29,17 +29,19 @@ type read struct {
 	view      catalog.View
 	lineage   catalog.Lineage
 
-	segment  *segment
-	validEnd int64 // the segment's records belong to the log only below this offset
+	segment *segment
+	// validEnd is the offset at which the remote segment ends or diverges from the local log.
+	validEnd int64
 	stream   *stream
 	cursor   cursor
 }
 
 // selection describes the batches that a read returns.
 type selection struct {
-	first         place
-	bytes         int64
-	transactional bool           // a batch has records of a transaction
+	first place
+	bytes int64
+	// transactional is true if any of the batches belongs to a transaction.
+	transactional bool
 	undecided     map[int64]bool // the producers whose last transaction does not end in these batches
 }
 
@@ -236,7 +238,8 @@ func (s *selection) add(w *walk, header record.Batch, committed bool) {
 	}
 }
 
-// serve copies the selected batches into a response. They must end at the current position of w.
+// serve copies the selected batches from the cache into a response. The iterator w must be
+// positioned just after the last of them.
 func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.RemoteRecords, error) {
 	var result log.RemoteRecords
 	if selected.transactional {
@@ -305,8 +308,8 @@ func (rd *read) rememberPlace(w *walk) {
 	rd.stream.to = at
 }
 
-// needRest is called when w, an iterator over a segment's batches, has reached bytes that are not
-// cached. It requests the download of those bytes. The caller holds mu.
+// needRest starts downloading the next bytes of a remote segment when the batch iterator w has run
+// out of cached data. The caller holds mu.
 func (r *Reader) needRest(w *walk, run int64, now time.Time) (log.Pending, error) {
 	if w.segment.contents == nil {
 		// The segment was evicted from the cache during this read, so retry immediately.

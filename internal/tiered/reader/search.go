@@ -30,7 +30,8 @@ func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp
 	for {
 		start := l.StartOffset()
 		err = r.searchLog(ctx, l, search)
-		// Retention may have deleted the segment during the search.
+		// Retry a failed search if the log start offset has moved, because retention may have
+		// deleted the segment that was being searched.
 		if err == nil || ctx.Err() != nil || l.StartOffset() == start {
 			break
 		}

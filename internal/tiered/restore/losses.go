@@ -11,14 +11,16 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// settledAfter concerns the restore of a cluster that once lost data and then kept running.
-// Normally the user must choose between the states before and after the loss. If the cluster kept
-// running for this long, the restore takes the later state without asking.
+// settledAfter is how long a cluster must keep running after a data loss for the loss to count as
+// accepted. A restore then uses the state from after the loss. Otherwise the user must choose
+// between the states before and after it.
 const settledAfter = 30 * 24 * time.Hour
 
 // damage summarizes the data that the old cluster lost in one incident.
 type damage struct {
-	records, offsets              []string // names of the topics that lost records, and group offsets
+	// These fields list the topics that lost records, and the topics for which groups lost
+	// committed offsets.
+	records, offsets              []string
 	schemas, shareState, settings bool
 }
 

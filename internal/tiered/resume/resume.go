@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	partitionsAtOnce = 16 // limit for comparisons that use the store concurrently
+	// partitionsAtOnce limits how many logs are compared with the remote store concurrently.
+	partitionsAtOnce = 16
 	firstPause       = 50 * time.Millisecond
 	longestPause     = 2 * time.Second
 	// longestGapsPause is the longest pause between two searches of the remote store for segments
@@ -48,7 +49,7 @@ type Resumer struct {
 	problems health.Board
 }
 
-// New returns a Resumer. It starts nothing.
+// New returns a Resumer. Call [Resumer.Run] to start it.
 func New(o Options) *Resumer {
 	r := &Resumer{o: o, wake: make(chan struct{}, 1), slots: make(chan struct{}, partitionsAtOnce)}
 	r.claim = &shared[struct{}]{load: r.findClaim, timeout: shortWait}
@@ -167,11 +168,11 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 	}
 }
 
-// report sets or clears the health problem which says that a replica's log cannot be compared with
-// the remote store.
+// report raises a health problem if comparing the replica's log with the remote store has failed,
+// and clears it if err is nil.
 //
-// It ignores attempts of the kind Gaps, which search for remote segments whose metadata is lost.
-// Package tasks already reports those segments as missing.
+// It does not report a failed search for remote segments whose metadata is lost (Gaps). Package
+// tiered/tasks already reports those segments as missing.
 func (a *attempt) report(err error) {
 	switch a.About {
 	case End:

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// deletionBatch is the maximum number of segments that one step deletes. Each segment has three
-// objects, and S3 deletes up to 1,000 objects per request.
+// deletionBatch is the maximum number of remote segments that are deleted at once. Each segment has
+// three objects, and S3 deletes up to 1,000 objects per request.
 const deletionBatch = 300
 
 // deletionPlan contains the deletions that a leader must perform, and the problems found during
@@ -24,10 +24,14 @@ type deletionPlan struct {
 	// about to disappear (see notice.go).
 	needsNotice bool
 
-	laterEpoch int32   // highest epoch in the store if it exceeds the leader's epoch, or -1
-	gap        offsets // the first records above start that are neither local nor remote
-	foreign    amount  // kept segments whose leader epochs do not match the log
-	totalBytes int64   // log size as counted by retention.bytes; 0 without that limit
+	// laterEpoch is normally -1. If remote segments have a later leader epoch than this leader, it
+	// is the highest such epoch.
+	laterEpoch int32
+	// gap is the first range of offsets above the log start whose records are neither on disk nor
+	// in the remote store.
+	gap        offsets
+	foreign    amount // kept segments whose leader epochs do not match the log
+	totalBytes int64  // log size as counted by retention.bytes; 0 without that limit
 }
 
 type amount struct {
@@ -126,7 +130,9 @@ func pieces(f facts, mergeBelow int64) iter.Seq[piece] {
 				continue
 			}
 			if end == f.lineage.Start {
-				p.first = s.First // like a local segment, the first segment counts in full
+				// Count the whole first segment, including records below the log start offset.
+				// Local retention does the same.
+				p.first = s.First
 			}
 			end = p.end
 			if !yield(p) {
@@ -136,7 +142,8 @@ func pieces(f facts, mergeBelow int64) iter.Seq[piece] {
 	}
 }
 
-// totalBytes returns the size of the local segments and of the remote records before them.
+// totalBytes returns the log's size as counted by retention.bytes: the local segments plus the
+// remote records before them. It returns 0 if that setting is unlimited.
 func totalBytes(f facts) int64 {
 	if f.config.RetentionBytes < 0 {
 		return 0
@@ -221,8 +228,8 @@ func firstGap(f facts, from int64) offsets {
 	return offsets{first, f.localStart}
 }
 
-// chooseSegments adds the segments to the plan that the log no longer needs, given its current
-// start.
+// chooseSegments adds the remote segments that are no longer needed to the plan. It goes by the
+// current log start offset, not by the planned one.
 func (p *deletionPlan) chooseSegments(f facts) {
 	start := f.lineage.Start
 	// coveredEnd caches the last result of CopiedEnd: the offset up to which fully uploaded

@@ -64,8 +64,8 @@ func canRenew(l *log.Log, f facts, s tiered.Segment) bool {
 	return !hasGap && hasRecordsOfLog(f, s) && max(s.First, f.lineage.Start) >= f.localStart && len(last) > 0 && last[0].End <= f.stable
 }
 
-// renewNext performs one step of the pass that uploads lost remote segments again, if such a pass
-// is due or running.
+// renewNext checks the next remote segment of a repair pass, and uploads it again if it is missing
+// or damaged. It does nothing unless a pass is due or running.
 func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts) (more bool, err error) {
 	if p.renewalDue.Swap(false) && p.copier.renewal == nil {
 		p.copier.renewal = &renewal{view: f.view, left: slices.Collect(f.view.From(f.lineage, f.localStart))}

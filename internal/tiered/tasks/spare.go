@@ -62,8 +62,8 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 	return safe, nil
 }
 
-// probeOthers checks that the store can serve the finished segments that overlap an unfinished
-// upload.
+// probeOthers finds the fully uploaded segments that overlap an unfinished upload, and checks that
+// they can be read from the remote store.
 func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
 	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
 		if s.First > unfinished.Last {

@@ -34,7 +34,8 @@ const (
 	uploadAge     = 24 * time.Hour
 )
 
-// sweeper holds the state for cleaning up deleted topics, which needs no local replica.
+// sweeper holds the state for deleting the remote segments of deleted topics. A broker can do that
+// work without having a replica of the topic.
 type sweeper struct {
 	wake chan struct{}
 
@@ -118,7 +119,8 @@ func (s *sweeper) noteUnknown(topics map[string]bool) {
 	s.unknown = unknown
 }
 
-// unknownTopics returns s.unknown. The map is never modified, so it can be read without the lock.
+// unknownTopics returns the topics that have remote segments but are missing from the metadata. The
+// map is never modified in place, so the caller may read it without holding s.mu.
 func (s *sweeper) unknownTopics() map[string]time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,13 +8,13 @@ import (
 )
 
 // giveUpCopies marks all remote segments of a partition as DeleteStarted, because tiering was
-// disabled. It first announces the deletion in the catalog (see notice.go). Later steps delete the
-// objects.
+// disabled. It first warns the other replicas through __remote_log_metadata (see notice.go). The
+// objects in the remote store are deleted later.
 func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
-	// The segment catalog gets two writes below: an announcement of the deletion, and then the
-	// DeleteStarted records. Other replicas consider an announcement expired after a while. Both
-	// writes share one deadline, so that a process that was paused cannot write the records after
-	// its announcement has expired.
+	// This function writes to __remote_log_metadata twice: first an announcement of the deletion,
+	// then the DeleteStarted records. Other replicas honor the announcement only for a limited
+	// time. Both writes share one deadline, so that even a paused process cannot write the records
+	// after that time.
 	ctx, cancel := context.WithTimeout(ctx, 3*catalogTimeout)
 	defer cancel()
 	if err := t.allowDeletion(ctx, p.id); err != nil {

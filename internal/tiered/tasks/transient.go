@@ -13,8 +13,8 @@ import (
 // cluster needs to replace a killed broker.
 const transientPeriod = 30 * time.Second
 
-// clusterError is a failure of the catalog, the controllers or the leadership, and not of the store
-// or the disk.
+// clusterError marks a failure in the Kafka cluster, as opposed to the remote store or the disk.
+// Examples are a leader change, unreachable controllers, and an unavailable __remote_log_metadata.
 type clusterError struct{ error }
 
 func (e clusterError) Unwrap() error { return e.error }
@@ -27,8 +27,9 @@ func ofCluster(err error) error {
 	return clusterError{err}
 }
 
-// isTransient reports whether a step's failure is expected to end soon, and is therefore not yet
-// logged or counted. Every broker restart and topic deletion causes such failures.
+// isTransient reports whether err, from a tiering task of a partition, is expected to go away soon.
+// Such errors are not logged or counted, because every broker restart and topic deletion causes
+// them.
 func isTransient(jobs *pool[tiered.Partition], id tiered.Partition, err error) bool {
 	isOrdinary := errors.As(err, &clusterError{}) || errors.Is(err, log.ErrClosed) ||
 		errors.Is(err, owner.ErrNotYet) || errors.Is(err, owner.ErrClusterUnknown)

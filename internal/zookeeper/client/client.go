@@ -59,13 +59,15 @@ func (e Event) String() string {
 var ErrNotConnected = errors.New("Not connected") //nolint:staticcheck // the same text as in ZooKeeper
 
 const (
-	maxFrame       = 64 << 20 // a long list of children can make a reply exceed jute.maxbuffer
+	// maxFrame limits the size of a reply. It is far above the default of jute.maxbuffer, which a
+	// long list of children can exceed.
+	maxFrame       = 64 << 20
 	reconnectPause = time.Second
 )
 
-// Client is one session with a ZooKeeper server. It reconnects when the connection breaks, and
-// keeps its watches and its authentication. Requests are answered in their order; watch events come
-// between the replies as the server orders them.
+// Client is one session with a ZooKeeper server. When the connection breaks, it reconnects and
+// restores its watches and credentials. Requests are answered in order. Replies and watch events
+// are delivered in the order in which the server sent them.
 type Client struct {
 	servers []string
 	chroot  string // prefix of all paths; "" if there is no chroot
@@ -191,7 +193,8 @@ func (c *Client) enqueue(call *request, req proto.Request) error {
 	return nil
 }
 
-// send writes a request. If that fails, the connection is closed, and its reader notices.
+// send writes a request. If the write fails, it closes the connection, which makes the client
+// reconnect.
 func (c *Client) send(call *request) {
 	frame := proto.RequestHeader{Xid: call.xid, Op: call.op}.Append(make([]byte, 4))
 	frame = append(frame, call.body...)
@@ -225,7 +228,8 @@ func (c *Client) Close() {
 	}
 }
 
-// end puts the session into a final state.
+// end closes the connection and fails all pending requests. It sets the session's state to s,
+// unless the session has already ended.
 func (c *Client) end(s State) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -100,7 +100,7 @@ func (s *StatPersisted) Append(b []byte) []byte {
 	return AppendInt64(AppendInt64(b, s.EphemeralOwner), s.Pzxid)
 }
 
-// StatPersisted decodes a stat in a snapshot.
+// StatPersisted decodes a znode's metadata in the format used by snapshots.
 func (d *Decoder) StatPersisted() StatPersisted {
 	return StatPersisted{
 		Czxid: d.Int64(), Mzxid: d.Int64(), CtimeMs: d.Int64(), MtimeMs: d.Int64(),

@@ -37,7 +37,8 @@ func tick(s policy.Settings) time.Duration {
 
 func runOptions(v *config.Values) run.Options {
 	o := run.Defaults()
-	o.Yield = true // an operator's command comes first
+	// Let a rebalance started by an operator preempt this one.
+	o.Yield = true
 	throttle, isSet := v.Balancing("balance.auto.throttle").(int64)
 	if isSet {
 		o.Throttle = throttle

@@ -60,10 +60,9 @@ type rateMeter struct {
 	samples         []sample // samples covers the last rateWindow, plus one older sample.
 	advanced        time.Time
 	stage           stage // stage is how far the current stall has escalated.
-	// Halfway through the stall timeout, all stalled replica moves but one are cancelled.
-	// writtenAtHalfTime is the rate at which producers wrote to the moving partitions just before
-	// that. It is used to suggest a higher throttle to the operator. A later measurement would
-	// cover only one move, but the next run will start several again.
+	// writtenAtHalfTime is the producers' write rate to the moving partitions, used to suggest a
+	// higher throttle to the operator. It is measured halfway through the stall timeout. After that
+	// only one move keeps running, so the rate would be too low.
 	writtenAtHalfTime int64
 }
 
@@ -92,8 +91,8 @@ func (p *rateMeter) advance(now time.Time) {
 	p.stage = flowing
 }
 
-// update records a new measurement of a move. Shrinkage through retention or compaction is ignored,
-// so that rates are never negative.
+// update records the current progress of a replica move. If retention or compaction has shrunk a
+// log, the decrease is left out of the rates, so that they are never negative.
 func (p *rateMeter) update(a *copyProgress, total, copied int64, now time.Time) {
 	grown := copied > a.copied
 	p.copied += max(copied-a.copied, 0)
@@ -165,10 +164,9 @@ func (p *rateMeter) timeForMoves(moves int) time.Duration {
 	return last.at.Sub(first.at) / time.Duration(last.finished-first.finished) * time.Duration(moves)
 }
 
-// escalate decides how to react to replica moves that make no progress. The reaction grows in
-// stages, from a warning to the cancellation of the moves. escalate returns the next stage if it is
-// due. Otherwise it returns the stage named "flowing", which needs no reaction. The moves argument
-// must exclude blocked moves.
+// escalate checks how long the given replica moves have been stalled. If it is time for a stronger
+// reaction, such as a warning or a cancellation, it returns the new stage. Otherwise it returns the
+// zero stage, which needs no reaction. Pass only moves that are able to copy data.
 func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration) stage {
 	if len(moves) == 0 {
 		p.advance(now)

@@ -17,7 +17,7 @@ import (
 // can go to any broker.
 const allBrokers = AnyBroker
 
-// settings maps setting names to values. A value that the broker hides is empty.
+// settings maps setting names to values. Sensitive settings have an empty value.
 type settings map[string]string
 
 func resourceName(broker int32) string {
@@ -73,8 +73,11 @@ func (c Client) describeTopics(ctx context.Context, topics, names []string, use 
 
 // layers contains a broker's settings by source, in order of decreasing precedence.
 type layers struct {
-	own    settings // own holds the per-broker dynamic rates. For allBrokers it equals shared.
-	shared settings // the dynamic settings of all brokers
+	// own holds the throttle rates set dynamically for this broker alone. If the layers describe
+	// the whole cluster (allBrokers), it equals layers.shared.
+	own settings
+	// shared holds the dynamic cluster-wide defaults.
+	shared settings
 	file   settings // file holds the rates in the broker's properties file.
 }
 

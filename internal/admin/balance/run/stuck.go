@@ -12,8 +12,8 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// movesPerSlot limits the running moves, including stuck moves, to this multiple of
-// Options.Parallel. The limit matters because all stuck moves may resume at once.
+// movesPerSlot times Options.Parallel is the maximum number of running replica moves, including the
+// stuck ones. Stuck moves need a limit too, because they may all resume at once.
 const movesPerSlot = 4
 
 // flagStuckMoves flags moves without recent progress as stuck, so that queued moves can start.
@@ -41,10 +41,9 @@ func (r *runner) flagStuckMoves(now time.Time) {
 	}
 }
 
-// postponeAlike reorders the queue of replica moves, so that those that resemble the stuck moves
-// come last. Moves resemble each other if they share a topic, a broker or the use of tiered
-// storage. Without this, an unreachable remote store could make a thousand tiered moves get stuck
-// before an unaffected move starts.
+// postponeAlike sorts the queue of replica moves so that the ones likely to get stuck come last.
+// These have something in common with the stuck moves: a topic, a broker or the use of tiered
+// storage. For example, if the remote store is unreachable, the moves that do not need it go first.
 func postponeAlike(queue, stuck []*move) {
 	topics := map[string]bool{}
 	senders := map[int32]bool{}
@@ -70,10 +69,10 @@ func postponeAlike(queue, stuck []*move) {
 }
 
 // giveUpStalled cancels replica moves that make no progress, so that the rest of the plan can
-// proceed. It saves the given error, with which the rebalancing run will fail at its end.
+// proceed. It saves cause, to be returned when the rebalance ends.
 //
-// If going on is pointless, giveUpStalled returns the error at once. That is the case if no moves
-// are queued, or if no move has completed since the previous stall.
+// It returns cause immediately instead if no moves are queued, or if no move has completed since
+// the previous stall.
 func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause error) error {
 	if len(r.queue) == 0 || r.result.Moves == r.movesAtStall {
 		return cause
@@ -89,7 +88,8 @@ func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause erro
 	return nil
 }
 
-// stallCause says in sentences why moves are stuck although no throttle holds them back.
+// stallCause returns a message for the operator that explains why the moves are stuck. It assumes
+// that the throttle is not the cause.
 func (r *runner) stallCause(ctx context.Context, stuck []*move, f *facts) string {
 	cause := cmp.Or(r.client.reportedCause(ctx, stuck, f), "The logs of the brokers that get the copies may say why.")
 	tiered := slices.DeleteFunc(slices.Clone(stuck), func(m *move) bool { return !f.settings.topics[m.Topic].IsTiered() })

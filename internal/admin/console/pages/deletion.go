@@ -22,8 +22,8 @@ type deletion struct {
 	starts, places, ends cluster.Offsets
 }
 
-// countFrom counts the deleted offsets at or after the given offsets. If a partition has no entry
-// in offsets, all its deleted offsets count.
+// countFrom counts the offsets that the deletion would remove, starting from the given offset in
+// each partition. A partition without a given offset is counted from its log start.
 func (d deletion) countFrom(offsets cluster.Offsets) (n int64) {
 	for _, p := range d.partitions {
 		n += max(0, d.places[p]-max(d.starts[p], offsets[p]))
@@ -76,7 +76,8 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 }
 
 func planDeletion(ctx context.Context, r *Request) (d deletion, err error) {
-	if err := r.refresh(ctx); err != nil { // an older state may lack partitions and groups
+	// The cached cluster state may lack new partitions and groups.
+	if err := r.refresh(ctx); err != nil {
 		return d, err
 	}
 	t, err := r.topic(ctx, r.name())

@@ -25,7 +25,7 @@ func (p *Page) Live() bool {
 	return slices.ContainsFunc(p.Sections, func(s Section) bool { return s.Live != "" })
 }
 
-// Refill puts what the user has typed back into the form that was refused, except for passwords.
+// Refill fills a rejected form with the values that the user submitted, except for passwords.
 func (p *Page) Refill(typed url.Values) {
 	for _, s := range p.Sections {
 		if s.Form == nil || !slices.Contains(typed["action"], s.Form.Action) {
@@ -45,8 +45,9 @@ type Link struct {
 	Current   bool
 }
 
-// URL builds a URL from a path and alternating query names and values. Names from the cluster must
-// go in the query, because browsers rewrite path segments such as "..".
+// URL builds a URL from a path and from query parameters, given as name-value pairs. Put the names
+// of topics, groups and the like in the query. In the path, a browser would rewrite a name such as
+// "..".
 func URL(path string, pairs ...string) string {
 	q := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {
@@ -55,9 +56,11 @@ func URL(path string, pairs ...string) string {
 	return path + "?" + q.Encode()
 }
 
-// Section is a part of a page. It shows the fields that are set.
+// Section is a part of a page. Only its non-empty fields are rendered.
 type Section struct {
-	Live       string // Live is the id of a self-updating section, which must not have a form.
+	// If Live is set, the section updates itself in the browser, and Live is its element id. Such a
+	// section must not have a form.
+	Live       string
 	Title      string
 	Note       string
 	Problem    string
@@ -72,7 +75,7 @@ type Section struct {
 	Links      []Link
 }
 
-// Fact is a labelled figure.
+// Fact is a value that a page shows next to a label.
 type Fact struct {
 	Name  string
 	Value Cell
@@ -83,14 +86,15 @@ func NewFact(name string, value Cell) Fact { return Fact{name, value} }
 
 // Form is an HTML form, which is submitted to the URL of its own page.
 type Form struct {
-	Action  string // Action names the action to POST. If it is empty, the form uses GET.
-	Trial   string // Trial names the action of an optional "Only check" button.
-	ID      string // ID is the element id. It is needed if a page has two GET forms.
-	Button  string
-	Fields  []Field
-	Confirm string // Confirm is the text that the user must type; see Confirmation.
-	// ConfirmFor describes which values need confirmation. If it is empty, confirmation is always
-	// required.
+	Action string // Action names the action to POST. If it is empty, the form uses GET.
+	Trial  string // Trial names the action of an optional "Only check" button.
+	ID     string // ID is the element id. It is needed if a page has two GET forms.
+	Button string
+	Fields []Field
+	// If Confirm is set, the user must type this text to submit the form; see [Confirmation].
+	Confirm string
+	// ConfirmFor is set if only some inputs need confirmation. It describes them to the user, as in
+	// "a value that removes records sooner".
 	ConfirmFor string
 }
 

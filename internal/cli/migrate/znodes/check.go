@@ -35,8 +35,8 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 	for _, w := range r.warnings {
 		c.note(r.file, "%s", w)
 	}
-	// Before Kafka 2.7, leaders change their ISRs without the controller, so fencing the controller
-	// would not freeze the ISRs.
+	// Require protocol version 2.8, which introduced topic ids. Moreover, leaders before 2.7 change
+	// their ISRs without the controller, so fencing the controller would not freeze the ISRs.
 	var major, minor int
 	protocol := r.settings.String("inter.broker.protocol.version")
 	if _, err := fmt.Sscanf(protocol, "%d.%d", &major, &minor); err == nil && slices.Compare([]int{major, minor}, []int{2, 8}) < 0 {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// topic converts a topic. Version 2 of its znode added reassignments, and version 3 the id.
+// topic converts a topic's znode into metadata records. The znode's format has reassignments since
+// version 2, and the topic id since version 3.
 func (c *conversion) topic(name string) {
 	path := "/brokers/topics/" + name
 	var t struct {
@@ -49,7 +50,8 @@ func (c *conversion) topic(name string) {
 			r := &metadata.PartitionRecord{TopicID: id, PartitionID: int32(i), Replicas: replicas, ISR: replicas, Leader: replicas[0],
 				Directories: slices.Repeat([]metadata.UUID{metadata.DirUnassigned}, len(replicas))}
 			if state := fmt.Sprintf("%s/partitions/%d/state", path, i); c.has(state) {
-				// A partition without a state znode never had a leader.
+				// The state znode overrides the defaults above. It is absent only if the partition
+				// never had a leader.
 				c.partitionState(state, r)
 			}
 			c.add(path, r)

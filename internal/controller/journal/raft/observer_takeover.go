@@ -36,7 +36,7 @@ import (
 // could register with controllers whose log is unrelated to its own, and mistake its old snapshot
 // for the current metadata.
 type takeover struct {
-	// proven is the offset before which the log was known to be committed at startup.
+	// All records below this offset were known to be committed at startup.
 	proven int64
 	// from is the position up to which the local log is known to match the current leader's log.
 	from journal.FetchPosition
@@ -86,8 +86,8 @@ func (e *Observer) committedEnd() int64 {
 	return e.log.EndOffset()
 }
 
-// visibleLeader returns the leader to report to the handler and in Status, or -1 until the leader's
-// log has been verified against the local log.
+// visibleLeader returns the leader id that the observer reports to the rest of the node. That is -1
+// until the leader's log has been verified against the local log.
 func (e *Observer) visibleLeader() int32 {
 	if !e.check.passed {
 		return -1
@@ -143,9 +143,8 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.handleOtherHistory(to, differsAt(id))
 	case c.End <= e.log.EndOffset() && !e.log.IDAt(c.End).Excludes(id):
-		// The leader's snapshot ends at an offset and epoch that match the local log. Continue
-		// comparing the two logs from the snapshot's end. The remaining local batches before that
-		// point are never compared.
+		// The leader's snapshot ends at an offset and epoch that match the local log. Skip the
+		// batches that the snapshot covers, and continue comparing the two logs from its end.
 		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false
 		e.sendFetch()
 		return nil

@@ -73,15 +73,17 @@ func phaseOf(data []byte) Phase {
 // Every write to the log also updates the head, in a ZooKeeper multi operation that checks the
 // head's version.
 type head struct {
-	Version  int    `json:"version"`
-	Epoch    int32  `json:"epoch"`
-	Leader   int32  `json:"leader"`
-	Endpoint string `json:"endpoint"` // where the leader answers requests for the active controller
+	Version int   `json:"version"`
+	Epoch   int32 `json:"epoch"`
+	Leader  int32 `json:"leader"`
+	// Endpoint is the leader's address for controller requests.
+	Endpoint string `json:"endpoint"`
 	// Directory is the id of a log directory that the leader has locked. If another process holds
 	// that lock now, the leader is dead.
 	Directory string `json:"directory,omitempty"`
-	// Writer identifies the leader's process. If a candidate never receives ZooKeeper's response to
-	// its election, it reads this field to learn whether it has won.
+	// Writer identifies the leader's process. A candidate becomes the leader by writing this znode.
+	// If the response to that write is lost, the candidate reads this field to learn whether it has
+	// won.
 	Writer string `json:"writer"`
 
 	// BaselinesSince is the controller epoch since which /gregor/baselines has been kept up to
@@ -161,7 +163,7 @@ func decodeHead(b []byte) (h head, err error) {
 // maxChunks limits a snapshot to 16 GB.
 const maxChunks = 64 << 10
 
-// firstHead returns the head of an empty log.
+// firstHead returns the content of the znode /gregor/head for an empty metadata log.
 func firstHead() head { return head{Leader: -1, First: 1} }
 
 // entryPath returns the path of the nth znode of the log. The names sort in numeric order.

@@ -156,9 +156,9 @@ func (c *aclChange) begin(st protection) error {
 			return err
 		}
 	}
-	// The cluster had no ACLs until now, so its pending config change notifications must be
-	// applied, whoever wrote them. The marker znode at configsClosedPath would cause them to be
-	// dropped. Remove the marker, in case it is left over from an earlier time with ACLs.
+	// If the cluster had no ACLs until now, anybody was allowed to change its configs, so all
+	// pending change notifications must be applied. They would be dropped if the znode
+	// configsClosedPath were left over from an earlier time with ACLs. Remove it.
 	if st.logOpen {
 		if _, err := c.s.removeTree(c.ctx, configsClosedPath); err != nil && !isStuck(err) {
 			return err
@@ -176,7 +176,8 @@ func (c *aclChange) begin(st protection) error {
 	return c.markOrdersOpen(st)
 }
 
-// finish records that the cluster is protected, unless the ACL of a znode could not be changed.
+// finish removes the znode at protectingPath, to record that all ACLs are set. It keeps that znode
+// if any ACL could not be changed.
 func (c *aclChange) finish() error {
 	if len(c.Locked) > 0 {
 		return nil
@@ -201,7 +202,8 @@ func (c *aclChange) walkAll() error {
 			return err
 		}
 	}
-	// Record that /config is protected now.
+	// This second call finds /config protected, and records that in ZooKeeper. If /config is opened
+	// to everybody later, its ACLs are then repaired.
 	return c.guardConfigs()
 }
 
@@ -290,13 +292,14 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 			return found.stat, nil
 		}
 		if c.hasLog && c.owners != nil {
-			// A persistent znode here would keep the broker with that id from starting.
+			// Real broker registrations are ephemeral. Remove this persistent znode, which would
+			// keep the broker with that id from starting.
 			return nil, c.removeOrReport(p)
 		}
 	}
 	if found.stat.EphemeralOwner != 0 && !isOrder(p) && c.mayRemove(p) {
-		// An ephemeral znode is unusable here: it can have no children, and vanishes with its
-		// creator's session.
+		// This znode should be persistent, so remove it. An ephemeral one can have no children, and
+		// vanishes with its creator's session.
 		return nil, c.removeOrReport(p)
 	}
 	want := aclFor(p, c.owners)
@@ -417,7 +420,8 @@ func (c *aclChange) openParent(own []gozk.ACL) error {
 		}
 	}
 	if errors.Is(err, gozk.ErrNoAuth) {
-		return nil // the root belongs to ZooKeeper's operator
+		// ZooKeeper's operator has denied this client access to the root. Leave the ACL as it is.
+		return nil
 	}
 	return err
 }
@@ -441,7 +445,8 @@ func (c *aclChange) neighbors() (others []string, err error) {
 }
 
 // removeTree deletes the znode p and all its descendants, and reports whether p existed. Each
-// deletion is a multi that includes the operations in checks.
+// deletion runs atomically with the given ZooKeeper check operations, and fails if one of them
+// does.
 func (s *session) removeTree(ctx context.Context, p string, checks ...any) (existed bool, err error) {
 	remove := func() error { return s.multi(ctx, slices.Concat(checks, []any{s.delete(p, anyVersion)})) }
 	err = remove()

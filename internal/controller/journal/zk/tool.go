@@ -41,8 +41,8 @@ func (t *Tool) Brokers(ctx context.Context) (ids []string, err error) {
 	return ids, err
 }
 
-// Entities returns the names below a path such as users or users/ann/clients, in order. They are
-// encoded as by zkdata.EntityName.
+// Entities returns the sorted names of the znodes below /config/parent, where parent is a path such
+// as "users" or "users/ann/clients". The names are escaped as by zkdata.EntityName.
 func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err error) {
 	err = t.c.inSession(ctx, func(s *session) error {
 		p := configsPath + "/" + parent
@@ -101,7 +101,7 @@ func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]s
 	return n, values, nil
 }
 
-// CreatesOpenZnodes reports whether everybody can read what AlterConfig writes.
+// CreatesOpenZnodes reports whether the znodes that AlterConfig creates are readable by everybody.
 func (t *Tool) CreatesOpenZnodes() bool { return t.c.currentOwners() == nil }
 
 // AlterConfig sets and deletes settings of an entity, such as a user or a broker. The check

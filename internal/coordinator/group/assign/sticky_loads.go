@@ -30,7 +30,8 @@ type loadNode struct {
 	position int // index in parent.children
 	least    int // the least loaded thread at or below this node
 
-	value          string // the tag value, in a node of a tag level
+	// If this node groups processes by a rack tag such as "zone", value is the tag's value.
+	value          string
 	isProcess      bool
 	threads, tasks int // counts, maintained only in the nodes of processes and threads
 }
@@ -133,9 +134,9 @@ func (t *loadTree) compare(a, b int) int {
 	return cmp.Or(cmp.Compare(int64(x.parent.tasks)*int64(y.parent.threads), int64(y.parent.tasks)*int64(x.parent.threads)), a-b)
 }
 
-// add changes the number of tasks of a thread, and repairs the heaps on the path from the thread to
-// the root. No other heap is affected. The load of the thread's process changes, but that does not
-// reorder the other threads within the process.
+// add changes a thread's task count by the given amount, and restores the heap order from that
+// thread up to the root. The other threads of its process keep their relative order, because the
+// process's new load affects them all equally.
 func (t *loadTree) add(thread, tasks int) {
 	leaf := t.leaves[thread]
 	leaf.tasks += tasks
@@ -146,9 +147,9 @@ func (t *loadTree) add(thread, tasks int) {
 	}
 }
 
-// sharedTags compares a Kafka Streams thread with the holders, the threads that already have a
-// task. It counts the rack tags in which the thread matches at least one holder. allowed is false
-// if a holder runs in the same process.
+// sharedTags counts the rack tags that a Kafka Streams thread has in common with any of holders,
+// the threads that already have a task. The boolean result is false if one of them runs in the same
+// process, which rules the thread out.
 func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed bool) {
 	process := t.leaves[thread].parent
 	if t.isHeld(process, 0, holders) {
@@ -207,14 +208,12 @@ type loadSearch struct {
 	visits  int // the cost of the search, for tests
 }
 
-// visit continues the search for the best Kafka Streams thread for a task. parent.children is a
-// heap, ordered by load. visit searches the child at position, and the children below it in the
-// heap.
+// visit searches part of the tree for the best Kafka Streams thread for a task, and updates s.best.
+// It covers parent.children[position] and the entries below that one in the heap.
 //
-// A thread is better if it shares fewer rack tags with the threads that already have the task. The
-// lower load breaks ties. The shared argument is the number of tags that every thread below parent
-// is known to share. visit skips this part of the heap if its least loaded thread could not win
-// even with just that number.
+// The best thread shares the fewest rack tags with the threads that already have the task. Ties go
+// to the lower load. The shared argument is a lower bound on the shared tags of all threads below
+// parent. It lets the search skip subtrees that cannot beat s.best.
 func (s *loadSearch) visit(parent *loadNode, position, height, shared int) {
 	if position >= len(parent.children) {
 		return

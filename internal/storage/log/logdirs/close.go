@@ -95,7 +95,8 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	if err := dir.offline(); err != nil {
 		return nil // The failure was reported when the directory went offline.
 	}
-	// Closed logs still know their offsets, which the checkpoints need.
+	// Write the checkpoints only if all logs were closed and synced without an error. The offsets
+	// of a log can still be read after it is closed.
 	err := errors.Join(append(slices.DeleteFunc(errs, func(err error) bool { return err == nil }), lateErr)...)
 	if err == nil {
 		err = d.checkpoint(dir)

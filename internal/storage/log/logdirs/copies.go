@@ -11,16 +11,17 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// A partition can have logs in several directories, if the replica was recreated while a disk was
-// absent, or if an operator has copied it. Startup opens none of these copies, because choosing the
-// right one needs the metadata.
+// A partition can have a log in more than one log directory. That happens if the replica was
+// recreated while a disk was absent, or if an operator copied it. None of these logs is opened at
+// startup. [Dirs.Select] chooses one later, when the cluster metadata is known.
 
 // Placement describes a replica of this node according to the cluster metadata.
 type Placement struct {
 	ident.TopicPartition
 	TopicID [16]byte
-	Dir     [16]byte // Dir is the id of the assigned log directory. It need not match any directory.
-	Sole    bool     // the partition has no other replica
+	// Dir is the id of the assigned log directory. This node may have no directory with that id.
+	Dir  [16]byte
+	Sole bool // the partition has no other replica
 }
 
 // Select uses the cluster metadata to choose the log of a partition that was not opened at startup.
@@ -48,17 +49,19 @@ func (d *Dirs) Select(p Placement) error {
 	d.broken[p.TopicPartition] = b
 	d.mu.Unlock()
 	if errors.Is(b.err, errIDInDoubt) {
-		_, _ = d.reopen(p.TopicPartition) // The caller sees the result through Get and Broken.
+		// The caller learns the outcome from Dirs.Get and Dirs.Broken.
+		_, _ = d.reopen(p.TopicPartition)
 		return nil
 	}
 	if id, err := logfile.ReadTopicID(d.fs, b.path); err != nil || isOfTopic(id, p.TopicID) {
-		return nil // The log stays broken, and Broken returns the reason.
+		// Leave the log closed. Dirs.Broken reports why it could not be opened.
+		return nil
 	}
 	return d.setAside(logfile.ReasonStray, p.TopicPartition)
 }
 
-// isOfTopic reports whether the topic id stored in a log (the first argument) matches the id of a
-// topic. A log without an id is assumed to belong to the topic of the same name.
+// isOfTopic reports whether a log's stored topic id matches the expected one. A log without a topic
+// id always matches.
 func isOfTopic(id, topic [16]byte) bool { return id == topic || id == [16]byte{} }
 
 // candidate is one of several logs of the same partition that were found in different directories.
@@ -162,9 +165,8 @@ func (p Placement) compare(a, b candidate) int {
 		lists.FalseFirst(a.dir.id == p.Dir, b.dir.id == p.Dir), cmp.Compare(b.path, a.path))
 }
 
-// setCopyAside retires log b, which is one of several logs that a partition has in different log
-// directories. It renames the log's directory and keeps the files. The partition's lock in
-// Dirs.moving is held.
+// setCopyAside takes b, a duplicate log of a partition, out of use. It renames the log's directory
+// and keeps the files. The caller holds the partition's lock in Dirs.moving.
 func (d *Dirs) setCopyAside(name ident.TopicPartition, b brokenLog, reason string) error {
 	l := removedLog{TopicPartition: name, dir: b.dir, path: b.path, offsets: b.offsets}
 	if err := d.writeNote(&l, reason); err != nil {

@@ -34,8 +34,10 @@ func (d *Dirs) loadDirs() error {
 	return cmp.Or(errors.Join(errs...), d.anyOnline())
 }
 
-// loadDir loads the logs of one directory. places counts the logs of each partition in all
-// directories. It returns an error if the process lacks descriptors or memory, and tolerates a full
+// loadDir loads the logs of one directory. The places map has the number of logs of each partition
+// across all directories.
+//
+// loadDir returns an error if the process lacks file descriptors or memory. It tolerates a full
 // disk. Any other error takes the directory offline.
 func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
 	begun := d.o.Clock()
@@ -118,8 +120,8 @@ func (d *Dirs) loadLogs(dir *logDir, places map[ident.TopicPartition]int) (int, 
 }
 
 const (
-	// manyLogs is the number of logs at which small reads and syncs begin to dominate the startup
-	// time.
+	// manyLogs is the number of logs in a directory from which startup reads and syncs them in
+	// bulk. Handling that many one by one would dominate the startup time.
 	manyLogs = 100
 	// cleanLoadThreads is the number of logs that are loaded concurrently after a clean stop.
 	cleanLoadThreads = 8
@@ -242,7 +244,8 @@ func (d *Dirs) loaded(key ident.TopicPartition, b brokenLog, l *log.Log, err err
 	d.broken[key] = b
 }
 
-// foundCopy notes a log whose partition is in another directory too.
+// foundCopy records b as one of several logs that the same partition has in different log
+// directories.
 func (d *Dirs) foundCopy(key ident.TopicPartition, b brokenLog) {
 	b.err = fmt.Errorf("%w: %s is also in another log directory", logfile.ErrInconsistent, b.path)
 	d.mu.Lock()

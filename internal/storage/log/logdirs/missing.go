@@ -17,9 +17,9 @@ import (
 //   - After a restart, the broker still knows that the log is missing.
 //   - If the operator puts the log back, the log gets its old start offset.
 
-// missingIdentity marks a log that has disappeared, in the file .gregor_run. Normally that file
-// stores a vfs.Identity for each log, with which the broker can tell at its next start whether the
-// log was replaced.
+// missingIdentity is the entry in the file .gregor_run for a log that has disappeared. The entry
+// for any other log is a vfs.Identity, which tells the broker at its next start whether the log was
+// replaced.
 const missingIdentity = "missing"
 
 // Missing reports whether a partition's log had records and has disappeared, although this node did
@@ -59,7 +59,8 @@ func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicParti
 			if !ok {
 				continue
 			}
-			// After a kill, a log may have had records that no checkpoint shows yet.
+			// After an unclean shutdown, assume that the log had records, even if no checkpoint
+			// shows any.
 			key := ident.TopicPartition{Topic: topic, Partition: partition}
 			listed[key] = listed[key] || !dir.clean || identity == missingIdentity
 			if d.identityAtStart(dir, key) != identity {
@@ -106,10 +107,11 @@ func (d *Dirs) forgetMissing(key ident.TopicPartition) error {
 	return nil
 }
 
-// PrepareReplacing speeds up replacing many logs that have disappeared from disk. It removes their
-// checkpoint entries with one write per directory, instead of one per log. Partitions whose log is
-// not missing are ignored. The logs remain Missing until they are created or removed. None of them
-// may be created during the call.
+// PrepareReplacing is an optimization to call before recreating many logs that have disappeared
+// from disk. It removes their checkpoint entries with one write per directory, instead of one per
+// log. It ignores partitions whose log is not missing.
+//
+// The logs must not be created during the call. [Dirs.Missing] still reports them afterwards.
 func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
 	byDir := map[*logDir]map[ident.TopicPartition]brokenLog{}
 	d.mu.Lock()
@@ -131,7 +133,9 @@ func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
 			continue
 		}
 		d.mu.Lock()
-		maps.Copy(d.notOpen.missing, byDir[dir]) // forgetMissing tries again, and returns the error
+		// The checkpoints could not be written, so restore the entries. Dirs.forgetMissing will
+		// retry the write for each log, and return any error.
+		maps.Copy(d.notOpen.missing, byDir[dir])
 		d.mu.Unlock()
 	}
 }
@@ -164,8 +168,8 @@ func (d *Dirs) NotOpen() []ident.TopicPartition {
 // ForgetMissingDir is called.
 func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
 
-// RememberMissingDir makes DirMayBeMissing true. It is called when the metadata names a directory
-// that this node does not have.
+// RememberMissingDir records that the cluster metadata names a log directory that this node lacks.
+// [Dirs.DirMayBeMissing] then returns true, even after a restart.
 func (d *Dirs) RememberMissingDir() {
 	if d.notOpen.dirMissing.Swap(true) {
 		return
@@ -224,7 +228,7 @@ func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	return vfs.WriteFile(d.fs, path, nil, vfs.Unsynced)
 }
 
-// HasDir reports whether this node has a log directory with an id, online or not.
+// HasDir reports whether this node has a log directory with the given id, online or not.
 func (d *Dirs) HasDir(id [16]byte) bool {
 	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.id == id })
 }

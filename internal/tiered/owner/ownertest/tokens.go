@@ -11,7 +11,7 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Tokens implements owner.Tokens. The zero value is an empty catalog.
+// Tokens is an in-memory fake of owner.Tokens. The zero value has no tokens.
 type Tokens struct {
 	Changed atomic.Int64 // the value that Changes returns
 	Hangs   atomic.Bool  // if true, calls block until their context ends
