@@ -57,8 +57,8 @@ func (n *node) caller(r *server.Request) caller {
 	return c
 }
 
-// callerAt returns the caller for a principal that sends a request with the given API key. host has
-// the form "/127.0.0.1".
+// callerAt builds the identity used to authorize a request, from the client's principal and host
+// and the request's API key. host has the form "/127.0.0.1".
 func (n *node) callerAt(principal, host string, key int16) caller {
 	return caller{
 		Node:       (*authorizingNode)(n),
@@ -135,8 +135,8 @@ func (n *node) tableOf(rows []api) *server.Table {
 	return server.NewTable(apis...)
 }
 
-// authorize applies the authorization rule of a request, and reports whether the handler should
-// run. If it returns false, it has already ended the request.
+// authorize checks the client's permissions for r, and reports whether the handler should run. If
+// it returns false, it has already sent an error response or closed the connection.
 func (n *node) authorize(r *server.Request) bool {
 	if key := kmsg.Key(r.Key); n.isBroker && (key == kmsg.Produce || key == kmsg.Fetch) {
 		// The broker's Produce and Fetch handlers check permissions themselves, which saves the
@@ -147,7 +147,9 @@ func (n *node) authorize(r *server.Request) bool {
 	c := n.caller(r)
 	refusal, amend := n.rules[r.Key](&c, r.Body)
 	if refusal != nil {
-		if n.table.Find(r.Key).Private { // private APIs have no common error field
+		// Responses of gregor's own node-to-node APIs have no common error field, so close the
+		// connection instead.
+		if n.table.Find(r.Key).Private {
 			r.DropConn("requests between nodes need CLUSTER_ACTION")
 		} else {
 			r.Reply(refusal)

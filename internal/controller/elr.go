@@ -35,7 +35,8 @@ func (m *machine) minISRRecords(e env) []metadata.Record {
 	return records
 }
 
-// checkMinISR refuses a change that would give brokers different values.
+// checkMinISR refuses a config change that could give brokers different values of
+// min.insync.replicas while ELR is enabled.
 func (m *machine) checkMinISR(r *metadata.ConfigRecord) *apiError {
 	if r.Name != keyMinISR || metadata.ConfigKind(r.ResourceType) != metadata.BrokerConfig || !m.hard.image.HasELR() {
 		return nil
@@ -80,8 +81,8 @@ func (m *machine) clearAllELR() []metadata.Record {
 	return records
 }
 
-// keepELR appends the records that restore the ELR of a topic's leaderless partitions after a
-// ClearElrRecord.
+// keepELR exempts a topic's leaderless partitions from a ClearElrRecord, by appending records that
+// restore their ELR. These partitions need their ELR to elect a leader.
 func (m *machine) keepELR(records []metadata.Record, topic *metadata.Topic) []metadata.Record {
 	for id := range m.hard.leaderless[topic.ID].all() {
 		p := topic.Partitions[id]

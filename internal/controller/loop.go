@@ -24,7 +24,8 @@ func (c *Controller) run() {
 		case <-c.wake:
 			next, ok = c.turn()
 		case <-timer.C:
-			// First handle heartbeats in the queue, so that they count before a session expires.
+			// Handle the queued events first, so that c.tick does not fence a broker whose
+			// heartbeat is waiting in the queue.
 			if _, ok = c.turn(); ok {
 				next = c.tick()
 			}
@@ -228,15 +229,15 @@ func (c *Controller) noteCommitted(image *metadata.Image) {
 	c.releaseReplies(image.Offset())
 }
 
-// releaseReplies sends the replies whose records are committed, given that the log is committed up
-// to offset.
+// releaseReplies is called when the metadata log is committed up to offset. It sends the replies
+// that were waiting for those records.
 func (c *Controller) releaseReplies(offset int64) {
 	c.committed = offset
 	c.commits.end(offset, c.tenure.epoch, c.o.Now())
 	n := 0
-	// Comparing offsets is enough. A new leader could commit different records at the same offsets,
-	// but c.waiting is empty by the time they arrive here. The event loop learns of the new leader
-	// first, through Follow, and then fails all waiting requests.
+	// A new leader could commit different records at the same offsets. Comparing offsets is still
+	// safe: the event loop learns of the new leader before it sees those records, and then fails
+	// all waiting requests.
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.renewSessions(c.waiting[n : n+1])
 		c.waiting[n].done(c.waiting[n].reply)
@@ -277,8 +278,8 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 		c.fail(err)
 		return
 	}
-	// The epoch alone does not identify a leadership, because a change of the voters makes this
-	// node stop and resume leading within the same epoch.
+	// Give this period of leadership a unique id. The epoch is not enough: when the voters change,
+	// this node stops leading and resumes within the same epoch.
 	m.tenure = int64(t.epoch)<<32 | int64(t.number)
 	c.machine, c.tenure = m, t
 	c.changed = image.Offset()

@@ -39,8 +39,9 @@ func brokersOf(partitions []*metadata.Partition) (brokers []int32) {
 	return brokers
 }
 
-// cleanupsOn returns the distinct retention settings that a topic with these overrides has on the
-// given brokers. It skips brokers whose defaults are unknown.
+// cleanupsOn returns a topic's effective retention settings on each of the given brokers, without
+// duplicates. The overrides map has the topic's own settings. Brokers with unknown defaults are
+// skipped.
 func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string) (all []config.Cleanup) {
 	for _, id := range brokers {
 		if s.lacksDefaultsOf(id) {
@@ -105,9 +106,10 @@ func (m *machine) beginProtection(
 	return err
 }
 
-// pinsForReplicas returns records that write the current retention into the settings of a topic
-// with deletion.protection, so that the defaults of the given brokers cannot shorten it. They must
-// precede the records that place replicas on these brokers.
+// pinsForReplicas is called before replicas of a topic are placed on the given brokers. If the
+// topic has deletion.protection, these brokers' defaults must not shorten its retention. So the
+// returned records store the current retention as topic settings. They must be written before the
+// new replica assignment.
 func (m *machine) pinsForReplicas(topic string, brokers []int32) ([]metadata.Record, *apiError) {
 	if !m.isProtected(topic) {
 		return nil, nil
@@ -160,8 +162,8 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 // Protected topics may inherit their retention from broker defaults. The returned records store
 // that retention as settings of each protected topic.
 //
-// The controller cannot wait until the last broker is downgraded, because the controller itself may
-// have been downgraded by then.
+// This happens at the first downgraded broker. By the last one, the controller itself may run the
+// older release.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().lacksAllDefaultsOf([]int32{broker}) {
 		return nil

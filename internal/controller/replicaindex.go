@@ -9,9 +9,9 @@ import (
 // replicaIndex maps each broker to the partitions that have a replica on it.
 type replicaIndex map[int32]partitionSet
 
-// newReplicaIndex builds the index for an image, which is most of the work of a failover. It fills
-// one broker's set at a time, so that each set is allocated at its final size, and stays in the
-// processor's cache.
+// newReplicaIndex builds the index from a metadata image. Speed matters, because this is most of
+// the work of a controller failover. It fills one broker's set at a time, so that each set is
+// allocated at its final size and stays in the CPU cache.
 func newReplicaIndex(image *metadata.Image) replicaIndex {
 	type replica struct{ topic, partition int32 } // topic is an index in topics
 	topics := make([]metadata.UUID, 0, image.NumTopics())

@@ -32,9 +32,9 @@ import "slices"
 // stored in the metadata could belong to the producer's next transaction.
 const EpochInDoubt = -1
 
-// maxEarlyEnds limits the commits and aborts that the metadata stores for a deleted partition. The
-// limit applies until all its brokers have reported which transactions are open in their logs.
-// Before that, it is unknown which producers' results will be needed.
+// maxEarlyEnds limits how many commits and aborts the metadata stores for a newly deleted
+// partition. At first any producer's result may be needed. The limit applies until all of the
+// partition's brokers have reported which transactions are open in their logs.
 const maxEarlyEnds = 1000
 
 // TxnResult is the known outcome of a transaction that was open when its topic was deleted.
@@ -69,8 +69,8 @@ func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	return TxnAborted
 }
 
-// TxnEnd returns the commit or abort that the metadata stores for a producer. It belongs to the
-// producer's first transaction that ended after the topic was deleted.
+// TxnEnd returns the producer's first commit or abort after the topic was deleted, if the metadata
+// has recorded one.
 func (c *PartitionComeback) TxnEnd(producerID int64) (end TxnEnd, stored bool) {
 	i := slices.IndexFunc(c.TxnEnds, func(e TxnEnd) bool { return e.ProducerID == producerID })
 	if i < 0 {
@@ -89,8 +89,8 @@ func (c *PartitionComeback) OpenOn(broker int32) (open []OpenTxn, listed bool) {
 	return c.TxnLists[i].Open, true
 }
 
-// HasResult reports whether any transaction that is still open in the broker's replica has the
-// given outcome according to the metadata.
+// HasResult reports whether [PartitionComeback.Result] returns the given result for any transaction
+// that is open in the broker's replica.
 func (c *PartitionComeback) HasResult(broker int32, result TxnResult) bool {
 	open, _ := c.OpenOn(broker)
 	return slices.ContainsFunc(open, func(t OpenTxn) bool { return c.Result(t) == result })
@@ -166,10 +166,10 @@ func (c *PartitionComeback) LoseEnds() {
 	}
 }
 
-// DoubtEnds marks the commits and aborts that the metadata stores for this deleted partition as
-// unreliable. An unreliable outcome might not belong to the transaction that is open in the log,
-// but to another one of the same producer. Commits of transaction version 2 are not marked, because
-// the producer epoch identifies their transaction.
+// DoubtEnds marks the commits and aborts stored for this deleted partition as unreliable. This
+// means that they may belong to a different transaction than the one that is open in the log.
+// Commits of transaction version 2 stay reliable, because the producer epoch identifies their
+// transaction.
 func (c *PartitionComeback) DoubtEnds() {
 	c.EndsLost = true
 	c.doubt(func(e TxnEnd) bool { return e.TransactionVersion < 2 || !e.Commit })

@@ -43,8 +43,8 @@ func (t tree[T]) valuesFrom(first string) iter.Seq[T] {
 
 func (t tree[T]) values() iter.Seq[T] { return t.valuesFrom("") }
 
-// changes returns the old and the new value of each key for which two trees have different
-// pointers. It skips the nodes that they share.
+// changes yields the old and new value of each key that differs between two trees. Values are
+// compared by pointer. Subtrees that both trees share are skipped.
 func changes[T any](from, to tree[*T]) iter.Seq2[*T, *T] {
 	return func(yield func(old, now *T) bool) {
 		compareNodes(from.root, to.root, func(a, b any) bool {

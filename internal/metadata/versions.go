@@ -71,7 +71,8 @@ func (i *Image) HasELR() bool {
 // HasISRShrinkEpoch reports whether removing a replica from the ISR increases the leader epoch.
 func (i *Image) HasISRShrinkEpoch() bool { return i.MetadataVersion() < levelISRShrinkEpoch }
 
-// VersionFor returns the version in which a record is written with the finalized metadata.version.
+// VersionFor returns the record version to use for writing r, which depends on the cluster's
+// metadata.version.
 func (i *Image) VersionFor(r Record) int16 {
 	level := i.MetadataVersion()
 	switch r := r.(type) {

@@ -64,9 +64,10 @@ func (n *Node) close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// keepMetadataLocked returns an error if a hung disk has kept the metadata log from closing. In
-// that case the metadata directory stays locked until the log is closed. Otherwise the same program
-// could start a new node on files that the old node still writes.
+// keepMetadataLocked handles a metadata log that has not closed because its disk hangs. It keeps
+// the metadata directory locked until the log does close, and returns an error. Without the lock,
+// this process could start a new node on files that the old node still writes. If the log is
+// closed, it does nothing.
 func (s *storage) keepMetadataLocked(journalClosed <-chan struct{}) error {
 	select {
 	case <-journalClosed:

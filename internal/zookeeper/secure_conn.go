@@ -12,8 +12,8 @@ import (
 	"gregor/internal/base/neterr"
 )
 
-// secureConn is a connection to a port that accepts TLS. Until begin has returned, other goroutines
-// than the connection's reader may only close it.
+// secureConn is a connection to a port that accepts TLS. Until [secureConn.begin] returns, only the
+// goroutine that reads requests may use it, but any goroutine may call Close.
 type secureConn struct {
 	net.Conn // the underlying TCP connection
 	port     *port
@@ -31,8 +31,8 @@ func (p *port) secured(nc net.Conn) net.Conn {
 	return &secureConn{Conn: nc, port: p}
 }
 
-// firstTLSByte is the first byte of a TLS handshake. As the first byte of a ZooKeeper frame it
-// would mean a length above 350 MiB.
+// firstTLSByte is the first byte of a TLS handshake. No plaintext ZooKeeper request starts with it,
+// because its length would exceed 350 MiB.
 const firstTLSByte = 22
 
 var errNoTLS = errors.New("the client does not use TLS")
@@ -52,8 +52,9 @@ func (c *secureConn) begin() (subject string, err error) {
 		}
 		return "", errNoTLS
 	}
-	// A handshake that refuses a certificate closes its connection. Keep the socket open until
-	// linger has drained it, because a reset can discard the alert before the client reads it.
+	// If the handshake rejects a certificate, it sends a TLS alert and closes the connection.
+	// keptOpen ignores that Close, so that c.linger can drain the socket first. Closing with unread
+	// data would send a TCP reset, and the client could miss the alert.
 	secured := c.port.tls.Accept(&replay{keptOpen{c.Conn}, first})
 	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
 	if err := secured.HandshakeContext(context.Background()); err != nil {
@@ -111,7 +112,8 @@ func (c *conn) secure() (err error) {
 		return nil
 	}
 	c.subject, err = s.begin()
-	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) { // port probes are not logged
+	// Do not log a client that just connects and disconnects, such as a health check.
+	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
 		return err
 	}
 	c.s.counters.authFailed.Add(1)
@@ -119,8 +121,8 @@ func (c *conn) secure() (err error) {
 	cause := why
 	var refused interface{ Explanation() string }
 	if errors.As(err, &refused) && refused.Explanation() != "" {
-		// The variable cause is the key by which repeated warnings are suppressed. Keep the
-		// certificate's names out of it, or a client could flood the log by varying them.
+		// Repeated warnings with the same cause are suppressed. Use a text without the
+		// certificate's names, or a client could flood the log by varying them.
 		cause = refused.Explanation()
 	}
 	if c.s.refused.shouldLog(c.remote.Addr(), cause, time.Now()) {

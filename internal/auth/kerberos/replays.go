@@ -15,8 +15,9 @@ const maxLogins = 1 << 20
 // Replays remembers authenticators for as long as they are valid, so that a recorded login cannot
 // be played again. The zero value is ready for use.
 type Replays struct {
-	mu                sync.Mutex
-	began             time.Time // start of the current period
+	mu sync.Mutex
+	// began is when the current map was created.
+	began             time.Time
 	current, previous map[[16]byte]bool
 }
 

@@ -19,10 +19,12 @@ func (e *RevokedError) Error() string {
 	return fmt.Sprintf("%s was revoked at %s (%s), says %s", describe(e.Certificate), formatTime(e.At), reasonName(e.Reason), e.Source)
 }
 
-// UnknownError says that no source could tell whether a certificate of a peer's chain is revoked.
+// UnknownError means that no CRL or OCSP responder could tell whether a certificate in the peer's
+// chain is revoked.
 type UnknownError struct {
 	Certificate *x509.Certificate
-	Causes      []string // why each source could not decide
+	// Causes says why each CRL or OCSP responder could not tell whether the certificate is revoked.
+	Causes []string
 }
 
 func (e *UnknownError) Error() string {

@@ -136,8 +136,8 @@ func splitDER(data []byte) (encoded [][]byte, err error) {
 // encoding/pem, which silently skips damaged blocks.
 func splitPEM(text []byte) (encoded [][]byte, err error) {
 	if bytes.IndexByte(text, 0) >= 0 {
-		// PEM is ASCII, so dropping zero bytes decodes UTF-16, even if only a part of the file is
-		// UTF-16.
+		// Zero bytes suggest that the file, or part of it, is UTF-16. PEM has only ASCII
+		// characters, so dropping the zeros converts it to ASCII.
 		text = bytes.ReplaceAll(text, []byte{0}, nil)
 	}
 	const kind = " X509 CRL"
@@ -294,8 +294,8 @@ func readEntry(entries *cryptobyte.String) (e entry, ok bool) {
 	if !entries.ReadASN1(&fields, der.SEQUENCE) || !fields.ReadASN1Bytes(&e.serial, der.INTEGER) {
 		return e, false
 	}
-	// Some authorities pad serial numbers with zeros, which DER forbids. The entry must be found
-	// all the same.
+	// Some CAs pad serial numbers with leading zeros, although DER forbids it. Strip them, or a
+	// lookup would miss the revoked certificate.
 	for len(e.serial) > 1 && e.serial[0] == 0 && e.serial[1] < 0x80 {
 		e.serial = e.serial[1:]
 	}
@@ -333,9 +333,9 @@ func (e *entry) readExtension(extensions *cryptobyte.String) bool {
 	return true
 }
 
-// checkSignature verifies the CRL's signature. It caches the result for each key, because
-// verification hashes the whole CRL. The cache stays small, since only verified CAs with the CRL's
-// issuer name get here.
+// checkSignature verifies the CRL's signature. It caches the result by public key, because
+// verification hashes the whole CRL. The cache stays small: callers pass only verified CA
+// certificates whose name matches the CRL's issuer.
 func (l *list) checkSignature(issuer *x509.Certificate) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -47,8 +47,8 @@ const (
 	DoubtfulSetting     Kind = "doubtful_setting"
 )
 
-// electionGracePeriod is longer than an election of the active controller takes, even if the first
-// rounds fail.
+// electionGracePeriod is how long some problems must last before they are shown. It is long enough
+// for a controller election, even if the first rounds fail.
 const electionGracePeriod = 10 * time.Second
 
 // nodeKinds describes the problems with startup, the metadata log, ZooKeeper, listeners and logins.

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// IsRefused reports whether the host answered but no process listens at the port: the process there
-// has ended. A timeout or an unreachable host says nothing about the process.
+// IsRefused reports whether err is "connection refused". Unlike a timeout or an unreachable host,
+// this shows that no process is listening on the port.
 func IsRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
 // IsReset reports whether the peer has aborted the connection, as happens when its process exits.

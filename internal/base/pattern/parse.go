@@ -8,8 +8,8 @@ import (
 
 // The limits of an expression.
 const (
-	// MaxBytes limits the length of an expression to the longest string that fits into the key of a
-	// coordinator's record.
+	// MaxBytes limits the length of an expression. The group coordinator stores expressions in
+	// record keys, where a string cannot be longer.
 	MaxBytes = 32767
 	// MaxCost limits the work of matching one character of a name. See [Expression.Cost].
 	MaxCost = 5000

@@ -20,8 +20,8 @@ type Addition struct {
 	// Port is the lowest port for the broker's Kafka listeners. Zero starts from the ports of the
 	// cluster's first broker.
 	Port int
-	// Like is the id of the broker whose settings are copied. Zero lets Add choose, if a safe
-	// choice exists.
+	// Like is the id of the broker whose settings are copied. If it is zero, Add chooses a broker,
+	// or returns ErrBrokersDiffer if the brokers' settings conflict.
 	Like int
 }
 
@@ -106,8 +106,8 @@ func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 func (d draft) renamed(key string, drafts []draft, value, host string) string {
 	separators := regexp.MustCompile(`[^/\\,;:@"= ]+`)
 	own := separators.FindAllString(d.model.props[key], -1)
-	// Count the components from the end, because the start of the path may have changed when the
-	// cluster's directory was moved.
+	// Compare the brokers' paths component by component, counting from the end. The start of a path
+	// may have changed if the cluster's directory was moved.
 	fromEnd := len(separators.FindAllString(value, -1)) + 1
 	return separators.ReplaceAllStringFunc(value, func(part string) string {
 		fromEnd--
@@ -121,8 +121,8 @@ func (d draft) renamed(key string, drafts []draft, value, host string) string {
 		if changed := replaceWord(replaceWord(part, d.model.Name, d.Name), d.model.Host(), host); changed != part {
 			return changed
 		}
-		// Replace the id only in paths and provider references. Elsewhere the number may equal the
-		// id by coincidence.
+		// Replace the copied broker's id with the new broker's id, but only in paths and ${...}
+		// references. Elsewhere a number may equal the id by coincidence.
 		if varies && strings.ContainsAny(value, `/\$`) {
 			return replaceBetween(`\D`, part, strconv.Itoa(d.model.ID), strconv.Itoa(d.ID))
 		}

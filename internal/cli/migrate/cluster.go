@@ -91,8 +91,8 @@ func (c *cluster) onlyOn(id int32) (n int) {
 	return n
 }
 
-// needs reports whether the cluster depends on a node. It does not depend on a stopped broker
-// without replicas.
+// needs reports whether the cluster depends on m: that is, whether m is a voter, is an unfenced
+// broker, or has replicas.
 func (c *cluster) needs(m *member) bool { return m.Voter || m.serves || c.replicasOn(m.ID) > 0 }
 
 // unhealthy returns what to wait for before any node may be stopped, for example "all replicas to

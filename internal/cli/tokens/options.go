@@ -136,5 +136,5 @@ func principals(flag *tool.Flag) ([]principal, error) {
 	return all, nil
 }
 
-// list writes principals as Java writes a list.
+// list formats principals like a Java list: "[User:ann, User:bob]".
 func list(all []principal) string { return "[" + tool.Join(all, ", ") + "]" }

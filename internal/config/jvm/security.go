@@ -113,7 +113,7 @@ func (r *reader) expand(path string) string {
 	})
 }
 
-// Path returns the file that a property names by its path or by a file: URL.
+// Path converts a file: URL to a file path. Any other name is returned unchanged.
 func Path(name string) string {
 	if !strings.HasPrefix(strings.ToLower(name), "file:") {
 		return name

@@ -55,7 +55,8 @@ func unwrap(req kmsg.Request, e *kmsg.EnvelopeResponse) (kmsg.Response, error) {
 	if len(b) < 4 {
 		return nil, fmt.Errorf("invalid response of %d bytes in an Envelope", len(b))
 	}
-	b = b[4:] // skip the correlation id, which is our own
+	// Skip the correlation id.
+	b = b[4:]
 	if resp.IsFlexible() {
 		rest, err := wire.SkipTags(b)
 		if err != nil {

@@ -39,8 +39,8 @@ type expression struct {
 	index      int  // index in sweeper.expressions
 }
 
-// hiddenTopics returns the sorted topics that match the member's regular expression, but failed its
-// permission check.
+// hiddenTopics returns the topics that match the member's regular expression, but that the member
+// is not allowed to describe. The result is sorted.
 func (mb *epochMember) hiddenTopics() []string {
 	if mb.view == nil || mb.view.regex != mb.regex {
 		return nil
@@ -57,9 +57,9 @@ func regexFailure(regex string, err error) *failure {
 	return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", regex, err)
 }
 
-// useResolution stores which topics match a member's regex, and which of them the member may
-// describe. A background job has computed both for the member's heartbeat, which the group must
-// have accepted. useResolution reports whether any member's subscription has changed.
+// useResolution stores the result of a background job: the topics that match a member's regex, and
+// which of them the member may describe. It reports whether any member's subscription has changed.
+// Call it only after the member's heartbeat has been accepted.
 func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) bool {
 	e := g.soft.expressions[mb.regex]
 	if e == nil {
@@ -89,8 +89,8 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 	return changed || !slices.Equal(forOthers, commonNames(hiddenBefore, g.topicsOfRegex(mb.regex)))
 }
 
-// hiddenFromAll returns those of the given topics for which every member that subscribes to regex
-// is known to lack the Describe permission.
+// hiddenFromAll filters topics down to those that no subscriber of regex may describe. A subscriber
+// whose permission has not been checked yet counts as allowed.
 func (g *epochGroup) hiddenFromAll(regex string, topics []string) []string {
 	for _, mb := range g.members {
 		if len(topics) == 0 {
@@ -103,7 +103,8 @@ func (g *epochGroup) hiddenFromAll(regex string, topics []string) []string {
 	return topics
 }
 
-// storeRegex stores the topics of an expression, and reports whether they have changed.
+// storeRegex writes the group's list of topics that match the regular expression e, and reports
+// whether the list has changed.
 func (m *Machine) storeRegex(g *epochGroup, e *expression, topics []string) bool {
 	before := g.topicsOfRegex(e.regex)
 	isStored := g.regexes[e.regex] != nil

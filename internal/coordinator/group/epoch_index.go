@@ -18,8 +18,8 @@ type epochIndex struct {
 	// releases rises whenever a member gives up a task, so that members that wait for tasks can
 	// detect when to try again.
 	releases int64
-	// settledAt counts, for each member epoch, the members that neither revoke tasks nor wait for
-	// tasks.
+	// settledAt counts the stable members by member epoch. A stable member has no task to revoke,
+	// and is not waiting for another member to release one.
 	settledAt map[int32]int
 
 	names     counts // number of subscribers of each topic name
@@ -105,7 +105,7 @@ func (g *epochGroup) countProfile(p *profile, by int) {
 	g.classicProtocols.add(by, sortedSet(protocols)...)
 }
 
-// setRegex applies the record with the topics of a regular expression.
+// setRegex applies a ConsumerRegex record, which lists the topics that match a regular expression.
 func (g *epochGroup) setRegex(r *records.ConsumerRegex, deleted bool) {
 	before := g.topicsOfRegex(r.Regex)
 	put(g.regexes, r.Regex, r, deleted)

@@ -33,7 +33,8 @@ func (m *Machine) prepareRebalance(g *group, reason string) {
 	m.logger.Info("group rebalance started", "group", g.id, "generation", l.generation, "members", len(l.members), "reason", reason)
 	switch {
 	case initial:
-		// Wait for more members of a new group, because each rebalance interrupts all of them.
+		// The group was empty, so more members are probably about to join. Wait for them, to avoid
+		// a separate rebalance for each.
 		delay := m.initialDelayMs()
 		m.waitForMore(g, delay, max(l.rebalanceTimeoutMs()-delay, 0))
 	case l.allJoined():
@@ -74,8 +75,8 @@ func (m *Machine) scheduleJoinTimeout(g *group) {
 	m.timers.schedule(&g.live.joinTimer, m.now+g.live.rebalanceTimeoutMs(), func() { m.completeJoin(g) })
 }
 
-// completeIfRebalanced ends the join phase if all members have joined. A new group always waits for
-// its initial delay.
+// completeIfRebalanced ends the join phase if all members have joined. It does nothing if the group
+// was empty before this rebalance, because such a group waits for group.initial.rebalance.delay.ms.
 func (m *Machine) completeIfRebalanced(g *group) {
 	if g.live.previous != Empty {
 		m.completeIfAllJoined(g)

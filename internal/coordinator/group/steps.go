@@ -55,8 +55,8 @@ func (m *Machine) forGroups(ids []string, visit func(id string) (work int), fini
 	})
 }
 
-// groupWalk is a loop over groups that is ready to start: the sorted group ids, and the functions
-// to call. A long list of ids is sorted by a background job, which returns a groupWalk.
+// groupWalk holds the arguments of forGroups, with the ids sorted. It is the result of the
+// background job that sorts a long list of ids.
 type groupWalk struct {
 	ids    []string
 	visit  func(id string) (work int)

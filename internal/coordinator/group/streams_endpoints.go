@@ -20,12 +20,13 @@ type (
 // place.
 type endpointList struct {
 	entries []endpointEntry // nil if the list must be rebuilt
-	epoch   int32           // the endpointsEpoch that entries were made for
-	of      map[*epochMember]endpointEntry
+	// epoch is the group's endpointsEpoch at the time the entries were built.
+	epoch int32
+	of    map[*epochMember]endpointEntry
 }
 
-// noteEndpoint invalidates the member's entry in the endpoint list if a heartbeat has changed its
-// tasks or its endpoint.
+// noteEndpoint updates the cache of which member's endpoint serves which partitions. It drops mb's
+// entry if a heartbeat has changed mb's tasks or endpoint.
 func (g *epochGroup) noteEndpoint(mb *epochMember, before *records.Endpoint, moved bool) {
 	if mb.endpoint == nil && before == nil {
 		return
@@ -81,8 +82,8 @@ func (m *Machine) endpointOf(g *epochGroup, mb *epochMember) endpointEntry {
 	return entry
 }
 
-// inputPartitions returns the partitions that the tasks of one role consume. An input topic may
-// have fewer partitions than its subtopology has tasks.
+// inputPartitions returns the input partitions of the tasks with the given role, such as active or
+// standby. Task n reads partition n of each input topic, if the topic has that partition.
 func (m *Machine) inputPartitions(g *epochGroup, tasks assign.Tasks, role assign.Role) (list []topicPartitions) {
 	for set, partitions := range tasks.Sets(role) {
 		for _, topic := range g.topologyIndex().Inputs[set] {

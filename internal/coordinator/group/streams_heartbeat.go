@@ -13,7 +13,6 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// streamsHeartbeat handles StreamsGroupHeartbeat.
 func (m *Machine) streamsHeartbeat(
 	c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse, work *Work,
 ) *failure {
@@ -68,7 +67,8 @@ func (m *Machine) streamsHeartbeat(
 	*work = Work{Group: g.id, Create: m.missingTopics(g), Measure: m.measureIfNeeded(g, mb)}
 
 	m.answerStreams(g, mb, c, req, r)
-	// A member that reports other tasks than it was given may have missed a response.
+	// Send the assignment if it has changed. Also send it if the member reports different tasks,
+	// because the member may have missed a response.
 	if moved || b.owned != nil && !slices.Equal(b.owned, mb.assigned) {
 		a := streamsAssignment(mb.assigned)
 		r.ActiveTasks = a.ActiveTasks
@@ -167,8 +167,8 @@ func checkSubtopologyID(id string) *failure {
 	return nil
 }
 
-// checkStreamsLimits refuses task lists and ids that are longer than any valid topology needs. It
-// runs before the lists are sorted or stored.
+// checkStreamsLimits refuses a heartbeat with too many tasks, or with a subtopology id that is too
+// long. It runs before the tasks are sorted or stored.
 func checkStreamsLimits(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	owned := 0
 	for _, list := range [][]kmsg.TaskIDs{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
@@ -192,8 +192,8 @@ func checkStreamsLimits(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	return nil
 }
 
-// askShutdown records a member's request to shut the application down. All heartbeat responses
-// carry the request until the group is empty.
+// askShutdown records that a member wants the Streams application to shut down. Until the group is
+// empty, every heartbeat response tells its member to shut down.
 func (g *epochGroup) askShutdown(req *kmsg.StreamsGroupHeartbeatRequest) {
 	if req.ShutdownApplication && len(g.members) > 0 {
 		g.soft.shutdownBy = cmp.Or(g.soft.shutdownBy, req.MemberID)

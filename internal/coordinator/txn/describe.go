@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describe replies at once with the state of a transactional id, even if that state is not
-// committed yet.
+// describe replies with the state of a transactional id. It does not wait until that state is
+// replicated in __transaction_state.
 func (m *Machine) describe(to coordinator.Token, e *describe) {
 	r := described(e.id)
 	t := m.txns[e.id]

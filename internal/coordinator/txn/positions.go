@@ -67,9 +67,8 @@ func (all positions) decode() (decoded []Position) {
 	return decoded
 }
 
-// updatedBy merges two lists that each have a log position per partition. If a partition is in both
-// lists, the position from the newer argument wins. The newer positions come first, and the result
-// has at most limit entries.
+// updatedBy returns the given newer positions, followed by the receiver's positions for other
+// partitions. The result has at most limit entries.
 func (all positions) updatedBy(newer []Position, limit int) (updated positions) {
 	if len(newer) == 0 {
 		return all

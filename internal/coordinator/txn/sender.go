@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Cluster finds and reaches the brokers that lead the partitions of transactions.
+// Cluster lets the coordinator find partition leaders and send them transaction markers.
 type Cluster interface {
 	// Leader returns the leader of a partition, or -1 if it has none. exists is false if the
 	// partition was deleted. Leader must not block.
@@ -99,7 +99,8 @@ func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written 
 	}
 }
 
-// do runs f while holding the lock. Then it makes the calls that f has queued, without the lock.
+// do runs f with s.mu held, unless s is closed. After unlocking, it runs the functions that f has
+// added to s.calls.
 func (s *sender) do(f func()) {
 	s.mu.Lock()
 	if !s.closed {
@@ -145,7 +146,8 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 	})
 }
 
-// drop drops the markers of a partition of __transaction_state that this broker no longer leads.
+// drop stops sending markers for the transactions of a __transaction_state partition. It is called
+// when this broker no longer leads that partition.
 func (s *sender) drop(partition, epoch int32) {
 	s.do(func() {
 		for key, x := range s.pending {
@@ -181,9 +183,10 @@ func (s *sender) route(p marker) {
 	p.topicID = present
 	switch {
 	// Retry in two cases:
-	//   - The topic is in the trash, and the commit or abort is not yet stored in the metadata.
-	//   - Leader did not find the topic, but StoreEnd did. The topic may have been restored from
-	//     the trash between the two calls.
+	//   - The topic is deleted but restorable, and the commit or abort is not yet stored in the
+	//     metadata.
+	//   - s.cluster.Leader did not find the topic, but s.trash.StoreEnd did. The topic may have
+	//     been restored between the two calls.
 	case wait, !exists && present != [16]byte{}:
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
@@ -200,7 +203,7 @@ func (s *sender) route(p marker) {
 		}
 		q.waiting = append(q.waiting, p)
 		if len(q.waiting) == 1 {
-			// deferred, so that markers routed now share one request
+			// Send the request later, so that the other markers being queued now can share it.
 			s.calls = append(s.calls, func() { s.do(func() { s.flush(q) }) })
 		}
 	}
@@ -333,7 +336,8 @@ func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.Write
 	}
 }
 
-// delivered removes a partition from the list of missing markers. The caller must hold mu.
+// delivered records that a marker no longer needs to be sent. After a transaction's last marker, it
+// notifies the coordinator. The caller must hold mu.
 func (s *sender) delivered(p marker) {
 	delete(p.delivery.remaining, p.to)
 	delete(p.delivery.failures, p.to)
@@ -382,7 +386,7 @@ func (s *sender) retryNow() {
 	})
 }
 
-// resend sends all waiting markers. The caller must hold mu.
+// resend sends the markers that are waiting for a retry. The caller must hold mu.
 func (s *sender) resend() {
 	s.cancel = nil
 	waiting := s.retries

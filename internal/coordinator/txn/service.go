@@ -47,9 +47,9 @@ type Options struct {
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
 	Trash      Trash // if nil, every topic deletion is final
-	// Stint returns the leader epoch since which a partition has been in the metadata without
-	// interruption. Deleting and restoring the topic, for example, is an interruption. The function
-	// must not block. If the field is nil, the epoch counts as unknown for all partitions.
+	// Stint identifies a partition's current, uninterrupted period in the metadata. For example,
+	// the result changes when the topic is deleted and restored. The function must not block. If it
+	// is nil, every partition's Stint is unknown.
 	Stint func(ident.TopicPartition) Stint
 	Clock coordinator.Clock // defaults to the system clock
 	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.

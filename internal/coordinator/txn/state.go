@@ -53,5 +53,5 @@ func (s State) mayBecome(next State) bool { return slices.Contains(validPrevious
 // preparing reports whether markers are being sent.
 func (s State) preparing() bool { return s == PrepareCommit || s == PrepareAbort }
 
-// mayExpire reports whether an unused id may be deleted in this state.
+// mayExpire reports whether an idle transactional id may be deleted in this state.
 func (s State) mayExpire() bool { return s == Empty || s == CompleteCommit || s == CompleteAbort }

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// kind is a record or a structure that records contain.
+// kind describes a record type, or a struct type nested in a record.
 type kind struct {
 	doc        string // doc is the comment of a structure, without the leading name.
 	name       string

@@ -26,15 +26,18 @@ type Conn struct {
 	// State is per-connection data for the handlers; see [Options.NewState].
 	State any
 
-	server    *Server
-	number    uint64
-	budget    connBudget
-	net       net.Conn
-	received  []byte // bytes that were read before the server took over; see wire.EarlyConn
+	server *Server
+	number uint64
+	budget connBudget
+	net    net.Conn
+	// received holds the bytes that were read from the connection before the server started; see
+	// wire.EarlyConn.
+	received  []byte
 	host      string // client address in Kafka's form: "/127.0.0.1"
 	listener  string
-	principal string         // the authenticated user; set by the reader during authentication
-	quota     *listenerQuota // the listener's quota that counts this connection
+	principal string // the authenticated user; set by the reader during authentication
+	// quota is the listener's connection quota.
+	quota *listenerQuota
 	// shed is set once the connection is chosen to be closed because max.connections is exceeded.
 	// Server.mu guards it.
 	shed    bool
@@ -45,9 +48,11 @@ type Conn struct {
 
 	// Only the goroutine that reads the connection's requests, called the reader, uses the
 	// following fields.
-	frames   *wire.FrameReader
-	frame    wire.Frame // the frame that is being read
-	socket   *rawReader // the socket that frames reads; nil if the reader cannot be suspended
+	frames *wire.FrameReader
+	frame  wire.Frame // the frame that is being read
+	// socket is the raw socket beneath c.frames. If it is nil, the connection cannot be handed to
+	// the poller while idle, and keeps its goroutine.
+	socket   *rawReader
 	pace     pace
 	clientID string // client id of the latest request
 	timed    bool   // a read deadline is set
@@ -58,8 +63,10 @@ type Conn struct {
 	postponedKey int16
 	postponed    Task
 
-	login *loginState // nil: the listener requires no login; used only by the reader
-	// loginBytes is how many bytes were charged to the login budget. Only the reader uses it.
+	// login is nil if the listener requires no login. Only the reader goroutine uses it.
+	login *loginState
+	// loginBytes is the memory that this connection has used before logging in; see chargeLogin.
+	// Only the reader goroutine uses it.
 	loginBytes int
 	refused    bool // a login has failed; used only by the reader
 
@@ -68,8 +75,8 @@ type Conn struct {
 	// connection is not muted.
 	mutedUntil atomic.Int64
 	mutedAs    atomic.Pointer[string] // the principal when the connection was muted, for metrics
-	// writes counts socket writes, to sample their duration. Only the goroutine that is currently
-	// writing responses uses it.
+	// writes counts the socket writes, of which one in sampleEvery is timed. Only the goroutine
+	// that is currently writing responses uses it.
 	writes int
 
 	draining  atomic.Bool  // the server shuts down, and the reader must stop
@@ -150,8 +157,8 @@ func (c *Conn) start() {
 	c.read()
 }
 
-// read serves requests until the connection ends, or until it falls quiet and the poller takes over
-// the wait for the next request.
+// read serves requests until the connection ends or becomes idle. An idle connection is handed to
+// the poller, which waits for its next request.
 func (c *Conn) read() {
 	err := c.serveRequests()
 	for err == errNoRequest {
@@ -207,9 +214,8 @@ func (c *Conn) serveRequests() error {
 			return errConnClosing
 		}
 		l := c.server.limits.Load()
-		// Far enables large read-ahead buffers, which count against no memory limit. So enable it
-		// only if queued.max.request.bytes is not set, and the client does not still have to log
-		// in.
+		// frames.Far enables large read-ahead buffers, which bypass the memory limits. So keep it
+		// off if queued.max.request.bytes is set, or if the client has yet to log in.
 		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for
@@ -230,8 +236,7 @@ func (c *Conn) serveRequests() error {
 	}
 }
 
-// setReadTimeout makes reads fail after the given time. Only the reader calls it, and it sets or
-// clears the deadline before each wait for the client.
+// setReadTimeout makes reads fail after the given time. Only the reader goroutine may call it.
 func (c *Conn) setReadTimeout(timeout time.Duration) { c.setDeadline(time.Now().Add(timeout)) }
 
 func (c *Conn) clearDeadline() {
@@ -258,8 +263,9 @@ func (c *Conn) unlessDraining(err error) error {
 	return err
 }
 
-// flush writes the finished responses before the reader waits. It returns true if so many responses
-// are pending that no further request may be read for now.
+// flush runs any postponed work, and writes the finished responses. The reader goroutine calls it
+// before it blocks. It returns true if so many responses are pending that the reader must stop
+// reading requests for now.
 func (c *Conn) flush() (full bool) {
 	c.RunPostponed()
 	write, full := c.replies.uncork()
@@ -417,7 +423,7 @@ func (c *Conn) panicked(key int16, p any, more ...any) error {
 	return fmt.Errorf("panic in the handler of %s: %v", kmsg.NameForKey(key), p)
 }
 
-// decode decodes a request body, and charges the memory of the decoded request to the frame. It
+// decode decodes a request body, and adds the decoded size to the memory accounted to frame. It
 // first validates the array lengths, because kmsg allocates whatever a length field demands.
 func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.Frame) (kmsg.Request, error) {
 	req := api.request()
@@ -441,9 +447,9 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	if err != nil {
 		return nil, err
 	}
-	// Unauthenticated clients have a memory limit, against which the raw bytes are already counted.
-	// Also count the extra memory of the decoded request. Unknown tagged fields take thirty times
-	// as much memory once decoded.
+	// Count the decoded request against the memory limit for unauthenticated clients. Its raw bytes
+	// are already counted, so add only the difference. That can be large: unknown tagged fields
+	// grow thirtyfold when decoded.
 	if c.mustLogIn() {
 		if err := c.chargeLogin(max(size-len(body), 0)); err != nil {
 			return nil, err

@@ -49,14 +49,16 @@ func socketOf(source io.Reader) *rawReader {
 // rawReader reads a socket. It implements [wire.PooledReader]: it takes a buffer only when there is
 // data to read.
 type rawReader struct {
-	raw  syscall.RawConn
-	fd   uintptr               // valid until the connection is closed
-	step func(fd uintptr) bool // the method read, stored once to avoid an allocation per call
+	raw syscall.RawConn
+	fd  uintptr // valid until the connection is closed
+	// step caches the method value r.read, to avoid an allocation per call.
+	step func(fd uintptr) bool
 
-	buf  []byte
-	n    int
-	err  error
-	pool wire.Buffers // nil: the caller provided buf
+	buf []byte
+	n   int
+	err error
+	// pool supplies buf during ReadPooled. It is nil during Read, which uses the caller's buffer.
+	pool wire.Buffers
 
 	// noWait makes Read fail with a timeout instead of blocking. A TLS connection remains usable
 	// after such an error.
@@ -96,9 +98,9 @@ func (r *rawReader) once() error {
 	return r.err
 }
 
-// read performs one non-blocking read, and returns false if there is no data yet. The read must be
-// attempted before each wait, although there is often no data, because Go's poller is
-// edge-triggered. Otherwise a close that arrives together with the last bytes would be missed.
+// read performs one non-blocking read, and returns false if there is no data yet. It must be called
+// before every wait for the socket, because Go's poller is edge-triggered. An EOF that arrived
+// together with the last bytes would cause no further event.
 func (r *rawReader) read(fd uintptr) bool {
 	if r.pool != nil {
 		r.buf = r.pool.Take()

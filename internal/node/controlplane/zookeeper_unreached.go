@@ -33,12 +33,13 @@ const (
 	// brokers are alive. It counts ticks instead of measuring time, so that a pause of its own
 	// process does not look like silence of the brokers. toleratedSilence gives the total duration.
 	silentTicks = 8
-	// Once another controller has stayed active for settledTicks ticks, this node assumes that the
-	// brokers can reach it. An unreachable controller would have resigned much sooner.
+	// settledTicks is how long another controller must stay active to count as reachable by the
+	// brokers. An unreachable controller would have resigned much sooner.
 	settledTicks = 4 * silentTicks
 )
 
-// silence decides when an active controller that receives no heartbeats probes the other brokers.
+// silence tracks how long the active controller has received no heartbeats. It decides when to
+// check whether the other brokers are alive.
 type silence struct {
 	self   int32
 	leader int32
@@ -50,7 +51,8 @@ type silence struct {
 	resigned bool
 }
 
-// tick advances the time, and reports whether to probe the other brokers now. leader is the active
+// tick counts one timer tick. It reports whether this node is the active controller and has heard
+// nothing for so long that it should probe the other brokers. leader is the id of the active
 // controller, or -1. heard is true if another broker has sent a heartbeat or a registration since
 // the last tick.
 func (s *silence) tick(leader int32, heard bool) bool {
@@ -78,11 +80,8 @@ func (z *zooKeeper) heardFrom(broker int32) {
 }
 
 // toleratedSilence returns how long the controller may go without any heartbeat before it checks
-// whether the brokers are alive.
-//
-// The result must be longer than the heartbeat interval. But the check must come before any session
-// expires. When the silence begins, some brokers' last heartbeats are already a whole interval old.
-// So the result must be well below the session timeout.
+// whether the brokers are alive. This must be longer than the heartbeat interval. It must also be
+// well below the session timeout, so that the check comes before any session expires.
 func toleratedSilence(session, heartbeat time.Duration) time.Duration {
 	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
 }

@@ -139,7 +139,9 @@ func directoryOfOtherNode(s *situation) *Finding {
 func noValidNodeID(s *situation) *Finding {
 	z := s.Settings.ZooKeeper
 	switch {
-	case s.Joined != "": // ZooKeeper may have generated the id
+	// Skip the checks once the node has chosen its cluster. By then its id may have been generated
+	// through ZooKeeper.
+	case s.Joined != "":
 	case z != nil && z.GenerateBrokerID && s.Settings.NodeID > z.ReservedMaxID:
 		return because("broker.id=%d is above reserved.broker.max.id=%d, in the range of generated ids", s.nodeID, z.ReservedMaxID).
 			advise("use a smaller number, raise reserved.broker.max.id, or set broker.id.generation.enable=false")

@@ -20,9 +20,9 @@ import (
 //   - The new cluster was created very recently, or has no topics. One wrong node must not stop a
 //     cluster that is in use.
 
-// youngCluster is how long a newly created cluster is provisional. If a running node of an older
-// cluster connects during this time, the new cluster stops even if it has topics. The time is long
-// enough for all such nodes to connect, even over a slow network.
+// youngCluster is how long a cluster counts as just created. If a running node of an older cluster
+// connects during this time, the new cluster is taken for a mistake, and stops even if it has
+// topics. A minute is enough for such nodes to connect, even over a slow network.
 const youngCluster = time.Minute
 
 // founding is the state of a process that has created a new cluster as its only voter.
@@ -31,8 +31,8 @@ type founding struct {
 	// inventedID is true if this node has generated the cluster id itself. It means that no
 	// operator has confirmed that a new cluster is intended.
 	inventedID bool
-	// callers receives the nodes of an older cluster that connect. It has a capacity of one.
-	// Dropping an entry is harmless, because the node connects again.
+	// callers receives a value when a node of an older cluster connects. Values are dropped if the
+	// channel is full. That is harmless, because the node will connect again.
 	callers chan lateCaller
 }
 
@@ -109,9 +109,9 @@ func (m *Member) watchFounding() {
 			select {
 			case c := <-f.callers:
 				if c.running && m.mayGiveUp(f) {
-					// Before stopping, record on disk that this cluster was created by mistake. The
-					// node now has a valid metadata log, so after a restart it would otherwise
-					// serve that cluster.
+					// This node has created a new cluster by mistake. Record that on disk before
+					// stopping. Otherwise the node would find a valid metadata log at its next
+					// start, and serve the new cluster.
 					m.stateWriter.change(func(state *NodeState) { state.SecondCluster = true })
 					m.stateWriter.write()
 					m.o.Fail(s.secondCluster().err())

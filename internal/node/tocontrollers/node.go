@@ -22,13 +22,14 @@ import (
 // maxFileBytes limits the size of a properties file. Real files are far smaller.
 const maxFileBytes = 16 << 20
 
-// node is a broker of this machine.
+// node is a broker on this machine that is being migrated.
 type node struct {
 	file, newFile string
 	text          []byte            // the content of file
 	overrides     map[string]string // from the command line
 	written       map[string]string // the file merged with the overrides, with ${...} references unresolved
-	settings      *config.Values    // the parsed settings for ZooKeeper
+	// settings is the broker's parsed configuration in ZooKeeper mode.
+	settings *config.Values
 
 	id   int32
 	dirs []*rebuild.Directory // the directories in log.dirs
@@ -109,8 +110,8 @@ func checkOwner(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// missingDirectory returns a log directory that the broker had at its last start, and that log.dirs
-// lacks; "" if there is none.
+// missingDirectory returns a directory that has been removed from log.dirs since the broker's last
+// start, or "" if there is none.
 func (n *node) missingDirectory() string {
 	for _, d := range n.dirs {
 		for _, sibling := range d.Siblings {
@@ -131,8 +132,8 @@ const (
 	onControllers
 )
 
-// isWholly reports whether meta.properties in every directory of the node specifies the mode s,
-// ZooKeeper or KRaft. Only then can the node start in that mode.
+// isWholly reports whether all of the node's directories are formatted for s, which is ZooKeeper or
+// KRaft. Only then can the node start in that mode.
 func (n *node) isWholly(s side) bool {
 	return !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ZooKeeper != (s == onZooKeeper) })
 }

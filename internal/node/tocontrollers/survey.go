@@ -19,8 +19,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// survey is what was read from the cluster in order to plan a migration between ZooKeeper and KRaft
-// controllers. Each step of the plan that writes to ZooKeeper also updates survey.stored.
+// survey holds the cluster state from which a migration between ZooKeeper and KRaft is planned. Its
+// stored field is updated whenever the migration writes to ZooKeeper.
 type survey struct {
 	*Migration
 	plan     *Plan
@@ -104,9 +104,9 @@ func (s *survey) checkNotOlder(n *node) error {
 // describeMissingDirectory warns if log.dirs lacks a directory that the broker used at its last
 // start.
 //
-// This is not an error, because the operator may have removed a broken disk on purpose. Clearing
-// the error would require starting the broker once without the disk, which may be impossible in the
-// middle of a migration.
+// It only warns, because the operator may have removed a broken disk on purpose. An error would
+// persist until the broker has started without that disk, which may be impossible in the middle of
+// a migration.
 func (s *survey) describeMissingDirectory(n *node) {
 	if dir := n.missingDirectory(); dir != "" {
 		s.plan.found(
@@ -126,9 +126,9 @@ func (s *survey) checkNoOrders(ctx context.Context, advice string) error {
 	return fmt.Errorf("%s has changes that no controller has applied, in %s; %s", s.where, words.SomeNamed("znode", paths, 3), advice)
 }
 
-// needAllStopped lists the running brokers in the plan, because they must be stopped first. Besides
-// using the registrations in ZooKeeper, it contacts the brokers directly. A broker that has lost
-// its ZooKeeper session is not registered, but may still run.
+// needAllStopped finds the running brokers, and notes in the plan that they must be stopped first.
+// It checks the registrations in ZooKeeper, and also contacts the brokers directly. A broker that
+// has lost its ZooKeeper session is not registered, but may still run.
 func (s *survey) needAllStopped(ctx context.Context, image *metadata.Image) error {
 	answering, err := recovery.RunningBrokers(ctx, s.nodes[0].settings, s.o.Dial, s.stored.ClusterID, image)
 	for _, id := range answering {
@@ -140,8 +140,8 @@ func (s *survey) needAllStopped(ctx context.Context, image *metadata.Image) erro
 	return err
 }
 
-// willChange records that the plan changes the directories of n. If another process has locked
-// them, it lists n as running.
+// willChange adds n to the brokers whose log directories the migration will change. If another
+// process has locked those directories, it also notes that n is still running.
 func (s *survey) willChange(n *node) error {
 	s.plan.changed = append(s.plan.changed, n)
 	for _, d := range n.dirs {
@@ -179,8 +179,8 @@ func (s *survey) write(step zk.MoveStep) func(context.Context) error {
 	return func(ctx context.Context) error { return s.zooKeeper.WriteMove(ctx, &s.stored, step) }
 }
 
-// snapshotOf returns the content of a log as one snapshot. It omits the registrations of
-// controllers, which are valid only in their own quorum.
+// snapshotOf converts a metadata log to a snapshot. It omits the controller registrations, which
+// are valid only in the quorum that wrote them.
 func snapshotOf(c *rebuild.Copy) journal.Snapshot {
 	return journal.Snapshot{
 		LastOffset: c.Image.Offset(), Epoch: c.Image.Epoch(), TimestampMs: c.ChangedMs, Values: func(yield func([]byte, error) bool) {

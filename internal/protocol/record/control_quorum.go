@@ -28,7 +28,7 @@ type SnapshotFooter struct {
 	Version int16
 }
 
-// KRaftVersion is the value of the record with the version of the quorum's protocol.
+// KRaftVersion is the value of the control record that sets kraft.version.
 type KRaftVersion struct {
 	Version      int16
 	KRaftVersion int16
@@ -177,8 +177,8 @@ func (r *flexible) uvarint() uint64 {
 	return v
 }
 
-// count decodes the length of a compact array. Each element has at least one byte, so a larger
-// count than the remaining bytes is invalid.
+// count decodes the length of a compact array. It rejects a length that exceeds the number of
+// remaining bytes, because each element takes at least one byte.
 func (r *flexible) count() int {
 	n := r.uvarint()
 	if n == 0 || r.bad {

@@ -30,8 +30,8 @@ func (d Decider) Incompatibilities(subject string, number int32, s subjects.Sche
 	return d.incompatibilities(o, earlier, config)
 }
 
-// incompatibilities compares o with the earlier versions, which must be ordered newest first. It
-// returns the messages for the first incompatible version.
+// incompatibilities checks the schema o against earlier versions, which must be ordered newest
+// first. It stops at the first incompatible version, and returns the reasons.
 func (d Decider) incompatibilities(o opened, earlier iter.Seq[*subjects.Version], c subjects.Config) (messages []string, err error) {
 	if isTrue(c.ValidateFields) {
 		messages, err = checkFields(o, first(earlier))

@@ -22,7 +22,9 @@ func CutIndexes(b []byte) (indexes []int, rest []byte, err error) {
 }
 
 const (
-	maxIndexes = 1000 // far deeper than a schema may be nested
+	// maxIndexes limits the length of a list of message indexes, which has one index per level of
+	// nesting. No valid schema is nested this deeply.
+	maxIndexes = 1000
 	maxIndex   = 1<<31 - 1
 )
 

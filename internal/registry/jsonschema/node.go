@@ -51,8 +51,12 @@ type node struct {
 	typed      bool
 	implicit   bool
 	hasDefault bool
-	steps      int             // the budget cost of iterating over this node's names and values
-	source     *jsontree.Value // the JSON of the schema; shared by the parts of an implicit combination
+	// steps is the cost, in steps of a schema.Budget, of iterating over this node's names and
+	// values.
+	steps int
+	// source is the schema's JSON. If one schema object is compiled to several nodes, they all
+	// share it.
+	source *jsontree.Value
 
 	// parts are the subschemas that apply to the same value as this node: the members of a
 	// combination, the operand of "not", the schemas of "if", "then" and "else", or the target of a
@@ -121,15 +125,19 @@ type numberRules struct {
 }
 
 type bound struct {
-	keyword   string
-	value     *decimal
-	outside   int  // -1 for a lower bound, and 1 for an upper bound
-	exclusive bool // the bound itself is invalid; draft 4 sets this on minimum and maximum
+	keyword string
+	value   *decimal
+	outside int // -1 for a lower bound, and 1 for an upper bound
+	// exclusive is true if a number equal to the bound is rejected. In JSON Schema draft 4, this
+	// can also apply to "minimum" and "maximum".
+	exclusive bool
 }
 
 type arrayRules struct {
-	items     *node   // the schema for all items; nil if there is a tuple
-	tuple     []*node // the schemas for the leading items; if nil, additional is ignored
+	items *node // the schema for all items; nil if there is a tuple
+	// tuple has one schema for each of the array's leading items. If it is nil, rest.additional is
+	// ignored.
+	tuple     []*node
 	unique    bool
 	contains  *node
 	contained sizeLimits

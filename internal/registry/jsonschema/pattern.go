@@ -13,8 +13,8 @@ import (
 
 const (
 	maxPatternBytes = 16 << 10
-	// maxLinearSize is the size of the largest pattern that the linear-time regexp engine gets.
-	// That engine writes out repetitions such as a{100}, so they count at their full length.
+	// maxLinearSize is the maximum size of a pattern for the linear-time regexp engine. That engine
+	// expands repetitions, so a{100} counts as 100 characters.
 	maxLinearSize = 2000
 	// stepTime is the running time that counts as one step of the work budget. The backtracking
 	// regexp engine does not count its steps, so it is charged by time.
@@ -24,8 +24,10 @@ const (
 // pattern is a regular expression in Java's syntax. It is not anchored, so it may match any part of
 // a text.
 type pattern struct {
-	text         string
-	err          error // the compile error, which is tolerated only in a stored schema
+	text string
+	// err is the error from compiling the pattern. Only a schema that is already registered may
+	// have an invalid pattern.
+	err          error
 	size         int
 	backtracking *javaregex.Rewriter
 	linear       func() *javaregex.Pattern // compiles lazily for the linear-time engine; returns nil if unsupported
@@ -83,8 +85,8 @@ func mayHaveFlag(text, flags string) bool {
 }
 
 // expandedSize returns an upper bound for the length of a pattern after repetitions such as a{3}
-// are written out as aaa. The result is capped at maxLinearSize+1. To avoid parsing, it assumes
-// that a repeated group begins at the start of the pattern.
+// are written out as aaa. The result is capped at maxLinearSize+1. It does not match parentheses:
+// in xy(ab){3} it counts everything before {3} three times.
 func expandedSize(text string) int {
 	const tooLarge = maxLinearSize + 1
 	if mayHaveFlag(text, "x") || strings.Contains(text, `\Q`) {

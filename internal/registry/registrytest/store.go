@@ -15,7 +15,8 @@ const firstTimestampMs = 1_700_000_000_000
 
 // Store is a rest.Store in memory.
 type Store struct {
-	writing sync.Mutex // taken before mu, and held while a write is decided
+	// writing serializes calls of Write. It is locked before mu.
+	writing sync.Mutex
 
 	mu      sync.Mutex
 	machine *subjects.Machine

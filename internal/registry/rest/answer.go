@@ -30,7 +30,7 @@ const (
 type (
 	// verbatim is a response body that is sent unchanged.
 	verbatim []byte
-	// list is a JSON array that is streamed from the state, so that the whole response is never in
+	// list is a JSON array that is sent element by element, so that the whole response is never in
 	// memory.
 	list iter.Seq[any]
 )

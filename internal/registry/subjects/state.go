@@ -20,8 +20,8 @@ type State struct {
 	// The guid is zero if the id appeared only in a record that the registry skipped when it
 	// replayed the schemas topic.
 	retired table[contextID, *GUID]
-	// unrecorded contains the schema ids that must never be assigned again, but for which the log
-	// has no record that says so yet.
+	// unrecorded contains the ids that must never be assigned again, until the schemas topic has a
+	// record that reserves them.
 	unrecorded table[contextID, bool]
 	// keys lists the exact record keys under which the schemas topic stores each entry, such as a
 	// version or a config. There can be several, because registry implementations serialize the
@@ -39,8 +39,9 @@ type State struct {
 // Counts contains statistics about the contents of a State.
 type Counts struct {
 	Subjects, Versions int // live subjects and versions, excluding soft-deleted versions
-	Schemas            int // the number of ids in use
-	Skipped            int // the number of damaged or unknown records
+	// Schemas is the number of schema ids in use.
+	Schemas int
+	Skipped int // the number of damaged or unknown records
 }
 
 func newState() *State {
@@ -96,7 +97,8 @@ func (s *State) nearest(kind, scope string) *setting {
 	return cmp.Or(s.own(kind, scope), s.own(kind, ContextOf(scope)), s.own(kind, GlobalContext))
 }
 
-// OwnConfig returns the config that was set for exactly this scope.
+// OwnConfig is like Config, but ignores inherited configs. It returns false if the scope has no
+// config of its own.
 func (s *State) OwnConfig(scope string) (Config, bool) {
 	if own := s.own(kindConfig, scope); own != nil {
 		return own.config, true
@@ -104,8 +106,9 @@ func (s *State) OwnConfig(scope string) (Config, bool) {
 	return Config{}, false
 }
 
-// Config returns the effective config of a scope: its own, or else its context's, or else the
-// global config. Fields from different levels are not merged.
+// Config returns the effective config of a scope, such as a subject. If the scope has no config, it
+// falls back to the scope's context, and then to the global config. Fields from different levels
+// are not merged.
 func (s *State) Config(scope string) Config {
 	if nearest := s.nearest(kindConfig, scope); nearest != nil {
 		return nearest.config
@@ -113,7 +116,8 @@ func (s *State) Config(scope string) Config {
 	return Config{}
 }
 
-// OwnMode returns the mode that was set for exactly this scope.
+// OwnMode is like Mode, but ignores inherited modes. It returns false if the scope has no mode of
+// its own.
 func (s *State) OwnMode(scope string) (Mode, bool) {
 	if own := s.own(kindMode, scope); own != nil {
 		return own.mode, true
@@ -121,8 +125,8 @@ func (s *State) OwnMode(scope string) (Mode, bool) {
 	return "", false
 }
 
-// Mode returns the effective mode of a scope: its own, or else its context's, or else the global
-// mode.
+// Mode returns the effective mode of a scope, such as a subject. If the scope has no mode, it falls
+// back to the scope's context, and then to the global mode.
 func (s *State) Mode(scope string) Mode {
 	if nearest := s.nearest(kindMode, scope); nearest != nil {
 		return nearest.mode

@@ -7,10 +7,10 @@ import (
 
 // schemaDecoder decodes the values of SCHEMA records, and reuses its buffers.
 //
-// Most of such a value is the schema text, in which every fifth byte is an escape. With the JSON
-// library, unquoting it takes half the time of loading the topic. So a fast path cuts out and
-// unquotes the text, and passes only the remaining fields to the library. Unusual values go to the
-// library whole.
+// A value is JSON, and consists mostly of the heavily escaped schema text. The JSON library is slow
+// at unquoting this text: it would take half of the topic's loading time. So schemaDecoder unquotes
+// the text itself, and leaves the other fields to the library. If a value has an unusual layout,
+// the library decodes all of it.
 type schemaDecoder struct {
 	value      schemaValue
 	text, rest []byte

@@ -36,8 +36,8 @@ type Config struct {
 	Preallocate       bool  // preallocate: a new segment file gets its full size at once
 
 	Tiering Tiering
-	// RemoteName is the topic's name in the remote tier. It is empty unless it differs from the
-	// local name.
+	// RemoteName is the topic's name in the remote store, or "" if that equals the local name. The
+	// two differ when a deleted topic is restored under a new name.
 	RemoteName string
 
 	// RestoredMs is the time at which the topic was restored from the trash, and TrashedMs is how

@@ -42,9 +42,9 @@ type Log struct {
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
-	// unconfirmed is an offset that matters after a crash, when the high watermark comes from a
-	// checkpoint and may be too low. The records between the high watermark and this offset may
-	// have been committed, so TruncateAndKeep saves them instead of deleting them.
+	// unconfirmed is the offset up to which records may have been committed before a crash. After a
+	// crash, the high watermark comes from a checkpoint and may be too low. So TruncateAndKeep
+	// saves the records between the two offsets instead of deleting them.
 	unconfirmed atomic.Int64
 	// unstable is the first offset of the oldest open or unreplicated transaction, or MaxInt64.
 	unstable atomic.Int64
@@ -74,17 +74,24 @@ type Log struct {
 	// to make the result durable.
 	recovered atomic.Bool
 
-	unsyncedSnapshots []int64 // unsyncedSnapshots holds the offsets of the snapshots still named .tmp.
-	// truncations counts the truncations, so that work that runs without mu can detect one.
-	truncations  int
-	txnChecksums int // txnChecksums counts the entries in gregor-txn-checksums; -1 forces a rewrite.
+	// unsyncedSnapshots holds the offsets of the producer snapshots that are not synced yet. Their
+	// files still end in .tmp.
+	unsyncedSnapshots []int64
+	// truncations counts the truncations of the log. Code that releases mu compares the count
+	// afterwards, to see whether the log was truncated meanwhile.
+	truncations int
+	// txnChecksums is the number of entries in the file gregor-txn-checksums, or -1 if that file
+	// must be rewritten.
+	txnChecksums int
 
-	// oldestSnapshots are the offsets of the two oldest producer snapshots that Open found. Apache
-	// Kafka may have written these two as empty placeholders.
+	// oldestSnapshots holds the offsets of the two oldest producer snapshots that Open found.
+	// Apache Kafka may have written them as placeholders, so an empty one does not prove that the
+	// log had no producers; see mayBePlaceholder.
 	oldestSnapshots []int64
 
 	totals atomic.Pointer[sealedTotals]
-	hole   atomic.Pointer[Hole] // hole is nil unless an operator has removed segments.
+	// hole is the range of offsets whose segment files an operator has removed, or nil.
+	hole atomic.Pointer[Hole]
 	// gap is the range of offsets between the last record and the log end offset. It arises when a
 	// compacted log is truncated at an offset whose preceding records were compacted away.
 	gap   atomic.Pointer[gap]
@@ -220,7 +227,7 @@ func (l *Log) MakeProvisional() {
 	}
 }
 
-// ConfigNeedsDisk reports whether SetConfig may wait for the disk.
+// ConfigNeedsDisk reports whether SetConfig(c) may block on disk I/O.
 func (l *Log) ConfigNeedsDisk(c *Config) bool {
 	return l.Config().Tiering.Enabled != c.Tiering.Enabled || l.changesRemotePart(c)
 }
@@ -232,8 +239,8 @@ func (l *Log) changesRemotePart(c *Config) bool {
 // StartOffset returns the first offset that may be read, locally or from the remote tier.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
-// EndOffset returns the offset after the last record. With flush.messages=1 it counts only what is
-// on disk.
+// EndOffset returns the offset after the last record. With flush.messages=1, it advances only after
+// the fsync.
 func (l *Log) EndOffset() int64 { return l.end.Load() }
 
 // HighWatermark returns the offset below which every record is replicated.
@@ -319,8 +326,8 @@ func (l *Log) LatestEpoch() int32 { return l.epochs.latest() }
 // EpochForOffset returns the leader epoch that an offset was written in; -1 if unknown.
 func (l *Log) EpochForOffset(offset int64) int32 { return l.epochs.forOffset(offset) }
 
-// EndOffsetForEpoch returns the largest epoch that is not above the given one, and where it ends;
-// -1, -1 if unknown (KIP-101).
+// EndOffsetForEpoch returns the log's largest leader epoch that is at most epoch, and its end
+// offset (KIP-101). It returns -1, -1 if they are unknown.
 func (l *Log) EndOffsetForEpoch(epoch int32) (foundEpoch int32, endOffset int64) {
 	if epoch < l.epochs.latest() && !l.epochs.compared.Load() {
 		if err := l.compareEpochs(); err != nil {

@@ -18,11 +18,15 @@ type readCheck struct {
 	l *Log
 	s *segment
 	f *segmentFile
-	// headers reads batch headers. It is shared with the search for the bytes to return.
+	// headers scans the batch headers. The read that is being checked uses the same Scanner to find
+	// its batches.
 	headers *record.Scanner
-	size    int64 // the batches that may be read end here
-	from    int64 // from is the position at which the search began.
-	next    int64 // next is the lowest valid offset of the first batch, or -1 if unknown.
+	// size is the file position at which the readable batches end.
+	size int64
+	// from is the file position at which the search for the requested offset began.
+	from int64
+	// next is the lowest offset that the first batch may have, or -1 if unknown.
+	next int64
 
 	inspection *inspection // inspection is nil until the read reaches an unverified batch.
 	reached    int64       // reached is the position up to which batches are verified.
@@ -56,9 +60,9 @@ func (c *readCheck) upTo(to int64) error {
 	return nil
 }
 
-// begin prepares to verify batches. The verification starts at the first batch that the read has
-// scanned (c.from), even if that batch was verified before. The earlier batches are needed to check
-// the offsets and leader epochs of the later ones, because checksums do not cover these fields.
+// begin prepares to verify batches, starting at c.from even if the batch there was verified before.
+// Checksums do not cover a batch's offset and leader epoch, so these fields are checked against the
+// preceding batches.
 func (c *readCheck) begin(trustedTo int64) error {
 	top, err := c.l.topOf(c.s)
 	if err != nil {

@@ -29,9 +29,9 @@ func (l *Log) mayHaveRunWithoutTiering(note logfile.RemoteNote, base int64) bool
 	if epochs[0].Start < base || epochs[0].Start <= note.Start {
 		return false
 	}
-	// If Foreign is set, the directory shows no sign of use by gregor, so no gregor release has
-	// raised the log start. But ignore Foreign on a system without boot ids, where it is always
-	// set.
+	// l.o.Foreign means that the directory shows no sign of use by gregor, so no gregor release can
+	// have raised the log start offset. On a system without boot ids the flag is always set, and
+	// proves nothing.
 	return !l.o.Foreign || l.fs.BootID() == ""
 }
 

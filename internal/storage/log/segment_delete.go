@@ -45,9 +45,8 @@ func (l *Log) dropOldest(list []*segment) error {
 		err := logio.RetryBriefly(func() error { return l.fs.SyncDir(l.dir) })
 		if logio.Retriable(err) {
 			// Syncing the directory keeps failing, so delete the remaining segments without
-			// syncing. The log has already forgotten them, and would never delete their files
-			// later. Once newer segments were deleted, the files on disk would have a gap in their
-			// offsets.
+			// syncing. They are no longer part of the log, so this is the last chance. If their
+			// files stayed, deleting newer segments later would leave a gap in the offsets on disk.
 			return l.dropSegments(list[i+1:])
 		}
 		if err != nil {
@@ -79,7 +78,8 @@ func (s *segment) markDeleted() (remove func(), err error) {
 	return func() { s.removeInPieces(paths) }, nil
 }
 
-// markDeletedNow removes the files of a segment without readers.
+// markDeletedNow is like markDeleted, but removes the files immediately. The segment must have no
+// readers.
 func (s *segment) markDeletedNow() {
 	s.retire()
 	for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {

@@ -5,7 +5,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// comebackOf returns how a replica's topic was restored from the trash, or nil if it was not.
+// comebackOf returns the details of the restore if p's topic was deleted and then restored.
+// Otherwise it returns nil.
 func (m *Manager) comebackOf(p *Partition) *metadata.Comeback {
 	if t := m.current.Load().TopicByID(p.id); t != nil {
 		return t.Comeback

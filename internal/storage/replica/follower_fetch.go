@@ -34,8 +34,8 @@ func (m *Manager) startFetching(f *follower) {
 	}
 }
 
-// UnreachedLeaders returns the brokers to which a fetcher has been trying to connect for at least
-// the given time. It never waits for a disk.
+// UnreachedLeaders returns the leaders that this broker's fetchers have been unable to connect to
+// for at least the given time. It does not block, even if a disk hangs.
 func (m *Manager) UnreachedLeaders(atLeast time.Duration) []int32 {
 	return m.fetchers.UnreachedLeaders(atLeast)
 }
@@ -72,8 +72,8 @@ func (f *follower) SyncsAppends() bool {
 	return c != nil && c.FlushMessages != math.MaxInt64
 }
 
-// FetchDelay delays the next fetch while a new replica syncs its log, or while a lagging replica is
-// throttled.
+// FetchDelay returns how long to wait before the next fetch. A newly added replica waits for the
+// fsync of its log before it joins the ISR. A lagging replica waits while it is throttled.
 func (f *follower) FetchDelay(offset, leaderHW int64) time.Duration {
 	if f.awaitsDisk(offset, leaderHW) {
 		return syncPoll

@@ -15,10 +15,11 @@ import (
 )
 
 const (
-	// DefaultSchemasTopic is the default of schema.registry.topic. It is assumed for files of older
-	// releases, which do not record the topic's name.
+	// DefaultSchemasTopic is the default of schema.registry.topic. Backup files of older releases
+	// do not record the topic's name, so this name is assumed for them.
 	DefaultSchemasTopic = "_schemas"
-	// MaxSchemasBytes limits a copy of the schemas, which its writer and its reader hold in memory.
+	// MaxSchemasBytes limits the size of a backup of the schemas topic, because it is held in
+	// memory to upload or restore it.
 	MaxSchemasBytes = 512 << 20
 )
 

@@ -49,7 +49,8 @@ func (w *Writer) uploadSchemas(ctx context.Context, observed *Observation, fresh
 	if err != nil {
 		return err
 	}
-	w.untilThin = 0 // prune soon, because a failed upload leaves objects behind
+	// Clean up the remote store soon, in case this upload fails and leaves objects behind.
+	w.untilThin = 0
 	for _, folder := range w.schemasFolders() {
 		err = w.o.Allow(ctx)
 		if err != nil {

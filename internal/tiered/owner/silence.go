@@ -14,9 +14,12 @@ func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Sec
 // time between two successful reads of that object counts. If the reads are slow, the brokers'
 // writes may be delayed too, so a longer time is required.
 type silence struct {
-	subject  string // identifies what is being waited on; a new value restarts the count
-	counted  time.Duration
-	lastRead time.Time     // when the last reading ended; zero if it failed
+	// subject is usually the version of gregor/owner.json. When it changes, the measurement starts
+	// again.
+	subject string
+	counted time.Duration
+	// lastRead is when the last read of gregor/owner.json ended, or zero if it failed.
+	lastRead time.Time
 	extra    time.Duration // additional wait because the store was slow
 }
 
@@ -29,7 +32,8 @@ func (s *silence) noteReading(began time.Time, err error) {
 		s.lastRead = time.Time{}
 		return
 	}
-	// The owner needs three requests to the store to show that it is alive.
+	// The owner needs three requests to the store to show that it is alive. Each may be as slow as
+	// this read, so wait that much longer.
 	s.extra = max(s.extra, 3*took)
 	if !s.lastRead.IsZero() {
 		s.counted += min(time.Since(s.lastRead), DefaultLease)

@@ -77,12 +77,12 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-// copiesWithState yields substitutes for a remote segment that is lost. A replica needs one when it
-// starts its local log after a remote segment, and loads the leader epochs and producer state from
-// that segment. A substitute meets two conditions:
+// copiesWithState yields substitutes for the remote segment finished, in case it is lost. A replica
+// that starts its local log after a remote segment must load the leader epochs and producer state
+// from that segment, or from a substitute. A substitute meets two conditions:
 //   - At the given offset, it has the same record as the lost segment.
-//   - All its records after that offset are available in completely uploaded segments, because the
-//     replica will not have them locally.
+//   - All its later records are in completely uploaded segments. The replica will not have them
+//     locally.
 func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
 	rest := func(s tiered.Segment) catalog.Lineage {
 		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}

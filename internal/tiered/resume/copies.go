@@ -10,8 +10,10 @@ import (
 // copies combines three sources of information about one partition's remote segments:
 // __remote_log_metadata, a listing of the remote store, and the backup of the cluster's metadata.
 type copies struct {
-	view   catalog.View
-	listed bool // the store was listed; otherwise the fields below are empty
+	view catalog.View
+	// listed is true if the objects in the remote store were listed. Otherwise the fields below are
+	// empty.
+	listed bool
 
 	// found lists the segments that are in the store, but that __remote_log_metadata does not
 	// record as finished.

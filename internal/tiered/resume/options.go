@@ -14,7 +14,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Replica receives the result of a comparison with the store.
+// Replica is a partition replica on this broker. A Resumer calls its methods after comparing its
+// log with the remote store.
 type Replica interface {
 	Resume(how log.Resumption, leaderEpoch int32) error
 	ReportRemoteEpoch(remote, leaderEpoch int32)
@@ -40,15 +41,17 @@ type Question struct {
 	Log     *log.Log
 	About   Subject
 	// CatalogLoss is the last leader epoch in which __remote_log_metadata may have lost records
-	// about this partition. It is set only if About == Gaps. Its purpose is to make the Question
-	// differ after each new loss, so that the log is compared with the remote store again.
+	// about this partition. It is set only if About == Gaps. Each new loss changes it, which
+	// triggers another comparison of the log with the remote store.
 	CatalogLoss int32
 
-	// The remaining fields are set only for a new leader that waits to learn whether the remote
-	// store has newer records (About == End).
+	// The remaining fields are set only if About == End. In that case a new leader is waiting to
+	// learn whether the remote store has newer records than its local log.
 	log.TierWait
-	Timeout     time.Duration // how long a leader waits for the store and the catalog; negative: without limit
-	SwitchedOff bool          // the topic no longer has tiered storage
+	// Timeout is how long the leader waits for the remote store and __remote_log_metadata. A
+	// negative value means no limit.
+	Timeout     time.Duration
+	SwitchedOff bool // the topic no longer has tiered storage
 }
 
 // Catalog reads and writes the list of remote segments.

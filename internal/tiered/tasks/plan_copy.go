@@ -28,7 +28,8 @@ func copyIsDue(f facts, next log.SealedSegment, newerBytes int64) bool {
 	if f.mode != copying || !f.role.Leads || next.End > f.stable {
 		return false
 	}
-	// KIP-1241: a segment waits until it is old enough, or until enough data follows it.
+	// Delay the upload until the segment is old enough, or until enough newer data follows it
+	// (KIP-1241).
 	settings := f.config.Tiering
 	lagMs := orLocalRetention(settings.CopyLagMs, settings.LocalRetentionMs)
 	lagBytes := orLocalRetention(settings.CopyLagBytes, settings.LocalRetentionBytes)

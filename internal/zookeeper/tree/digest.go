@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// digestVersion is the version of the following algorithm (ZooKeeper's
-// DigestCalculator.DIGEST_VERSION).
+// digestVersion is the version of the algorithm in digestOf. It matches ZooKeeper's
+// DigestCalculator.DIGEST_VERSION.
 const digestVersion = 2
 
 // procSubtree is the prefix of the znodes that the digest leaves out. They include the quota nodes,
 // which ZooKeeper used to change without a transaction.
 const procSubtree = "/zookeeper/"
 
-// digestOf returns a node's part of the digest: a CRC-32 of path, data and stat. The path of the
-// root is empty.
+// digestOf returns a znode's contribution to the tree's digest: a CRC-32 of its path, data and
+// stat. The root's path is hashed as "", not "/".
 func (t *Tree) digestOf(path string, n *node) uint32 {
 	if strings.HasPrefix(path, procSubtree) {
 		return 0

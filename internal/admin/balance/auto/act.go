@@ -15,7 +15,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// objection is an error that explains why a run must not start further moves.
+// objection is an error that says why automatic balancing must not start any more replica moves.
 type objection string
 
 func (o objection) Error() string { return string(o) }
@@ -115,9 +115,9 @@ func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {
 	return slices.ContainsFunc(plan.Loads(c), func(l plan.Load) bool { return l.Replicas == 0 && slices.Contains(ids, l.Broker) })
 }
 
-// allow returns an error if a running rebalance must not start more replica moves. That is the case
-// if the balancing policy now objects to d, or if more than one broker is down in c. It implements
-// run.Options.Allow.
+// allow implements run.Options.Allow. It returns an error to keep a running rebalance from starting
+// more replica moves. It does so if the balancing policy no longer permits the decision d, or if
+// more than one broker is down.
 func (w *worker) allow(d policy.Decision, c *plan.Cluster) error {
 	reason := turnedOff
 	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { reason = objection(p.Objection(d)) })

@@ -38,16 +38,16 @@ func (m *model) transferReplica(from, to *bin) bool {
 	return evensCounts(from.count, to.count) && m.takeBestSized(from, to, m.sample(from, to, m.sampleSize()))
 }
 
-// takeBestSized applies the one replica move from steps that best balances disks and topics. In a
-// tie, it prefers the replica whose size best helps to even out the bytes.
+// takeBestSized applies one of the given replica moves: the one that best balances disks and
+// topics. Among equally good moves, it prefers a replica of the right size to even out the bytes.
 func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	var best choice
 	for _, s := range steps {
 		wanted := wantedSize(from, to)
 		d := m.diskOf(s.replica)
 		if d.count.outside(0) > 0 {
-			// This disk has too many replicas. Prefer a replica size at which removing the excess
-			// replicas also removes the disk's excess bytes.
+			// This disk has too many replicas. Aim to fix its size at the same time: with 3
+			// replicas and 30 GB too much, prefer replicas of 10 GB.
 			wanted = d.bytes.surplus() / d.count.surplus()
 		}
 		// Ignore the effect on the byte balance here. It would always favour the largest replica,
@@ -62,9 +62,8 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	return best.found && m.takeIfBetter(best.step)
 }
 
-// wantedSize returns the minimum average size for the replicas that move from one broker or disk to
-// another. If the replicas are that large, the moves that even out the replica counts also even out
-// the bytes.
+// wantedSize returns the preferred size of a replica to move between two brokers or disks. Moving
+// replicas of this size until the replica counts are even also evens out the bytes.
 func wantedSize(from, to *bin) float64 {
 	toShed := (from.bytes.value - from.bytes.high) / max(from.count.outside(0), 1)
 	toGain := (to.bytes.low - to.bytes.value) / max(-to.count.outside(0), 1)
@@ -136,8 +135,8 @@ func (m *model) transferBytes(from, to *bin) bool {
 		return false
 	}
 	small := m.sample(to, from, 2*m.sampleSize())
-	// Also consider the best-fitting and the smallest replica, which a random sample would miss if
-	// sizes are skewed.
+	// If replica sizes vary widely, the random samples may miss the best candidates. So add the
+	// source's replica that is closest to the needed size, and the target's smallest replica.
 	fitting, found := m.closest(from, to, min(need, gap/2), 0, gap)
 	if found {
 		large = append(large, fitting)
@@ -170,9 +169,9 @@ func (m *model) transferDiskBytes(from, to *bin) bool {
 	return m.transferBytes(from, to)
 }
 
-// bestExchange chooses two replicas to swap between two brokers or disks: one from the offers list,
-// and one from the returns list that moves the other way. It picks the pair that reduces the
-// imbalance most per copied byte. It returns zero values if no swap is worth the copying.
+// bestExchange chooses a pair of replicas to swap between two brokers or disks. The offers argument
+// lists the candidates on the source, and the returns argument those on the target. The best pair
+// reduces the imbalance most per copied byte. The results are zero if no swap is worth the copying.
 func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestReturned offer) {
 	gap := from.surplus() - to.surplus()
 	need := max(from.outside(0), -to.outside(0))
@@ -185,7 +184,7 @@ func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven
 				continue
 			}
 			price := max(given.price+returned.price, copyOverhead)
-			// The fixed cost need/4 favours one large exchange over many small exchanges.
+			// Adding need/4 to every price favours one large swap over many small ones.
 			yield := gain / (price + need/4)
 			if yield > bestYield && gain*maxPricePerByte > price && from.penaltyChange(-net)+to.penaltyChange(net) < 0 {
 				bestGiven = given
@@ -210,8 +209,9 @@ func (m *model) preferDisk(s step, d *disk) step {
 	return s
 }
 
-// fillWithTopics spreads uneven topics, using only moves that are needed anyway to even out the
-// replica counts. A new broker receives most of its replicas this way.
+// fillWithTopics moves replicas from brokers with too many to brokers with too few. It picks
+// replicas of unevenly spread topics, so that each move fixes both imbalances. A new broker
+// receives most of its replicas this way.
 func (m *model) fillWithTopics() {
 	transfer := func(from, to *bin, steps []step) bool {
 		return from.count.outside(0) > 0 && to.count.outside(0) < 0 && m.takeBestSized(from, to, steps)
@@ -256,9 +256,9 @@ func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin
 	})
 }
 
-// exchangeForTopic applies the most cost-effective of the given moves, each of which spreads a
-// topic more evenly. It may also move a replica in the opposite direction, to avoid violating a
-// balancing rule of higher priority.
+// exchangeForTopic spreads a topic more evenly, by applying the most cost-effective of the given
+// replica moves. If that move alone would break a more important balancing rule, it may also move
+// another replica in the opposite direction.
 func (m *model) exchangeForTopic(from, to *bin, steps []step) bool {
 	offers := m.offers(steps)
 	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Compare(a.price, b.price) })

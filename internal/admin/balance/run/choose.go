@@ -33,8 +33,8 @@ func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest [
 	}
 	isBusy := func(broker int32) bool { return !up[broker] || receiving[broker] >= perBroker }
 	for i, m := range queue {
-		// Stop at the concurrency limit, although moves that copy no data could still start.
-		// Finding them would mean scanning a long queue on every poll.
+		// Stop at the concurrency limit. Moves that copy no data do not count towards it, but
+		// looking for them would mean scanning a long queue on every poll.
 		if copying >= min(parallel, room) || len(next) >= batchSize {
 			return next, joinQueue(rest, queue, i)
 		}
@@ -126,17 +126,17 @@ func coversTopic(g plan.Goal, topic string) bool {
 	return len(g.Topics) == 0 || slices.Contains(g.Topics, topic)
 }
 
-// dependsOn reports whether reaching the goal g may require moving a partition of topic that has
-// replicas on the given brokers. A move may be required if g changes the replication factor, or
-// empties one of these brokers or one of their log directories.
+// dependsOn reports whether g may force a partition to move, given the partition's topic and
+// brokers. It may if g applies to the topic, and changes the replication factor or empties one of
+// these brokers or their log directories.
 func dependsOn(g plan.Goal, topic string, brokers []int32) bool {
 	hasDir := slices.ContainsFunc(g.EmptyDirs, func(d plan.DirName) bool { return slices.Contains(brokers, d.Broker) })
 	return coversTopic(g, topic) && (g.ReplicationFactor > 0 || overlap(g.Empty, brokers) || hasDir)
 }
 
-// withPinned returns a copy of c in which the pinned partitions are flagged as moving, so that the
-// planner skips them. These are partitions that another user has just reassigned. A partition is
-// not flagged if the goal g may force it to move, for example off a broker that must be emptied.
+// withPinned returns a copy of c in which the planner will leave the pinned partitions alone,
+// because they are marked as moving. A partition is pinned when another user has just reassigned
+// it. It is not marked if g may require it to move, for example off a broker that must be emptied.
 func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Goal) *plan.Cluster {
 	result := &plan.Cluster{Brokers: c.Brokers, Topics: slices.Clone(c.Topics)}
 	cloned := map[string]bool{}
@@ -157,9 +157,9 @@ func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Go
 	return result
 }
 
-// electionsDue returns the partitions that need a preferred leader election, among those that the
-// goal g covers or that this rebalance has moved. A partition is returned in ready if it has a
-// leader and its preferred leader is in sync. Otherwise it is returned in waiting.
+// electionsDue returns the partitions that need a preferred leader election. It considers only
+// partitions that are covered by g or listed in moved. The first result has those with a leader and
+// an in-sync preferred replica. The second has the rest.
 func electionsDue(c *plan.Cluster, g plan.Goal, moved map[ident.TopicPartition][]int32) (ready, waiting []ident.TopicPartition) {
 	for _, topic := range c.Topics {
 		covered := coversTopic(g, topic.Name)

@@ -22,8 +22,8 @@ const (
 	maxFeatureBytes = 30_000
 )
 
-// form converts a setting's value to the text that is compared and shown. The result is stored in
-// the metadata log, so it must not contain secrets.
+// form normalizes a setting's value, so that it can be compared between brokers and shown to
+// operators. The result is stored in the metadata log, so it must not contain secrets.
 type form func(text string) string
 
 func asText(text string) string {
@@ -74,7 +74,8 @@ var (
 		config.OffsetsRetentionKey:       asText,
 		config.TransactionRetentionKey:   asText,
 	}
-	// These settings are compared only among the brokers that run a registry or a console.
+	// The settings in registryForms are compared only among brokers that run the schema registry,
+	// and those in consoleForms only among brokers that run the console.
 	registryForms = map[string]form{
 		registryKey:                                asPresence,
 		"schema.registry.allow.plaintext.logins":   asWord,
@@ -151,7 +152,9 @@ func Features(file map[string]string, store *setup.Identity) []string {
 	if store != nil {
 		text, _ := json.Marshal(store) // Encoding these plain fields cannot fail.
 		if len(text) > maxFeatureBytes {
-			text = []byte("{}") // Announce only that a store exists.
+			// The description is too long for a feature name, so say only that the broker has a
+			// remote store.
+			text = []byte("{}")
 		}
 		names = append(names, metadata.StoreFeaturePrefix+string(text))
 	}
@@ -177,7 +180,8 @@ func profileOf(image *metadata.Image, b *metadata.Broker) profile {
 	for feature := range b.Features {
 		if text, ok := strings.CutPrefix(feature, metadata.StoreFeaturePrefix); ok {
 			p.store = &setup.Identity{}
-			_ = json.Unmarshal([]byte(text), p.store) // A malformed description counts as unknown.
+			// If the JSON is malformed, the broker's remote store counts as unknown.
+			_ = json.Unmarshal([]byte(text), p.store)
 		}
 	}
 	for _, resource := range []string{"", fmt.Sprint(b.ID)} {
@@ -219,7 +223,8 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 			p.add(tlsForms, settings, prefix, "")
 		case metadata.SASLSSL:
 			own := maps.Clone(settings)
-			delete(own, "ssl.client.auth") // A SASL_SSL listener ignores the unprefixed setting.
+			// On a SASL_SSL listener, ssl.client.auth takes effect only with the listener's prefix.
+			delete(own, "ssl.client.auth")
 			p.add(tlsForms, own, prefix, "")
 		}
 		if strings.HasPrefix(protocol, "SASL") {
@@ -228,9 +233,8 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 	}
 }
 
-// add records some of a broker's effective settings in p. The keys of the forms map name the
-// settings. Each name is looked up with each prefix in turn, and the first match wins. Without a
-// match, the setting's default is used.
+// add stores in p the effective value of each setting that is a key of forms. It tries the prefixes
+// in order, such as a listener's prefix and then "", and falls back to the setting's default.
 func (p profile) add(forms map[string]form, settings map[string]string, prefixes ...string) {
 	for name, f := range forms {
 		value := ""

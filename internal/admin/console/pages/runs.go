@@ -14,13 +14,15 @@ import (
 
 const cancelAction = "cancel-run"
 
-// showRun adds the status of the console's background rebalancing, and all running reassignments,
-// to a page. The command argument names the equivalent command-line tool.
+// showRun adds two things to a page: the status of the rebalancing that this console has started,
+// and the running reassignments. The command argument names the equivalent command-line tool.
 //
 // It reports whether the caller should also compute and show a new rebalancing plan. Planning is
 // expensive, so the result is false when the page refreshes automatically.
 func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
-	err = r.mayPlan(command) // Listing the running moves also reads all log sizes.
+	// Refuse a very large cluster even if no plan is needed, because listing the running moves
+	// reads the sizes of all logs.
+	err = r.mayPlan(command)
 	if err != nil {
 		return false, err
 	}
@@ -130,7 +132,7 @@ func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan,
 	return err
 }
 
-// conclusions returns the closing messages for a run's result.
+// conclusions returns the messages to show when a rebalancing has ended.
 func conclusions(result run.Result) []string {
 	done := report.Done(result)
 	if done == "" {

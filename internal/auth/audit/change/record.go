@@ -13,8 +13,8 @@ import (
 
 // Kind extracts the audited resources from the requests and responses of one API.
 type Kind struct {
-	// Frequent is set if ordinary applications may send such requests all the time, so that their
-	// events are rate-limited.
+	// Frequent is set if ordinary applications may call this API all the time. Its audit events are
+	// then rate-limited.
 	Frequent bool
 
 	asked    func(*Record, kmsg.Request)
@@ -176,7 +176,9 @@ func (r *Record) answer(k key, code int16, describe func(*resource)) {
 	r.resources[waiting[0]] = res.Resource
 	for _, i := range waiting[1:] {
 		if r.resources[i].Result != "" {
-			break // an earlier call has already set all remaining duplicates
+			// The request names this resource several times, and an earlier call has already set
+			// the results of the remaining copies.
+			break
 		}
 		setResult(&r.resources[i], code)
 	}

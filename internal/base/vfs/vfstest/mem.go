@@ -47,8 +47,8 @@ type memNode struct {
 	// as zeros. The synced fields hold the state at the last Sync.
 	data, syncedData []byte
 	size, syncedSize int64
-	// lost lists the byte ranges that a failed sync did not write, and that later syncs will skip
-	// because they are marked as clean. See vfs.LostSync.
+	// lost lists the byte ranges that a failed sync did not write. Later syncs skip them too, like
+	// a kernel that marks pages as clean after a write error. See vfs.LostSync.
 	lost []span
 	// opened counts the open files that refer to the node.
 	opened int
@@ -121,7 +121,8 @@ func (m *Mem) Used() int64 {
 // keep a prefix of its new bytes, and each written block may be old or new. A rename within one
 // directory survives completely or not at all, as on every journaling file system.
 func (m *Mem) Crash(rnd *rand.Rand) *Mem {
-	return m.crash(rnd, 64) // Blocks are small, so that a test's batch spans several.
+	// Simulate 64-byte disk blocks, so that a crash can tear even a small record batch.
+	return m.crash(rnd, 64)
 }
 
 // CrashSectors is like Crash, but tears writes only at multiples of 512 bytes. It is for code that
@@ -192,7 +193,9 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 				data = append(slices.Clone(n.syncedData), written[len(n.syncedData):keep]...)
 				size = max(n.syncedSize, int64(keep))
 			}
-		case 2: // blocks reached the disk in any order, with the new size or the old one
+		// A random subset of the written blocks survives. The file has either its old or its new
+		// size.
+		case 2:
 			if n.size >= n.syncedSize {
 				if rnd.IntN(2) == 0 {
 					size = n.size
@@ -206,8 +209,9 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 	return s
 }
 
-// mixed returns up to size bytes of content in which each block is, at random, the synced or the
-// current version. Beyond the synced data, the old version of a block is zeros.
+// mixed simulates a torn write. It returns up to size bytes of the file, with randomly chosen
+// blocks reverted to their last synced content. A reverted block that was never synced reads as
+// zeros.
 func (n *memNode) mixed(rnd *rand.Rand, block int, size int64) []byte {
 	data := slices.Clone(n.written()[:min(size, int64(len(n.data)))])
 	for at := 0; at < len(data); at += block {

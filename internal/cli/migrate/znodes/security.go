@@ -33,7 +33,8 @@ func (c *conversion) acls() {
 	}
 }
 
-// resourceACLs converts the ACLs of a resource: PATTERN/TYPE/NAME. The name may have slashes.
+// resourceACLs converts the ACLs in the znode at path. The resource argument has the form
+// PATTERN/TYPE/NAME, where NAME may contain slashes.
 func (c *conversion) resourceACLs(path, resource string) {
 	parts := strings.SplitN(resource, "/", 3)
 	data := c.znodes[path].Data

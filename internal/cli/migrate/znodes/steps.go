@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// pollInterval is short because it adds to the downtime that clients see.
+	// pollInterval is short because every delay during the migration adds to the clients' downtime.
 	pollInterval = 25 * time.Millisecond
 	thawTimeout  = 10 * time.Second
 )
@@ -21,7 +21,8 @@ const (
 // execute runs all steps of the migration. After an interrupted run it starts from the beginning,
 // and completed steps finish immediately.
 func (r *run) execute(ctx context.Context, clusterID string) error {
-	// A closed output pipe must not kill the command while Kafka's controller is fenced.
+	// Survive a closed output pipe. Dying in the middle of the migration could leave Kafka's
+	// controller fenced.
 	defer tool.SurvivePipe()()
 	r.say("Step 1 of 5: check.")
 	c, err := r.check(ctx, clusterID)
@@ -145,7 +146,8 @@ func (r *run) awaitStarts(ctx context.Context, standbys map[int32]zk.Standby) er
 	})
 }
 
-// await polls until missing returns no broker ids, and prints the progress.
+// await polls the callback until it returns no broker ids. Meanwhile it prints which brokers it is
+// still waiting for.
 func (r *run) await(ctx context.Context, what string, missing func() ([]int32, error)) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()

@@ -27,8 +27,8 @@ type Report struct {
 	// Lacks identifies a batch that the receiver has reported as committed, but that is missing
 	// from the sender's log. Only a leader sets it.
 	Lacks journal.Mark
-	// HighWatermark is -1 unless the sender is a leader that has committed a batch of its own
-	// epoch.
+	// HighWatermark is the sender's high watermark, if the sender is the leader and has committed a
+	// batch in its own epoch. Otherwise it is -1.
 	HighWatermark int64
 }
 
@@ -54,7 +54,7 @@ func (r *Report) appendTo(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(r.HighWatermark))
 }
 
-// readReport reads the first reportBytes of b.
+// readReport decodes a Report from b, which must have at least reportBytes bytes.
 func readReport(b []byte) *Report {
 	return &Report{
 		Flags:         b[0],

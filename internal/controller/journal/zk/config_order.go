@@ -36,9 +36,10 @@ type ClientRequest struct {
 }
 
 const (
-	// passWait limits each of the two waits of a client request that changes a user or a broker.
-	// First the request waits until earlier changes by kafka-configs --zookeeper are applied. Then
-	// its response waits until the change is in the znodes, where that tool will read it.
+	// passWait is the timeout for two waits that occur when a client changes the settings of a user
+	// or a broker:
+	//   - The request waits until earlier changes by kafka-configs --zookeeper are applied.
+	//   - The response waits until the client's change is in the znodes, where that tool reads it.
 	passWait = 100 * time.Millisecond
 	// manyAnnouncements limits how many pending change notifications are read to check a client
 	// request for conflicts. With more notifications, a conflict is assumed.
@@ -54,9 +55,9 @@ var errSlowReading = fmt.Errorf(
 	"changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
 		"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
 
-// requestQueue queues the client requests that must be checked against pending changes by
-// kafka-configs --zookeeper. The requests keep their order, and all queued requests share one
-// check.
+// requestQueue holds client requests that change users or brokers, in arrival order. They wait here
+// for a check: has kafka-configs --zookeeper made a change to the same user or broker that is not
+// applied yet? One check serves all queued requests.
 type requestQueue struct {
 	mu       sync.Mutex
 	requests []ClientRequest
@@ -129,8 +130,9 @@ func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
 	return kept
 }
 
-// serveRequests handles a batch of queued client requests. It fails with errSlowReading, or if this
-// node does not lead. After a failure, no request has been answered.
+// serveRequests handles a batch of queued client requests. It fails if ZooKeeper is too slow
+// (errSlowReading), or if this node is not the active controller. If it fails, it has answered none
+// of the requests.
 func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	f := m.e.leading()
 	if f == nil {
@@ -156,9 +158,9 @@ func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	return nil
 }
 
-// findAnnounced returns the users and brokers among entities that have a pending change
-// notification. If the notifications cannot all be read, it returns all of entities, and certain is
-// false.
+// findAnnounced returns those of the given users and brokers that kafka-configs --zookeeper has
+// changed, according to the pending notifications in /config/changes. If it cannot read every
+// notification, it returns all the given users and brokers, and false.
 func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees, certain bool) {
 	if f.s.sync(m.ctx) != nil {
 		return entities, false

@@ -19,14 +19,14 @@ type Move struct {
 	// voter is added to the list before it is able to start.
 	Seeded []int32 `json:"seeded,omitempty"`
 
-	// Returning says that a rollback has begun.
+	// Returning is true once a rollback to ZooKeeper has begun.
 	Returning bool `json:"returning,omitempty"`
-	// Returned lists the voters that have been rolled back: they can no longer start, and their
-	// logs are no newer than the log in ZooKeeper.
+	// Returned lists the voters that have completed the rollback to ZooKeeper. They can no longer
+	// start as controllers, and ZooKeeper's metadata log is at least as new as theirs.
 	Returned []int32 `json:"returned,omitempty"`
-	// Quorum is used while a migration is rolled back, which copies the controllers' metadata logs
-	// back to ZooKeeper. It lists the voters according to the newest log copied so far. It is empty
-	// until the first log is copied.
+	// Quorum lists the voters during a rollback. The rollback copies each controller's metadata log
+	// back to ZooKeeper, and Quorum comes from the newest log copied so far. It is empty until the
+	// first log is copied.
 	Quorum []int32 `json:"quorum,omitempty"`
 }
 
@@ -55,7 +55,8 @@ func (s *session) refuseMoved(ctx context.Context) error {
 	return nil
 }
 
-// MoveStep is one atomic change of the log by `gregor migrate to-controllers`.
+// MoveStep is one atomic change that `gregor migrate to-controllers` makes to the metadata log in
+// ZooKeeper.
 type MoveStep struct {
 	// Move is the new state of the migration. If it is nil, the brokers may use the metadata log in
 	// ZooKeeper again.
@@ -99,8 +100,8 @@ func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) er
 	return nil
 }
 
-// WaitingOrders returns the paths of the request znodes that no controller has finished yet:
-// changes of users and settings, topic deletions and reassignments.
+// WaitingOrders returns the znode paths of the unfinished admin requests that tools have written to
+// ZooKeeper. These are changes of users and settings, topic deletions and reassignments.
 func (r *Rebuilder) WaitingOrders(ctx context.Context) (paths []string, err error) {
 	s, err := r.c.live(ctx)
 	if err != nil {

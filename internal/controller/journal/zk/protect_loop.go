@@ -20,11 +20,12 @@ const (
 	protectInterval = 30 * time.Second
 	// warnInterval is the interval at which the protector repeats the same warning.
 	warnInterval = 10 * time.Minute
-	// absentBrokerWait is how long a stopped broker without replicas may delay the restriction of
-	// the znodes' ACLs. The wait is limited, because a decommissioned broker stays in the metadata.
+	// absentBrokerWait is how long the controller waits for a stopped broker without replicas to
+	// return, before it restricts the znodes' ACLs anyway. The broker may never return: a
+	// decommissioned broker stays in the metadata.
 	absentBrokerWait = 5 * time.Minute
-	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in
-	// the background.
+	// startWait is how long a starting broker waits for a background task in ZooKeeper, such as
+	// restricting the znodes' ACLs. After that, the broker starts while the task continues.
 	startWait = time.Second
 )
 
@@ -39,8 +40,8 @@ type protector struct {
 	brokers <-chan gozk.Event
 	// walked identifies the controller term in which this node last checked the ACLs of all znodes.
 	walked *fence
-	// idle is used while another node is the active controller. It is the time since which that
-	// controller could have restricted the znodes' ACLs, but has not done so.
+	// idle is when this broker began to wait for the active controller, another node, to restrict
+	// the znodes' ACLs.
 	idle     time.Time
 	warning  string
 	warnedAt time.Time
@@ -54,9 +55,9 @@ type protector struct {
 	absentSince time.Time
 }
 
-// ProtectZnodes starts restricting the ACLs of the existing znodes in the background, if
-// zookeeper.set.acl is true. It returns when that is done, or after a short wait. The broker must
-// be registered, and m must have received a metadata image.
+// ProtectZnodes restricts the ACLs of the existing znodes, if zookeeper.set.acl is true. It waits
+// only briefly; any remaining work continues in the background. The broker must be registered, and
+// m must have received a metadata image.
 func (m *Mirror) ProtectZnodes(ctx context.Context) {
 	if !m.e.c.o.OwnZnodes {
 		return
@@ -92,9 +93,9 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		// The channel foundOpen signals every few seconds while anybody can write to /admin. If the
-		// ACL of /admin could not be restricted, ignore the channel. Otherwise each signal would
-		// start another walk over all znodes.
+		// p.m.foundOpen fires every few seconds while /admin is world-writable, and each signal
+		// starts a walk over all znodes. So ignore it if the last attempt failed to restrict
+		// /admin.
 		if done || p.ordersAreClosed(s) {
 			foundOpen = p.m.foundOpen
 		}
@@ -217,7 +218,8 @@ func (p *protector) obstacle(running runningBrokers) string {
 	return ""
 }
 
-// awaitController warns if the controller does not protect the znodes although it could.
+// awaitController is called when the znodes' ACLs could be restricted, but another node is the
+// active controller. It warns if that has lasted for protectInterval. It does not block.
 func (p *protector) awaitController() {
 	now := p.m.e.o.Now()
 	if p.idle.IsZero() {
@@ -228,7 +230,7 @@ func (p *protector) awaitController() {
 	}
 }
 
-// warn says why the znodes are not protected.
+// warn logs why the znodes' ACLs are not restricted yet, and reports it as a health problem.
 func (p *protector) warn(message, why string) {
 	p.m.e.c.o.Problems.Set(health.ZooKeeperUnprotected, protectTask, why)
 	p.log(message, why)

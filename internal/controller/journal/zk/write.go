@@ -55,7 +55,8 @@ func (e *Engine) write(f *fence) error {
 	return e.commit(batches)
 }
 
-// nextGroup returns batches that fit into one znode, or a single larger batch.
+// nextGroup removes the next batches from the write queue: as many as fit into one znode, but at
+// least one.
 func (e *Engine) nextGroup(f *fence) (group []proposal, data []byte) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -92,9 +93,9 @@ func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
 	return lostIfRefused(err)
 }
 
-// moveHead writes h to /gregor/head, the znode that marks the end of the log, and runs the
-// operations in o in the same ZooKeeper transaction. It returns the znode's new version, or
-// errLeadershipLost if this node no longer leads.
+// moveHead writes h to /gregor/head, the znode that marks the end of the metadata log. The
+// operations o run in the same ZooKeeper transaction. It returns the znode's new version, or
+// errLeadershipLost if this node is no longer the active controller.
 func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	o = append(append(ops{f.check()}, o...), f.s.set(headPath, h.encode(), e.headVersion))
 	unknown := false
@@ -129,8 +130,9 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	return 0, lostIfRefused(err)
 }
 
-// lostIfRefused wraps a conflict in errLeadershipLost, and returns other errors unchanged. A leader
-// is the only writer of the log, so a conflict means that it no longer leads.
+// lostIfRefused wraps a ZooKeeper write conflict in errLeadershipLost, and returns other errors
+// unchanged. Only the active controller writes the metadata log, so a conflict means that this node
+// has lost that role.
 func lostIfRefused(err error) error {
 	if isConflict(err) {
 		return fmt.Errorf("%w (%w)", errLeadershipLost, err)

@@ -27,7 +27,9 @@ func spread(had []Tasks, topics []string, sizes Sizes, copies int) []Tasks {
 		}
 	}
 	idle := newQueue(indexes(len(had)), func(i int) int { return len(result[i]) })
-	var taken []int // members kept out of the queue, so that none gets the same task twice
+	// taken holds the members already considered for the current task. They stay out of the queue
+	// until the next task, so that no member gets a task twice.
+	var taken []int
 	for number, t := range sizes.tasks(topics...) {
 		taken = taken[:0]
 		for missing := copies - len(keepers[number]); missing > 0; {
@@ -54,8 +56,9 @@ func indexes(n int) []int {
 	return all
 }
 
-// byPartition returns the tasks sorted by partition number. A member that loses the end of this
-// list loses a few partitions of every topic, instead of whole topics.
+// byPartition returns the tasks sorted by partition number. A member with too many tasks gives up
+// those at the end of the list. With this order it loses a few partitions of every topic, instead
+// of whole topics.
 func byPartition(ts Tasks) Tasks {
 	return slices.SortedStableFunc(slices.Values(ts), func(a, b Task) int { return cmp.Compare(a.Partition, b.Partition) })
 }
@@ -66,9 +69,8 @@ type quota struct{ each, extra int }
 
 func newQuota(tasks, members int) quota { return quota{tasks / members, tasks % members} }
 
-// grants reports whether a member that already has the given number of tasks may get one more. If
-// the result is true, the caller must assign a task to the member, because the quota counts the
-// task as assigned.
+// grants reports whether a member with the given number of tasks may get one more. A true result
+// uses up quota, so the caller must then assign the task.
 func (q *quota) grants(load int) bool {
 	if load == q.each && q.extra > 0 {
 		q.extra--

@@ -28,7 +28,8 @@ type slot struct {
 }
 
 const (
-	slotBytes = 24 + 1 // slotBytes is the size of a slot plus its byte in the bitmap.
+	// slotBytes is the memory per hash table slot: 24 bytes, plus one byte of OffsetMap.replaced.
+	slotBytes = 24 + 1
 
 	// MinMapKeys is the smallest capacity of a map.
 	MinMapKeys = 8

@@ -12,8 +12,9 @@ import (
 // each call continues when the disk responds. The logs stay open. However, goroutines that also
 // serve other disks must not wait for a hung disk.
 
-// startWatchdogs runs the watchdogs until stop is called. They outlive the background work, because
-// a disk may begin to hang during Close.
+// startWatchdogs watches each directory for a hung disk, until stop is called. The watchdogs must
+// keep running after the other background tasks have stopped, because a disk may begin to hang
+// during Close.
 func (d *Dirs) startWatchdogs() (stop func()) {
 	stopped := make(chan struct{})
 	var running sync.WaitGroup
@@ -62,12 +63,13 @@ func (d *Dirs) idsWhere(matches func(*logDir) bool) (ids [][16]byte) {
 	return ids
 }
 
-// AnyWorks reports whether a directory is left that is online and does not hang. It does no I/O.
+// AnyWorks reports whether at least one directory is online and not hung. It does no I/O.
 func (d *Dirs) AnyWorks() bool {
 	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.offline() == nil && !dir.watchdog.Hung() })
 }
 
-// Watchdog returns the watchdog of the directory with an id, or nil.
+// Watchdog returns the watchdog that detects a hung disk for the directory with the given id, or
+// nil.
 func (d *Dirs) Watchdog(id [16]byte) *vfs.Watchdog {
 	for _, dir := range d.dirs {
 		if dir.id == id {

@@ -43,7 +43,7 @@ func (e OffsetEntry) String() string {
 	return fmt.Sprintf("offset: %d position: %d", e.Offset, e.Position)
 }
 
-// Add appends an entry, unless its offset is not above the last one.
+// Add appends an entry if its offset is higher than the last entry's.
 func (x *OffsetIndex) Add(offset, position int32) {
 	if n := len(x.Entries); n > 0 && x.Entries[n-1].Offset >= offset {
 		return
@@ -66,7 +66,8 @@ func (x *OffsetIndex) Entry(offset int64) (e OffsetEntry, ok bool) {
 	return x.Entries[i-1], true
 }
 
-// Floor returns the largest indexed batch position at or below a position.
+// Floor returns the file position of the last indexed batch that starts at or before position, or 0
+// if there is none.
 func (x *OffsetIndex) Floor(position int64) int64 {
 	i := sort.Search(len(x.Entries), func(i int) bool { return int64(x.Entries[i].Position) > position })
 	if i == 0 {

@@ -39,7 +39,8 @@ func UpdateFile(fsys vfs.FS, path string, do func(vfs.File) error) error {
 // otherwise.
 func SyncFile(fsys vfs.FS, path string) error {
 	if SyncsLater(fsys) {
-		return nil // The deferred sync of the whole disk covers this file.
+		// The whole disk will be synced later.
+		return nil
 	}
 	return UpdateFile(fsys, path, SyncOpen)
 }
@@ -88,8 +89,8 @@ func Parallel(n, width int, do func(i int)) {
 	wg.Wait()
 }
 
-// NoIdentity is the result of IdentityOf for a missing file, or on a system without file
-// identities.
+// NoIdentity is returned by IdentityOf if the file is missing, or if the system provides no file
+// ids.
 const NoIdentity = "-"
 
 // IdentityOf returns an id of the file at path that no copy of the file shares (see vfs.Identity).

@@ -25,7 +25,9 @@ type verification struct {
 	guard Guard
 	atMs  int64
 	epoch int16
-	adds  bool // adds is true for transaction version 2, where the coordinator also adds the partition.
+	// adds is true for transaction version 2, where verification also adds the partition to the
+	// transaction.
+	adds bool
 
 	// lowestSequence is the lowest sequence number among the producer's batches that wait for the
 	// coordinator's verification. The batch with this number must be written first. Once a later
@@ -63,8 +65,8 @@ func (ps *Table) StartVerification(id int64, epoch int16, sequence int32, adds b
 	return v.guard, nil
 }
 
-// TakeVerifications is called when a log replaces a closed log with the same records. It takes over
-// the transaction verifications (KIP-890) that are pending in the old log's table.
+// TakeVerifications moves the pending transaction verifications (KIP-890) from old to ps. It is
+// called when a closed log is replaced by one with the same records.
 //
 // Each verification is identified by a number, its Guard, and ps continues the old numbering. If a
 // number were reused, a delayed append could pass as verified for a later transaction.
@@ -78,16 +80,19 @@ func (ps *Table) TakeVerifications(old *Table) {
 type AppendOptions struct {
 	// FromClient enables the checks of sequence numbers.
 	FromClient bool
-	// Replicated disables all checks, because a leader has already accepted the batch.
+	// Replicated marks a batch that comes from the leader. It skips all checks, because the leader
+	// has already accepted the batch.
 	Replicated bool
-	// Guard must be valid if the batch opens a transaction.
+	// Guard is the result of StartVerification, or Unverified. It is required if the batch opens a
+	// transaction.
 	Guard Guard
 	// TransactionVersion is the KIP-890 version of the transaction that a marker ends.
 	TransactionVersion int8
 }
 
-// checkVerified refuses a transactional batch that the coordinator may not know of. p is the
-// producer's state before the append.
+// checkVerified refuses a batch that opens a transaction in this partition, unless the coordinator
+// has confirmed the transaction or t.Guard is Unverified. p is the producer's state before the
+// append.
 func (ps *Table) checkVerified(p *entry, b record.Batch, t AppendOptions, offset int64) error {
 	if p.txnFirstOffset >= 0 && p.epoch == b.ProducerEpoch() || t.Guard == Unverified {
 		return nil
@@ -120,17 +125,18 @@ func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) erro
 	return nil
 }
 
-// endsVerification reports whether a marker ends a transaction for which a batch is still waiting
-// to be verified by the coordinator (KIP-890).
+// endsVerification reports whether a marker ends the transaction that the broker is still verifying
+// with the coordinator (KIP-890).
 //
 // In transaction version 2, a marker has a higher producer epoch than the transaction that it ends.
-// So a batch with the same epoch as the marker belongs to the next transaction, and keeps waiting.
+// So a verification with the marker's own epoch is for the next transaction, and continues.
 func (ps *Table) endsVerification(marker record.Batch, t AppendOptions) bool {
 	v := ps.verifying[marker.ProducerID()]
 	return v != nil && (t.TransactionVersion < 2 || v.epoch < marker.ProducerEpoch())
 }
 
-// endVerifications ends the verification of producers whose transaction is now open or has ended.
+// endVerifications discards the pending verifications (KIP-890) of producers whose transaction has
+// just been opened or ended in this log.
 func (ps *Table) endVerifications() {
 	if len(ps.verifying) > 0 {
 		for _, id := range ps.verified {

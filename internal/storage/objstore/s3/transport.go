@@ -102,8 +102,9 @@ func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 		cancel(nil)
 		return nil, err
 	}
-	// A response counts as stalled unless minBytes arrive within the timeout. Except for downloads,
-	// one byte is enough, because S3 sends single spaces while it completes a multipart upload.
+	// The response counts as stalled if fewer than minBytes arrive within the timeout. S3 sends
+	// only single spaces while it completes a multipart upload, so the minimum is one byte.
+	// Downloads have a higher minimum.
 	body := &receivedBody{body: response.Body, ctx: ctx, cancel: cancel, timer: sent.timer, timeout: w.timeout, minBytes: 1}
 	if request.Method == http.MethodGet {
 		body.minBytes = minDownloadBytes

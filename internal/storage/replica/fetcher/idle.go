@@ -25,15 +25,16 @@ import (
 //     not from its last Fetch.
 //   - TCP keepalive detects a lost machine, and the socket timeout detects a leader that hangs.
 
-// idleWaitTag is the tagged field of a Fetch request with the idle wait: a uint16 of milliseconds.
+// idleWaitTag is the tag of the Fetch request field that SetIdleWait sets. The value is a uint16,
+// in milliseconds.
 const idleWaitTag = 26494
 
-// maxIdleWait limits how long a leader may hold an idle Fetch. It is well below the time after
-// which a leader drops an unused session.
+// maxIdleWait limits how long a leader may hold an idle Fetch. It is short enough that the leader
+// does not drop the fetch session as unused.
 const maxIdleWait = 10 * time.Second
 
-// allowIdleWait lets the leader hold an idle Fetch beyond its MaxWaitMillis, if the configuration
-// allows that.
+// allowIdleWait lets the leader hold an idle Fetch beyond its MaxWaitMillis. It does so only if
+// replica.fetch.wait.max.ms and replica.fetch.min.bytes have their defaults.
 func allowIdleWait(req *kmsg.FetchRequest, c *Config) {
 	wait := min(maxIdleWait, c.SocketTimeout/3)
 	if c.WaitIsDefault && c.MinBytes == 1 && wait > c.Wait {
@@ -47,8 +48,8 @@ func SetIdleWait(req *kmsg.FetchRequest, wait time.Duration) {
 	req.UnknownTags.Set(idleWaitTag, binary.BigEndian.AppendUint16(nil, uint16(wait.Milliseconds())))
 }
 
-// IdleWait returns how long the follower allows its Fetch to be held while nothing changes, or 0;
-// see SetIdleWait.
+// IdleWait returns how long the leader may hold a follower's Fetch while its partitions are idle.
+// It returns 0 if the follower did not call SetIdleWait.
 func IdleWait(req *kmsg.FetchRequest) (wait time.Duration) {
 	value, _ := tagged.Value(&req.UnknownTags, idleWaitTag)
 	if len(value) != 2 {

@@ -52,7 +52,8 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 		shards = append(shards, shard)
 		shareGroups = append(shareGroups, shared)
 	}
-	// Share groups come last, because only they may have to wait for another broker.
+	// Read the share groups last, because reading their offsets may have to wait for another
+	// broker.
 	for i, ids := range shareGroups {
 		for _, id := range ids {
 			g, err := b.shareGroup(ctx, id, topics)

@@ -14,8 +14,8 @@ import (
 // docs/decisions/0002-raft-index-and-offset.md.
 const indexTag = 0x6772
 
-// LeaderChangeBatch builds the batch that stands for Raft's empty entry at the start of a term. It
-// contains a LeaderChange record of version 0 (KIP-595).
+// LeaderChangeBatch builds a batch with a version 0 LeaderChange record (KIP-595). It is stored in
+// place of the empty entry that a Raft leader appends at the start of its term.
 func LeaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int32, voters []int32) record.Batch {
 	m := record.LeaderChangeMessage{LeaderID: leader, GrantingVoters: []record.Voter{{ID: leader}}}
 	for _, id := range voters {
@@ -34,7 +34,8 @@ func VotersBatch(offset int64, epoch int32, timestampMs int64, set VoterSet, wit
 	return b.Build()
 }
 
-// appendRecords adds the set's control records to a batch of the log or of a snapshot.
+// appendRecords adds the voter set to b as a control record. If withVersion is true, a KRaftVersion
+// record precedes it.
 func (s VoterSet) appendRecords(b *record.Builder, timestampMs int64, withVersion bool) {
 	if withVersion {
 		version := record.KRaftVersion{KRaftVersion: s.Version}

@@ -18,14 +18,15 @@ type Rebuilt struct {
 	Snapshot journal.Snapshot
 	// Voter is the only voter of the new log.
 	Voter journal.Voter
-	// Former lists the voters to add again once they have caught up.
+	// Former lists the other voters of the old quorum. They become voters again once they have
+	// caught up with the new log.
 	Former []journal.Voter
 	// Reason explains the rebuild to operators. It is stored with the backup copy of the old log.
 	Reason string
 }
 
-// Rebuild sets a copy of the metadata log in dir aside, and replaces the log with r. dir is
-// metadata.log.dir, and the caller must hold its lock.
+// Rebuild backs up the metadata log in dir, and then replaces the log with r. dir is
+// metadata.log.dir, and the caller must have locked it.
 func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 	c := Checkpoint{End: r.Snapshot.LastOffset + 1, Epoch: r.Snapshot.Epoch, Index: uint64(r.Snapshot.LastOffset + 1)}
 	if c.Epoch > MaxEpoch || c.Index > 1<<62 {
@@ -73,9 +74,9 @@ func SnapshotName(id journal.SnapshotID) string {
 	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
-// SetAsideBeforeRecovery backs up the snapshot file at path if `gregor recover` has run since the
-// file was written. That command raises the metadata epoch by at least RecoveryEpochGap. So it is
-// detected by comparing the file's epoch with the given current epoch.
+// SetAsideBeforeRecovery backs up the snapshot file at path if the file predates a run of `gregor
+// recover`. That command raises the metadata epoch by at least RecoveryEpochGap, so such a file is
+// at least that far behind the current epoch.
 //
 // The file is moved into a new subdirectory, whose path is returned. If there was no recovery, or
 // the file is unreadable, it stays in place and the result is "".

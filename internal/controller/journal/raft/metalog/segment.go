@@ -35,7 +35,7 @@ func segmentsIn(files []fs.DirEntry) (bases []int64) {
 	return bases
 }
 
-// openSegment opens a segment and empties its indexes.
+// openSegment opens a segment and empties its indexes, which the caller must rebuild.
 func openSegment(fsys vfs.FS, dir string, base int64) (*segment, error) {
 	s := &segment{base: base}
 	if err := s.open(fsys, dir); err != nil {

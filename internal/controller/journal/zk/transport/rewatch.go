@@ -27,8 +27,9 @@ const (
 	zxidEnd    = 16
 )
 
-// zxidHider is a connection that hides the zxids in ZooKeeper's responses from the client library,
-// and inserts the session's newest zxid into the handshake.
+// zxidHider is a connection that hides the zxids in ZooKeeper's responses from the client library.
+// As a result, the watches on existing znodes all fire after a reconnect, and no change is missed.
+// The handshake still needs the session's newest zxid, so zxidHider fills it in.
 type zxidHider struct {
 	net.Conn
 	// last is the newest zxid of the session. All connections of the session share it.
@@ -41,7 +42,8 @@ type zxidHider struct {
 	header [zxidEnd]byte
 	// unread is the part of header that Read has not returned yet.
 	unread []byte
-	rest   int // bytes of the current answer after the header
+	// rest is the number of unread bytes in the body of the current response.
+	rest int
 }
 
 // Write sends p, which must be one whole request. The first request on a connection is the
