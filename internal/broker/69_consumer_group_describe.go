@@ -34,7 +34,8 @@ func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		// A small request must not get the same large description many times.
+		// Describe each group only once. Otherwise a small request that repeats a group id could
+		// cause a huge response.
 		return &kmsg.ConsumerGroupDescribeResponse{Groups: response.AnswerAll(lists.Distinct(req.Groups), describe)}
 	})
 }

@@ -6,13 +6,13 @@ import (
 	"gregor/internal/network/server"
 )
 
-// maxEntriesInLoop is the largest number of entries for which a response is encoded on a
-// coordinator's event loop.
+// maxEntriesInLoop limits the size of a response that is encoded on a coordinator's event loop. It
+// counts the response's groups, members, partitions and transactions.
 const maxEntriesInLoop = 500
 
-// outsideLoopIfLarge wraps reply so that a large response is sent from a worker. A coordinator runs
-// callbacks on its event loop, and replying authorizes and encodes every entry, which would delay
-// all other groups.
+// outsideLoopIfLarge wraps a reply callback so that it runs on a worker if the response is large.
+// Normally the callback runs on the coordinator's event loop, where authorizing and encoding a
+// large response would delay all other groups.
 func outsideLoopIfLarge[R kmsg.Response](b *Broker, r *server.Request, reply func(R)) func(R) {
 	return func(resp R) {
 		if entriesOf(resp) <= maxEntriesInLoop {

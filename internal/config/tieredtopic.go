@@ -78,8 +78,8 @@ func checkTieredTopic(v *Values) error {
 	return checkCopyDisabled(v)
 }
 
-// checkLocalLimits checks that the copy lag does not exceed the local retention, and that the local
-// retention does not exceed the total retention.
+// checkLocalLimits checks that remote.copy.lag.ms <= local.retention.ms <= retention.ms, and the
+// same for the limits in bytes.
 func checkLocalLimits(v *Values) error {
 	if err := checkLocalRetention(v); err != nil {
 		return err

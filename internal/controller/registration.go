@@ -71,8 +71,8 @@ type brokerStart struct {
 	hasDir func(metadata.UUID) bool
 }
 
-// startOf compares a registration request with the broker's previous registration, which may be
-// nil.
+// startOf works out whether a restarted broker may have lost data. It compares the request with the
+// broker's previous registration, which may be nil.
 func (m *machine) startOf(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) brokerStart {
 	s := brokerStart{broker: req.BrokerID, incarnation: req.IncarnationID}
 	// The request names the broker epoch of the last clean shutdown. Trust it only if it is the
@@ -175,7 +175,8 @@ func (m *machine) checkRegistrationDirs(req *kmsg.BrokerRegistrationRequest) *ap
 	return nil
 }
 
-// registrationFeatures checks that the broker supports the finalized level of each feature.
+// registrationFeatures returns the features that a registering broker supports. It fails if the
+// broker does not support the finalized level of one of the cluster's features.
 func (m *machine) registrationFeatures(req *kmsg.BrokerRegistrationRequest) ([]metadata.RecordFeature, *apiError) {
 	supported := map[string]metadata.VersionRange{metadata.MetadataVersionFeature: {Min: 1, Max: 1}}
 	var features []metadata.RecordFeature
@@ -198,7 +199,7 @@ func (m *machine) registrationFeatures(req *kmsg.BrokerRegistrationRequest) ([]m
 }
 
 // unregisterBroker handles UnregisterBroker (KIP-631). The broker is removed, but its replicas stay
-// assigned to it. Elections count their logs as lost.
+// assigned to it. Later leader elections assume that the data of these replicas is gone.
 func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) decision {
 	resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 	b := m.hard.image.Broker(req.BrokerID)

@@ -40,8 +40,8 @@ func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err er
 
 // mark writes a transaction marker and passes it to the machine.
 func (s *Shard[E, R]) mark(m Marker, to Token) error {
-	// Flush first, so that the log has the records and the marker in the order in which the machine
-	// applies them.
+	// Write the buffered records first. The state machine applies them before the marker, so the
+	// log must have the same order.
 	if err := s.flush(s.clock.Now()); err != nil {
 		return err
 	}

@@ -98,10 +98,12 @@ func (p *Partition) ComesBackWith(broker int32) bool {
 	return p.IsComingBack() && found && !d.Behind
 }
 
-// MissedTrash handles topics that were deleted and restored between base and snapshot. It returns a
-// delta that moves these topics from base into the trash. The caller must publish that delta before
-// the result of [DeltaBetween], because a restore may rename a topic, and a single delta cannot
-// express a rename.
+// MissedTrash is used when a node skips from the image base to a newer snapshot. It finds the
+// topics that were deleted and restored in between, and returns a delta that moves them into the
+// trash.
+//
+// The caller must publish that delta before the result of [DeltaBetween]. A restore may rename a
+// topic, and a single delta cannot express a rename.
 func MissedTrash(base, snapshot *Image) *Delta {
 	d := NewDelta(base)
 	for old := range base.Topics() {

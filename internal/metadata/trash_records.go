@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// The trash, which holds deleted topics that can still be restored, is stored in tagged fields of
-// NoOpRecords. Apache Kafka and older releases drop these fields from their snapshots, so some
-// nodes may not know a topic in the trash. For their sake, a trash record about an unknown topic is
+// The trash holds deleted topics that can still be restored. It is stored in tagged fields of
+// NoOpRecords. Apache Kafka and older releases drop these fields from their snapshots, so a node
+// may have forgotten a topic in the trash. Therefore a trash record about an unknown topic is
 // ignored, and restoring a topic writes its complete state again.
 
 // trashPartitionVersion is the version of the PartitionRecord in a TrashPartition.

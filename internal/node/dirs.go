@@ -47,8 +47,9 @@ func (s *storage) close() error {
 	return errors.Join(errs...)
 }
 
-// lockDirs locks the directories. It creates only the metadata directory, and writes only lock
-// files. If another process holds a lock, the error names that process.
+// lockDirs locks the log directories and the metadata directory. Apart from creating the metadata
+// directory and the lock files, it changes nothing on disk. If another process holds a lock, the
+// error names that process.
 func (n *Node) lockDirs(v *config.Values) error {
 	// A dedicated controller has no partitions, so it does not use log.dirs.
 	if !v.Roles().Broker {
@@ -105,7 +106,8 @@ func (n *Node) lockDirs(v *config.Values) error {
 	return nil
 }
 
-// lockMetadataDir locks metadata.log.dir if it is not one of a broker's log.dirs.
+// lockMetadataDir creates and locks metadata.log.dir. It is called only if that directory is not
+// already locked as one of a broker's log.dirs.
 func (n *Node) lockMetadataDir(v *config.Values) error {
 	if err := n.disk.MkdirAll(v.MetadataDir()); err != nil {
 		return membership.ExplainDir(err, "metadata.log.dir")
@@ -133,8 +135,8 @@ func (n *Node) openLogs(plan membership.Plan) (err error) {
 	return membership.ExplainDir(err, "log.dirs")
 }
 
-// dirOffline is called when a log directory has failed. The node continues with the others. If the
-// directory held the metadata log, the controller stops the node.
+// dirOffline is called when a log directory has failed. It stops the node if no log directory is
+// left. A failure of the metadata log also stops the node, but the controller handles that case.
 func (n *Node) dirOffline(d logdirs.Dir, err error) {
 	<-n.storage.opened
 	n.log.Error("log directory is offline", "dir", d.Path, "error", err.Error())
@@ -156,8 +158,8 @@ func (n *Node) logFailed(string, int32, error) {
 	}
 }
 
-// watchDirs reports failed directories to the replicas and, with an immediate heartbeat, to the
-// controller. Failures from before this call are reported too.
+// watchDirs arranges for log directory failures to be reported to the replicas, and to the
+// controller in an immediate heartbeat. It also reports directories that have already failed.
 func (n *Node) watchDirs() {
 	report := func() {
 		n.broker.replicas.DirsFailed()

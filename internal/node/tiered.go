@@ -62,7 +62,8 @@ type tieredParts struct {
 }
 
 // configureTiering reads the settings of the remote store, if tiered storage is on. It sends no
-// request to the store. If instead is not nil, it replaces the configured store.
+// request to the store. If the caller passes a store, that store is used in place of the configured
+// one.
 func (n *Node) configureTiering(v *config.Values, instead objstore.Store) error {
 	if !v.HasTiering() || !v.Roles().Broker {
 		return nil

@@ -46,11 +46,13 @@ type Config struct {
 	MaxBufferBytes  int           // maximum size of a request (jute.maxbuffer); default 1,048,575
 	// OutstandingLimit limits the unanswered requests of all clients. At the limit, only
 	// connections without an unanswered request may send another. The default is 1,000.
-	OutstandingLimit  int
-	Whitelist         []string // enabled four-letter words besides srvr; "*": all
-	ExtendedTypes     bool     // allows nodes with a time to live
-	SkipACL           bool
-	ReconfigEnabled   bool          // selects the error for reconfig requests, which always fail
+	OutstandingLimit int
+	Whitelist        []string // enabled four-letter words besides srvr; "*": all
+	ExtendedTypes    bool     // allows nodes with a time to live
+	SkipACL          bool
+	// ReconfigEnabled changes only the error code of a reconfig request. Such a request always
+	// fails, because this server is standalone.
+	ReconfigEnabled   bool
 	SuperDigest       string        // user:hash of the superuser
 	ContainerInterval time.Duration // how often empty containers and expired nodes are deleted; default 1 min
 	ContainerUnused   time.Duration // delete containers that never had a child after this time; 0: never
@@ -235,8 +237,8 @@ func (r *reader) millis(key string, def, least int) time.Duration {
 	return time.Duration(r.number(key, def, least, math.MaxInt32)) * time.Millisecond
 }
 
-// flag reports whether a setting is enabled. The on argument is the value that enables it, ignoring
-// case. As in ZooKeeper, all other values disable it.
+// flag reports whether a setting has the given value, ignoring case. As in ZooKeeper, any other
+// value means "off".
 func (r *reader) flag(key, on string) bool { return strings.EqualFold(r.text(key), on) }
 
 func (r *reader) compression(c *Config) {

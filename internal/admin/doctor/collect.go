@@ -20,10 +20,12 @@ type collector struct {
 	failedSeeds []string
 
 	facts facts
-	mu    sync.Mutex // guards facts.gaps; every other fact has one writer
+	// mu guards facts.gaps. The other fields of facts need no lock, because each is written by only
+	// one goroutine.
+	mu sync.Mutex
 }
 
-// visit collects the facts of one broker.
+// visit is the state of querying one broker for gregor doctor.
 type visit struct {
 	*collector
 	broker *broker
@@ -85,9 +87,9 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		v.failed(v.tieredLogs(ctx), checkTiered)
 		v.sample(ctx, &v.broker.Samples[0])
 	})
-	// The open transactions of each partition are sampled twice, above and further below. Ask the
-	// coordinators for their transactions in between. A transaction that appears in both samples is
-	// also open now, so it is hanging if no coordinator lists it.
+	// Ask the coordinators for their transactions between the two samples of the partitions. A
+	// transaction that is open in both samples must also be open now. So it is hanging if no
+	// coordinator lists it.
 	inParallel(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
 
 	if c.Early != nil {

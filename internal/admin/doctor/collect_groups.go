@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// endOffsets reads the last stable offsets of the partitions that the broker leads. With high
-// watermarks, a group that waits for an open transaction would appear stuck.
+// endOffsets reads the end offsets of the partitions that the broker leads. It uses the last stable
+// offset rather than the high watermark. Otherwise a read_committed group that waits for an open
+// transaction would appear stuck.
 func (v *visit) endOffsets(ctx context.Context) error {
 	ends, err := v.listOffsets(ctx, v.facts.ledBy(v.broker), request.Latest, readCommitted, checkGroups)
 	v.broker.ends = ends
@@ -46,9 +47,8 @@ func (v *visit) groups(ctx context.Context, s *sample) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// answered returns the entry of s in which to store a broker's response about the named group. If
-// the response has an error code, it returns nil, and notes that the report on groups is
-// incomplete.
+// answered checks the error code in a broker's response about a group. On success, it returns the
+// group's entry in s. Otherwise it marks the report on groups as incomplete, and returns nil.
 func (v *visit) answered(s *sample, name string, code int16) *group {
 	if code != 0 {
 		v.recordGap(named("group", name), kerr.ErrorForCode(code), checkGroups)

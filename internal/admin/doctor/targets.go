@@ -25,14 +25,14 @@ type affected struct {
 
 func affectedTopics(names []string) affected { return affected{names, Targets{Topics: names}} }
 
-// addPartition adds a partition. Its line is its name, followed by the detail.
+// addPartition records p as affected, and adds a display line with its name and the given detail.
 func (a *affected) addPartition(p ident.TopicPartition, detail string) {
 	a.lines = append(a.lines, p.String()+detail)
 	a.Partitions = append(a.Partitions, p)
 }
 
-// addSubject parses the subject of a node's problem, and adds the partition, topic or group that it
-// names, if any.
+// addSubject adds the partition, topic or group that a health problem is about, if any. It parses
+// the problem's subject, which is a text such as "orders-0".
 func (t *Targets) addSubject(f *facts, kind health.Kind, subject string) {
 	var group string
 	_, notGroup := fmt.Sscanf(subject, "group %q", &group)

@@ -10,10 +10,14 @@ const storeTimeout = time.Second
 
 // Receipt tracks the audit events of a successful change until they are stored.
 type Receipt struct {
-	to     *output // the destination to wait for; one stored copy is enough
+	// to is the audit destination to wait for. Any other destinations are not awaited, because one
+	// stored copy is enough.
+	to     *output
 	events []*Event
-	goal   int64 // value of queue.removed at which all events have left the queue
-	lost   int64 // value of queue.dropped before the events were added
+	// goal is the position in the queue just after the last of these events. They have all left the
+	// queue when its count of removed events reaches this value.
+	goal int64
+	lost int64 // the queue's count of dropped events before these events were added
 }
 
 func newReceipt(to *output) *Receipt {
@@ -21,7 +25,7 @@ func newReceipt(to *output) *Receipt {
 	return &Receipt{to: to, lost: lost}
 }
 
-// include adds an event that was just queued to the receipt.
+// include adds e to the receipt. Call it right after queueing e.
 func (r *Receipt) include(e *Event) {
 	r.events = append(r.events, e)
 	r.goal, _ = r.to.queue.totals()
@@ -41,7 +45,8 @@ func (r *Receipt) Wait() {
 	defer cancel()
 	haveLeft := r.to.queue.awaitRemoved(r.goal, ctx.Done())
 	_, lost := r.to.queue.totals()
-	// If the queue has dropped any event in the meantime, that event may belong to this receipt.
+	// The events are known to be stored only if the queue has dropped nothing in the meantime. Any
+	// dropped event could have been one of them.
 	if haveLeft && lost == r.lost {
 		return
 	}

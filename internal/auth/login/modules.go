@@ -46,8 +46,8 @@ func (s settings) findModules(props map[string]string) (modules []sasl.LoginModu
 	return modules, where, err
 }
 
-// isAbsent reports whether an error from settings.modules only means that no module is configured.
-// A SCRAM server needs no module.
+// isAbsent reports whether err only means that no JAAS login module is configured. That is
+// acceptable for a SCRAM server.
 func isAbsent(err error) bool {
 	return errors.Is(err, errNoModules) || errors.Is(err, loginconfig.ErrNoSection) || errors.Is(err, fs.ErrNotExist)
 }

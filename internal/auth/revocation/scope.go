@@ -106,8 +106,9 @@ func parsePoints(value cryptobyte.String) (points []point) {
 	return points
 }
 
-// readNames reads an optional DistributionPointName. A nameRelativeToCRLIssuer is kept as one
-// opaque name with its own tag.
+// readNames parses an optional DistributionPointName (RFC 5280), appends its names to *names, and
+// reports whether it was well-formed. A name that is relative to the CRL's issuer is appended as it
+// is, without being resolved.
 func readNames(fields *cryptobyte.String, names *[]name) bool {
 	first := der.Tag(0).Constructed().ContextSpecific()
 	if !fields.PeekASN1Tag(first) {

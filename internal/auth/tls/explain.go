@@ -48,8 +48,8 @@ func (r *refusal) because(cause error) *refusal {
 
 func (r *refusal) Error() string { return r.reason + " (" + r.detail + ")" }
 
-// Is and As match the cause. refusal has no Unwrap method, so that callers that print the innermost
-// error print the refusal and its advice.
+// Is and As delegate to r.cause. There is no Unwrap method, because some callers print only the
+// innermost error, and would then omit the advice in r.
 func (r *refusal) Is(target error) bool { return errors.Is(r.cause, target) }
 
 func (r *refusal) As(target any) bool { return errors.As(r.cause, target) }

@@ -58,13 +58,13 @@ func (s *Server) Accept(conn net.Conn) *Conn {
 // replaced since the connection was accepted.
 func (c *Conn) IsOutdated() bool { return c.accepted != c.server.current.Load() }
 
-// HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the
-// log.
+// HandshakeContext runs the TLS handshake. If that fails, the error has two methods for use in log
+// messages: Explanation gives the likely cause, and Subject names the client's certificate.
 func (c *Conn) HandshakeContext(ctx context.Context) error {
 	err := runHandshake(ctx, c.Conn, &serverHandshake{})
 	if errors.As(err, new(*refusal)) {
-		// crypto/tls may consider the handshake complete, because some checks run after it. Close
-		// the connection so that it cannot be used.
+		// This package may refuse a client after crypto/tls has completed the handshake. Close the
+		// connection so that it cannot be used.
 		_ = c.Close()
 	}
 	return err
@@ -112,8 +112,8 @@ func (c *Conn) Write(b []byte) (int, error) {
 // NetConn returns the underlying TCP connection.
 func (c *Conn) NetConn() net.Conn { return c.out.Conn }
 
-// ReadFromSocket makes the connection read its encrypted bytes from r instead of NetConn. Only the
-// reading goroutine may call it.
+// ReadFromSocket sets r as the source of the connection's encrypted bytes, in place of the TCP
+// socket. Only the goroutine that reads from c may call it.
 func (c *Conn) ReadFromSocket(r io.Reader) { c.out.in = r }
 
 // Close closes the connection immediately. It sends no close_notify, which would block if the peer
@@ -129,10 +129,12 @@ type batchingConn struct {
 	net.Conn
 	in io.Reader
 
-	// mu keeps records in order when the reading goroutine writes too, for example to answer a key
-	// update.
-	mu   sync.Mutex
-	held *[]byte // the current batch; nil if writes go straight to the socket
+	// mu keeps outgoing TLS records in order. A Read can write a record too, for example to answer
+	// a TLS key update.
+	mu sync.Mutex
+	// held collects TLS records for a single write to the socket. If it is nil, writes are not
+	// buffered.
+	held *[]byte
 
 	beforeNextWrite func() // called once before the next write; see hideSuites
 }

@@ -3,10 +3,11 @@ package health
 import "time"
 
 // AutomaticBalancingBlocked means that automatic balancing cannot proceed. The problem's subject is
-// either the name of the blocked task or the word "brokers".
+// the name of the blocked task, or "brokers" if the broker in charge of balancing cannot run any
+// task.
 const AutomaticBalancingBlocked Kind = "automatic_balancing_blocked"
 
-// automaticKinds are the problems of automatic balancing.
+// automaticKinds describes the health problems that automatic balancing can report.
 func automaticKinds() []Description {
 	return []Description{{
 		Kind:     AutomaticBalancingBlocked,

@@ -79,8 +79,7 @@ func (f *Family) Int(l Labels, v int64) {
 // Float adds a series with the given labels and a floating-point value.
 func (f *Family) Float(l Labels, v float64) { f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64)) }
 
-// Times adds the series of one histogram of durations, in seconds. It exports only every other
-// bucket of c.
+// Times adds a histogram of durations, in seconds. It merges adjacent buckets of c in pairs.
 func (f *Family) Times(l Labels, c timing.Counts) {
 	for i := 0; i < timing.Buckets; i += 2 {
 		bound := "+Inf"

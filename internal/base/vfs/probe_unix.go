@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isDescriptorLocked tests for a lock without taking it. F_GETLK also sees the kinds of locks that
-// Lock takes: open file description locks on Linux, and flock(2) locks on macOS and the BSDs.
+// isDescriptorLocked reports whether a file is locked, without locking it. Lock uses open file
+// description locks on Linux, and flock(2) on macOS and the BSDs. F_GETLK detects both kinds.
 func isDescriptorLocked(fd uintptr) (locked, known bool) {
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart}
 	if err := unix.FcntlFlock(fd, unix.F_GETLK, &lock); err != nil {

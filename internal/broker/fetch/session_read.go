@@ -19,9 +19,9 @@ const minFromBacklog = 16
 func (c *Call) readSession() readResult {
 	for wholeBacklog := false; ; wholeBacklog = true {
 		unread := c.gatherChanged(wholeBacklog)
-		// Authorize on every read, with the identity of the current request. So a session grants no
-		// access by itself, neither after an ACL was revoked nor to another client that guesses its
-		// id.
+		// Check the ACLs on every read, for the principal of the current request. Otherwise a
+		// client could keep reading after its ACL was revoked, or could read by guessing the id of
+		// another client's session.
 		c.authorize()
 		c.moveUnknownLast()
 		found := c.read()
@@ -69,9 +69,9 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	return len(s.backlog)
 }
 
-// addFromSession appends a partition of the session to c.parts, and watches it. Its replica is
-// looked up again: it may have been moved away and back, or deleted and created again. The caller
-// holds the session's mutex.
+// addFromSession adds a partition of the fetch session to the next read, and watches it for
+// changes. It looks up the replica each time, because a reassignment or a recreated topic may have
+// replaced it. The caller holds the session's mutex.
 func (c *Call) addFromSession(p *sessionPartition) {
 	added := c.add(p.key, p.position, p)
 	added.positions = p.positions
@@ -107,9 +107,9 @@ func (c *Call) keepChanged(found *readResult) {
 //   - A partition whose records did not fit into the response waits in a queue, the backlog.
 //   - Any other partition is not read until it changes.
 //
-// The mayBeFull argument is true if earlier partitions have already put records into the response.
-// If it is false, this partition did not lack space. It then stays out of the backlog even if it
-// has unread records, because it would block the partitions queued behind it.
+// mayBeFull is true if earlier partitions have put records into the response. A partition that
+// returns none of its records despite having room is marked as changed. In the backlog, it would
+// block the partitions behind it.
 func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	s := c.session
 	p := in.inSession
@@ -120,9 +120,9 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	switch {
 	case p.removed:
 	case s.isFollower() && answer.ErrorCode != 0:
-		// After an error, this leader may not have recorded the follower's progress. In an
-		// incremental fetch, an Apache Kafka follower need not repeat its fetch offset. So handle
-		// the next fetch as if the follower had sent the offset again.
+		// The partition's fetch has failed, so this leader may not have recorded the follower's
+		// offset. An Apache Kafka follower may omit an unchanged offset from its next incremental
+		// fetch. So treat that fetch as if it repeated the offset.
 		p.newPosition = true
 		s.markChanged(p)
 	case p.hasChanges(answer) || in.awaitsTier:
@@ -135,9 +135,12 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	}
 }
 
-// noteRead saves the error of a read if the client is not authorized for the partition, or if a
-// read from the remote tier is pending or has failed. A long poll reuses the saved error when it
-// reads again for the same request. The caller holds the session's mutex.
+// noteRead saves a partition's read error, so that a long poll can reuse it when it wakes up. It
+// does so in two cases:
+//   - The client is not authorized for the partition.
+//   - A read from the remote store is pending or has failed.
+//
+// The caller holds the session's mutex.
 func (p *sessionPartition) noteRead(in *part, requestNo int) {
 	p.watch.awaitsTier = in.awaitsTier
 	p.refusal = nil

@@ -58,15 +58,15 @@ func unknownHost(err error) *net.DNSError {
 // the first connection, retries are left to the client library.
 type dialer struct {
 	warnings io.Writer
-	// option is the command line option that supplied seeds.
+	// option names the command line option that gave the bootstrap addresses.
 	option string
 	seeds  []string
 	tls    *tls.Client // nil for plaintext
 	// timeout limits the total time, including retries, until the first connection succeeds. Zero
 	// means no limit.
 	timeout time.Duration
-	// setup limits one connection attempt and, separately, its TLS handshake. Zero means
-	// dialTimeout.
+	// setup is the timeout for one TCP connection attempt. The TLS handshake gets the same time
+	// again. Zero means dialTimeout.
 	setup time.Duration
 
 	mu           sync.Mutex
@@ -188,8 +188,8 @@ func (d *dialer) warn(address string, err error) {
 	fmt.Fprintf(d.warnings, "WARN Connection to %s could not be established: %v. Trying again.\n", address, dialFailure(err))
 }
 
-// dialFailure returns the cause of a failed dial, for use inside a sentence. Windows ends its error
-// texts with a period.
+// dialFailure returns the cause of a failed dial, for use inside a sentence. It removes the final
+// period that Windows puts in its error texts.
 func dialFailure(err error) string {
 	return strings.TrimSuffix(fmt.Sprint(tool.Cause(err)), ".")
 }

@@ -253,7 +253,7 @@ func (f *options) scenario(
 		}
 		return c.clamp(ctx, wanted)
 	}
-	// The remaining case is --to-current. none collects the partitions without a committed offset.
+	// The remaining case is --to-current.
 	var none []ident.TopicPartition
 	for _, tp := range partitions {
 		if at, ok := committed[tp]; ok && at >= 0 {
@@ -265,7 +265,7 @@ func (f *options) scenario(
 	return fill(ctx, c.ListEndOffsets, none, wanted)
 }
 
-// fill fetches an offset for each partition with list, and stores it in wanted.
+// fill calls the given ListOffsets function, and stores each partition's offset in the map.
 func fill(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error),
 	partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64,
@@ -377,7 +377,8 @@ func (c *groupsClient) commitPlan(ctx context.Context, group string, lines []pla
 	if err != nil {
 		return err
 	}
-	if errors.Is(results.Error(), kerr.GroupIDNotFound) { // a share group has this name
+	// GROUP_ID_NOT_FOUND here means that the group id belongs to a share group.
+	if errors.Is(results.Error(), kerr.GroupIDNotFound) {
 		return &answeredError{notAltered(partitionsOf(lines))}
 	}
 	if err := results.Error(); err != nil {

@@ -101,7 +101,8 @@ func (f *shareTool) resetGroup(ctx context.Context, c *groupsClient, group strin
 	return lines, c.setStartOffsets(ctx, group, lines)
 }
 
-// setStartOffsets carries out a plan, which is sorted by topic.
+// setStartOffsets sets the start offsets of a share group. The given offsets must be sorted by
+// topic.
 func (c *groupsClient) setStartOffsets(ctx context.Context, group string, lines []plannedOffset) error {
 	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	req.GroupID = group

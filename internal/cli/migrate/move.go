@@ -55,7 +55,8 @@ func (g *guide) moveReplicas(ctx context.Context, s step, c *cluster) error {
 	return nil
 }
 
-// finishMoves cleans up after an earlier run that was stopped during its last moves.
+// finishMoves cleans up after an earlier run of the command that was interrupted during its last
+// reassignments. It does so by executing a plan without new moves.
 func (g *guide) finishMoves(ctx context.Context) {
 	err := g.execute(ctx, plan.Goal{}, &cluster{})
 	if err != nil && ctx.Err() == nil {

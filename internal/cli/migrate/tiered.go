@@ -39,8 +39,8 @@ func (r resource) isAboutTiering(name string) bool {
 		strings.HasPrefix(name, r.storagePrefix()) || strings.HasPrefix(name, r.managerPrefix())
 }
 
-// sets reports whether a node explicitly sets a key with the given prefix. Apache Kafka returns the
-// names of a plugin's keys, but not their values.
+// sets reports whether a node explicitly sets a key with the given prefix. It looks only at the
+// names, because Apache Kafka hides the values of a plugin's settings.
 func (r resource) sets(prefix string) bool {
 	return slices.ContainsFunc(r.configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		return c.Source != kmsg.ConfigSourceDefaultConfig && strings.HasPrefix(c.Name, prefix)

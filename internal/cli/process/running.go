@@ -42,7 +42,7 @@ func (p *Running) Path(name string) string {
 // executable, Runs compares argv[0], and assumes a match if that is not an absolute path.
 func (p *Running) Runs(program string) bool {
 	file := cmp.Or(p.Program, p.Args[0])
-	// argv[0] may be a link that is named after a Kafka script.
+	// The process may have been started through a symbolic link, such as kafka-server-start.sh.
 	if target, err := filepath.EvalSymlinks(file); err == nil && p.Program == "" {
 		file = target
 	}

@@ -2,5 +2,6 @@
 
 package process
 
-// addDetails adds nothing to what ps shows.
+// addDetails does nothing on this platform, where ps is the only source of information about a
+// process.
 func (p *Running) addDetails() {}

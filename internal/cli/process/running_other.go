@@ -34,7 +34,7 @@ func List() ([]Running, error) {
 
 // hasEnded reports whether a process has exited or is a zombie.
 func hasEnded(pid int) bool {
-	// ps fails if there is no such process.
+	// Ignore the error. ps fails if the process is gone, and signal 0 detects that case.
 	state, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
 	return strings.Contains(string(state), "Z") || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }

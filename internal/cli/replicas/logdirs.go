@@ -57,8 +57,8 @@ func buildLogDirs(f *tool.Flags) tool.Action {
 	}
 }
 
-// splitList splits text at commas, and drops empty items. Unlike properties.List it does not trim
-// spaces, so a blank broker id is an error.
+// splitList splits text at commas, and drops empty items. Unlike properties.List, it does not trim
+// spaces.
 func splitList(text string) []string {
 	return slices.DeleteFunc(strings.Split(text, ","), func(w string) bool { return w == "" })
 }

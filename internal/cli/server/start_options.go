@@ -97,7 +97,8 @@ func parseServerStart(args []string) (serverFlags, error) {
 		case f.file == "":
 			f.file = word
 		case slices.ContainsFunc(f.overrides, tool.MayHaveSecret):
-			// Do not print word: it may be part of a password.
+			// Do not print the argument. It may be the rest of an unquoted password that contains a
+			// space.
 			return f, errors.New("found non argument parameter; put quotes around an --override that has blanks")
 		default:
 			return f, fmt.Errorf("found non argument parameter: %s", tool.HideSecret(word))

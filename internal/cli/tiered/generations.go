@@ -25,8 +25,8 @@ func buildGenerations(f *tool.Flags) tool.Action {
 // generationList is what gregor tiered generations prints.
 type generationList struct {
 	Generations []generation `json:"generations"`
-	// BeforeLosses lists the times of the last backups that were taken before the cluster lost
-	// data.
+	// BeforeLosses lists, for each loss of data in the cluster, the time of the last backup before
+	// it.
 	BeforeLosses []string `json:"beforeLosses"`
 	Damaged      []string `json:"damaged"`
 }

@@ -248,8 +248,9 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]ident.TopicPartitio
 	return all, nil
 }
 
-// unknownToCoordinators keeps the transactions that no coordinator will end: the producer's
-// transactional id is not known, or its transaction does not include the partition.
+// unknownToCoordinators returns those of the given open transactions that no coordinator will end.
+// Either no coordinator knows the producer, or the producer's current transaction does not include
+// the partition.
 func (f *options) unknownToCoordinators(ctx context.Context, candidates []hangingTransaction) (hanging []hangingTransaction, err error) {
 	if len(candidates) == 0 {
 		return nil, nil

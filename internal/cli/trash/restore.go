@@ -90,10 +90,12 @@ func waitsForTransactions(topic string) error {
 			"with --accept-loss, and without --as and --config. That aborts them, and may hide committed records", topic)
 }
 
-// finish waits until the restored topic is served.
+// finish waits until the partitions of a restored topic have leaders, and prints the result of the
+// restore.
 func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) error {
 	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderTimeout); err != nil {
-		// If the listing fails, fall back to the general advice below.
+		// Check whether the topic is waiting for open transactions. If the check fails, return the
+		// general error below.
 		list, _ := trash.ListWithRestored(ctx, s.cluster)
 		if slices.ContainsFunc(list, func(other trash.Topic) bool { return other.ID == t.ID && other.Restored }) {
 			return waitsForTransactions(r.Name)

@@ -19,7 +19,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// storeNote is the content of gregor/up.json, which up keeps in the tiered store.
+// storeNote is the content of gregor/up.json, which the command `gregor up` keeps in the remote
+// store.
 type storeNote struct {
 	// Data is the path of the data directory that last used the store.
 	Data string `json:"data"`

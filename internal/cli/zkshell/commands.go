@@ -549,7 +549,9 @@ func runAddAuth(s *shell, ctx context.Context, a arguments) error {
 		req.Auth = []byte(a.args[1])
 	}
 	_, err := s.zk.Call(ctx, req)
-	if errors.Is(err, client.ErrNotConnected) { // A session event has already reported the failure.
+	// Print no error for a lost connection, because the shell has already printed it as a session
+	// event.
+	if errors.Is(err, client.ErrNotConnected) {
 		return nil
 	}
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Program identifies the script that would start Java. Each script reads a different set of
-// environment variables.
+// Program identifies one of Apache Kafka's scripts, such as kafka-server-start.sh. Each script
+// takes its JVM options from a different set of environment variables.
 type Program int8
 
 const (
@@ -31,11 +31,11 @@ const (
 	// Agent is -javaagent, -agentlib or -agentpath. Option.Name is the base name of the agent's
 	// file.
 	Agent Kind = "agent"
-	// Stray is a word that is not a valid option. Option.Name is the text before "=", which may be
-	// part of a password.
+	// Stray is a word that is not a valid JVM option. Option.Name is the word up to any "=". Treat
+	// it as a secret, because it may be the rest of an unquoted password.
 	Stray Kind = "stray"
-	// Unreadable is a source of options that could not be read. Option.Name is the variable or
-	// java.security.properties, and Option.Value is the error.
+	// Unreadable stands for options that could not be read. Option.Name is the name of the
+	// environment variable, or "java.security.properties". Option.Value is the error.
 	Unreadable Kind = "unreadable"
 )
 
@@ -44,8 +44,8 @@ type Option struct {
 	Kind  Kind
 	Name  string
 	Value string
-	// Source names the environment variable that contains the option, or a file and the variable
-	// that refers to it.
+	// Source says where the option was found: an environment variable such as "KAFKA_OPTS", or a
+	// file such as "jvm.args (from KAFKA_OPTS)".
 	Source string
 }
 

@@ -2,8 +2,9 @@ package journal
 
 import "context"
 
-// Await waits for the result of a call that was queued for the goroutine of a journal. It returns
-// ErrClosed if the stopped channel is closed first. The call may still run after ctx has ended.
+// Await waits for the result of an operation that runs on a journal's event loop. It returns
+// ErrClosed if the loop stops first. If ctx ends first, Await returns ctx.Err(), but the operation
+// may still run.
 func Await(ctx context.Context, result <-chan error, stopped <-chan struct{}) error {
 	select {
 	case err := <-result:

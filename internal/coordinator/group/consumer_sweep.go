@@ -16,7 +16,7 @@ import (
 
 const (
 	minSweepIntervalMs = 1000
-	// minSweepSize is the smallest number of subscription regexes that are updated together.
+	// minSweepSize is the number of subscription regexes below which no sweep is started.
 	minSweepSize = 3
 	sweepJobSize = 1000 // maximum number of expressions in one job
 
@@ -108,8 +108,8 @@ type swept struct {
 	first       int
 	expressions []*expression
 	before      []matching
-	// after holds the updated entries. It is shorter than the before slice if the job ran out of
-	// CPU budget.
+	// after holds each regex's matching topics after the job. It lacks the last regexes if the job
+	// ran out of CPU budget.
 	after []matching
 }
 

@@ -16,8 +16,8 @@ type outcome interface {
 }
 
 // startJob calls the given function outside the event loop, so the function must read only
-// immutable data. See [coordinator.Job] for its cost and its context. To keep the job queues
-// bounded, callers must have at most one job in flight for each group and purpose.
+// immutable data. The cost is an estimate of its running time; see [coordinator.Job]. To keep the
+// job queues bounded, each group must have at most one job of each kind in flight.
 func (m *Machine) startJob(cost int64, run func(context.Context) outcome) {
 	m.out.Start(coordinator.Job{Cost: cost, Run: func(ctx context.Context) any { return Event{Result: run(ctx)} }})
 }

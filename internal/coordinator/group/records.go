@@ -12,8 +12,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Each key in __consumer_offsets starts with its type, an int16. Package records defines the types
-// of consumer, share and streams groups.
+// Each key in __consumer_offsets starts with its type, an int16. The key types for consumer, share
+// and streams groups are in the package coordinator/records.
 const (
 	keyLegacyOffset = 0
 	keyOffset       = 1
@@ -28,9 +28,10 @@ const (
 	groupValueVersion            = 3
 )
 
-// No string in these records may exceed 32,767 bytes. kmsg would encode the record's value as nil,
-// which is a tombstone. Each source of strings respects the limit:
-//   - Client addresses are short, and strings from earlier records have already fit.
+// No string in these records may exceed 32,767 bytes. With a longer string, kmsg would encode the
+// record's value as nil, which is a tombstone. That cannot happen:
+//   - Client addresses are short.
+//   - Strings that were read from earlier records are within the limit.
 //   - Package wire refuses requests with longer strings.
 //   - Member ids are built by concatenation, so memberIDFits checks their length.
 

@@ -9,8 +9,8 @@ import (
 
 // streamsSoft is the state of a streams group that is kept only in memory.
 type streamsSoft struct {
-	derived derivedTopology // cache of topologyIndex and canonicalTopology
-	plan    *topology.Plan  // cache of planOf
+	derived derivedTopology // cached values that are computed from the topology
+	plan    *topology.Plan  // cached task counts and internal topics; see planOf
 	// planFor identifies the state of the group and its topics from which plan was computed.
 	planFor inputs
 
@@ -18,7 +18,9 @@ type streamsSoft struct {
 	shutdownBy    string // id of the member that requested the application's shutdown
 	creationError string // why internal topics could not be created
 
-	measurement *Measurement // the last changelog sizes; read it through recentMeasurement
+	// measurement holds the last known sizes of the changelog topics. They may be stale, so read
+	// them with recentMeasurement.
+	measurement *Measurement
 	// measureMs is the earliest time at which to read the sizes of the changelog topics again.
 	measureMs int64
 
@@ -26,7 +28,7 @@ type streamsSoft struct {
 	endpoints      endpointList
 
 	description *kmsg.TopologyDescription
-	describeMs  int64 // earliest time to ask another member for the description
+	describeMs  int64 // earliest time to ask a member for the topology description again
 }
 
 // derivedTopology caches values that are lazily computed from a topology.
@@ -43,7 +45,8 @@ func (g *epochGroup) derivedTopology() *derivedTopology {
 	return &g.soft.derived
 }
 
-// topologyIndex returns the index of the group's topology, which must exist.
+// topologyIndex returns the lookup tables for the group's Streams topology. The group must have a
+// topology.
 func (g *epochGroup) topologyIndex() *topology.Index {
 	d := g.derivedTopology()
 	if d.index == nil {
@@ -52,7 +55,8 @@ func (g *epochGroup) topologyIndex() *topology.Index {
 	return d.index
 }
 
-// canonicalTopology returns the canonical form of the group's topology, which must exist.
+// canonicalTopology returns the group's Streams topology in a canonical encoding, for comparisons.
+// The group must have a topology.
 func (g *epochGroup) canonicalTopology() []byte {
 	d := g.derivedTopology()
 	if d.canonical == nil {

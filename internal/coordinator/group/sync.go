@@ -23,9 +23,9 @@ func (m *Machine) failSync(mb *member, err *kerr.Error) {
 	}
 }
 
-// answerSync sends a member its assignment once the group's record is committed. With an earlier
-// reply, a failover could restore the previous generation while this member already reads its new
-// partitions.
+// answerSync sends a member its assignment. The reply is held back until the group's record is
+// committed. Otherwise a failover could restore the previous generation while this member already
+// reads its new partitions.
 func (m *Machine) answerSync(g *group, t coordinator.Token, mb *member) {
 	r := kmsg.NewPtrSyncGroupResponse()
 	if g.live.protocolType != "" {

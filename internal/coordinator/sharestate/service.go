@@ -29,10 +29,11 @@ type prunedLog struct {
 	log          coordinator.Log
 	epoch        int32
 	deleteBefore func(offset int64)
-	from         int64 // the log end before the last round of snapshots; earlier records are obsolete
-	// The to field equals the from field plus the number of snapshot records that the last pruning
-	// wrote. If the log ends beyond this offset, updates have been appended, and new snapshots are
-	// needed.
+	// from is the log end offset before the last snapshots were written. Earlier records are
+	// obsolete.
+	from int64
+	// to is where the log would end if nothing but the last snapshots had been appended. If the log
+	// ends later, it has updates, and new snapshots are needed.
 	to int64
 }
 
@@ -54,7 +55,7 @@ func NewService(config func() Config, logger *slog.Logger) *Service {
 	return s
 }
 
-// Close drops all partitions, and waits for all goroutines.
+// Close unloads all partitions, and waits for the service's goroutines to exit.
 func (s *Service) Close() {
 	s.stop()
 	s.runtime.Close()

@@ -25,13 +25,13 @@ const (
 	validatesPrefix = "gregor.schema.validation."
 )
 
-// GroupProtocol is the protocol type of the groups in which Confluent's registry and Karapace elect
-// their writer.
+// GroupProtocol is the JoinGroup protocol type that Confluent Schema Registry and Karapace use to
+// elect their primary instance.
 const GroupProtocol = "sr"
 
-// OtherRegistryKey is the setting with the external registry that Confluent Server validates
-// against. gregor cannot query another registry, and the same id may mean a different schema in
-// gregor's own registry. So a broker with this setting offers no schema validation.
+// OtherRegistryKey is Confluent Server's setting for the URL of an external schema registry. A
+// gregor broker with this setting offers no schema validation. It cannot query the external
+// registry, and in its own registry the same id may mean a different schema.
 const OtherRegistryKey = "confluent.schema.registry.url"
 
 // NamesOtherRegistry reports whether a broker is configured with an external schema registry; see
@@ -41,8 +41,9 @@ func NamesOtherRegistry(broker *config.Values) bool {
 	return strings.TrimSpace(url) != ""
 }
 
-// Announce adds features to a registration that state whether the broker serves a registry and can
-// validate schemas, and with which topic.
+// Announce adds up to two features to a broker's registration: one if the broker serves a schema
+// registry, and one if it can validate records against schemas. Each feature's name ends with the
+// name of the schemas topic.
 func Announce(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
 	add := func(prefix string) {
 		name := prefix + broker.String("schema.registry.topic")

@@ -30,14 +30,15 @@ type Topic struct {
 	Keepers [][]int32 `json:"keepers"`
 	// Running lists the partitions with transactions that have not ended yet.
 	Running []int32 `json:"running"`
-	// Undecided lists the partitions with transactions whose result is unknown.
+	// Undecided lists the partitions with transactions for which it is unknown whether they were
+	// committed or aborted.
 	Undecided []int32 `json:"undecided"`
-	// Restored means that the topic has left the trash, but the partitions in Undecided have no
-	// leader yet.
+	// Restored is set for a topic that is already restored. It is still listed because some of its
+	// partitions have no leader until the outcome of their transactions is known; see Undecided.
 	Restored bool `json:"restored"`
 }
 
-// Describe returns the description of a topic in the trash that is sent to clients.
+// Describe converts a topic in the trash to the form that clients receive.
 func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	topic := Topic{
 		Name: t.Name, ID: t.ID, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, Partitions: len(t.Partitions),
@@ -83,9 +84,10 @@ func describeRestored(t *metadata.Topic) Topic {
 	return topic
 }
 
-// PutList adds to a response the deleted topics that can still be restored. They are sorted by
-// name, and then with the latest deletion first. The list begins with topics that are already
-// restored, but still wait to learn the outcome of open transactions.
+// PutList adds a list of topics to a response. It has two parts:
+//  1. Restored topics that still wait to learn the outcome of open transactions.
+//  2. Deleted topics that can still be restored, sorted by name, and then with the latest deletion
+//     first.
 func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
 	list := []Topic{}
 	for t := range image.Trash() {

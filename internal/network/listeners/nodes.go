@@ -11,8 +11,9 @@ import (
 
 // Nodes connect to each other on the inter-broker listener and on the controller listener. Each of
 // these listeners has one tls.Server, which supplies the TLS settings for both incoming and
-// outgoing connections. That is so even where a broker only makes outgoing connections. As a
-// result, a new key store or trust store is used in both directions or in neither.
+// outgoing connections. So a new key store or trust store is used in both directions or in neither.
+// A broker with a key store has this tls.Server even for the controller listener, on which it does
+// not listen.
 
 // watchEvery is how often the key stores and trust stores of the listeners between nodes are
 // checked for changes.

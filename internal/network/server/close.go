@@ -14,7 +14,9 @@ import (
 // Close stops accepting connections and reading requests. Until ctx ends, it still answers the
 // requests that were already read. It then closes every connection and waits for all goroutines.
 func (s *Server) Close(ctx context.Context) error {
-	if !s.isReady() { // the server will never become ready, so waiting requests cannot be answered
+	// If the server has not begun to serve, it will never answer the requests that it has read. Do
+	// not wait for them.
+	if !s.isReady() {
 		ended, cancel := context.WithCancel(ctx)
 		cancel()
 		ctx = ended

@@ -15,8 +15,8 @@ const (
 	maxPendingBytes = 4 << 20
 )
 
-// outgoing is an encoded response. A Fetch response also has parts, which are file ranges with
-// records, each followed by more encoded bytes.
+// outgoing is an encoded response. In a Fetch response, the encoded bytes may alternate with ranges
+// of segment files, which hold the records.
 type outgoing struct {
 	buf []byte // pooled buffer that holds head and the bytes in parts
 	// head is the beginning of the encoded response, which is sent before the elements of parts. It
@@ -244,9 +244,11 @@ func (q *replyQueue) waitForRoom() bool {
 	return !q.closed
 }
 
-// drain asks the waiting requests to finish, and returns when all responses are sent or the
-// connection is closed. It does not wait for requests that depend on other clients, such as
-// JoinGroup. The caller must already have told the reader to stop.
+// drain is called at shutdown. It asks unanswered requests, such as long polls, to finish, and
+// returns when all responses are sent or the connection is closed. It does not wait for requests
+// that depend on other clients, such as JoinGroup.
+//
+// The caller must already have told the connection to stop reading requests.
 func (q *replyQueue) drain() {
 	q.mu.Lock()
 	q.draining = true
@@ -299,8 +301,9 @@ func (q *replyQueue) allSent() bool {
 	return q.first == q.next && !q.writing
 }
 
-// close wakes all waiting goroutines, calls onClose of unfinished requests, and frees finished
-// responses. Unfinished requests keep their frames until their handlers finish.
+// close wakes all waiting goroutines, calls the onClose callbacks of unanswered requests, and frees
+// the unsent responses. It does not free the unanswered requests, because their handlers may still
+// use them.
 func (q *replyQueue) close() {
 	q.mu.Lock()
 	var callbacks []func()
@@ -320,7 +323,8 @@ func (q *replyQueue) close() {
 	}
 }
 
-// memory returns how many bytes the response holds until it is written.
+// memory returns the bytes of memory that the response uses. Records that are still in files do not
+// count.
 func (o *outgoing) memory() int {
 	size := len(o.buf)
 	for i := range o.parts {
@@ -331,8 +335,8 @@ func (o *outgoing) memory() int {
 	return size
 }
 
-// join appends the bytes of another response to o.head. It returns false if o.head lacks the
-// capacity, or if it is followed by other parts, such as ranges of segment files.
+// join appends another encoded response to o.head. It returns false if o.head lacks the capacity,
+// or if o has ranges of segment files to send after o.head.
 func (o *outgoing) join(head []byte) bool {
 	if len(o.parts) > 0 || len(head) > cap(o.head)-len(o.head) {
 		return false

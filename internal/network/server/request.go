@@ -27,7 +27,8 @@ type Request struct {
 	began  time.Duration // start time if the request is sampled for metrics, otherwise 0
 	slot   slotID        // the request's position in the reply queue
 	work   *workTimer    // nil if the request's time is not charged to a quota
-	// Amend, if not nil, is called by Reply to complete the response before it is sent.
+	// Amend, if not nil, modifies the response before Reply sends it. The broker uses it to apply
+	// the results of authorization.
 	Amend func(kmsg.Response)
 	// Observe, if not nil, is called once when the request ends, even if the client has
 	// disconnected. It receives the complete response, or nil if there is none, and must not block.
@@ -156,10 +157,11 @@ func (r *Request) Park() kmsg.Request {
 	return body
 }
 
-// HoldConn calls wait, and reads no further request from the connection until wait returns. It is
-// for a handler that must finish before later requests start, and that waits only rarely and
-// briefly. Earlier requests are still answered, and the wait is not charged to a quota. Only the
-// handler may call HoldConn, and only while no other goroutine can end the request.
+// HoldConn runs a function that blocks, and reads no further request from the connection until it
+// returns. Use it only for rare, short waits in a handler that must finish before later requests
+// start. Earlier requests are still answered, and the time is not charged to a quota.
+//
+// Only the handler may call HoldConn, and only while no other goroutine can end the request.
 func (r *Request) HoldConn(wait func()) {
 	r.Conn.flush()
 	began := time.Now()

@@ -87,13 +87,14 @@ func (c *Conn) suspend() bool {
 	if c.server.poller.add(c) {
 		return true
 	}
-	// The connection is closed or the system is out of resources, so stop trying to suspend this
-	// reader.
+	// The poller cannot watch the socket, because it is closed or the system is out of resources.
+	// From now on, the connection keeps its own goroutine.
 	c.socket = nil
 	return false
 }
 
-// resume continues a suspended reader. The caller has taken the connection from the poller.
+// resume gives an idle connection a goroutine again, to read its requests. The caller must have
+// removed the connection from the poller.
 func (c *Conn) resume() {
 	if !c.server.Do((*resumedReader)(c)) {
 		// The server is closed and starts no workers, but Close still waits for this reader to end.
@@ -101,7 +102,7 @@ func (c *Conn) resume() {
 	}
 }
 
-// resumedReader is the [Task] that reads a connection.
+// resumedReader is the [Task] that goes back to reading requests from a connection that was idle.
 type resumedReader Conn
 
 // Run implements [Task].

@@ -26,11 +26,11 @@ type InitialVoter struct {
 	DirectoryID [16]byte
 }
 
-// Directory formats dir for a node.
+// Directory formats dir for a node. If dir is the metadata directory, it also writes the given
+// initial metadata records, which come from [FirstRecords].
 //
 // In a dynamic quorum, the metadata directory also gets the list of initial voters, and takes its
-// directory id from that list. The argument named first holds the initial metadata records, as
-// returned by [FirstRecords].
+// directory id from that list.
 func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
 	if dir != v.MetadataDir() || len(voters) == 0 && len(first) == 0 {
 		return logfile.Format(disk, dir, clusterID, nodeID)
@@ -49,9 +49,9 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 		}
 	}
 	if len(voters) == 1 && voters[0].ID == nodeID {
-		// This node is the only initial voter, so record all its controller listeners now. That is
-		// impossible with several initial voters, because all nodes must write an identical voter
-		// set. There, each voter starts with one endpoint, and adds the rest at run time.
+		// This node is the only initial voter, so record all its controller listeners now. Several
+		// initial voters must all write an identical voter set. So they start with one endpoint
+		// each, and add the rest at run time.
 		list[0].Endpoints = append(list[0].Endpoints, otherEndpoints(v, name)...)
 	}
 	if err := metalog.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// This file contains the advice for an operator who wants to discard a partly deleted cluster, and
-// the check for a cluster that was created by mistake.
+// This file helps an operator to start over after deleting the data of only some nodes. It also
+// detects a cluster that was created by mistake.
 
 // ownDirectories lists the directories that the operator must delete to reset this node. On a
 // dedicated controller it omits empty, unused entries of log.dirs, because such an entry may be the
@@ -23,8 +23,8 @@ func (s *situation) ownDirectories() string {
 	return strings.Join(paths, " ")
 }
 
-// beginAnew returns the advice on how to start over with an empty cluster. Messages put it after
-// the advice that keeps the data.
+// beginAnew returns advice on how to start over with an empty cluster. That destroys all data, so a
+// message should offer it last.
 func (s *situation) beginAnew() string {
 	const purpose = "to begin anew and lose all topics and records, "
 	dirs := "(this node has " + s.ownDirectories() + ")"
@@ -48,16 +48,17 @@ func (f *Finding) orBeginAnew(s *situation) *Finding {
 	return f
 }
 
-// orJoinEmpty appends the advice on how to join the other cluster that this node has found. That
-// cluster may be in use, so the advice deletes only this node's data.
+// orJoinEmpty is for a node that has found a different cluster than its own. It appends advice on
+// how to join that cluster. The operator is told to delete only this node's data, because the other
+// cluster may be in use.
 func (f *Finding) orJoinEmpty(s *situation) *Finding {
 	f.Action += "; to begin anew in the other cluster and lose all records of this node, delete its directories (this node has " +
 		s.ownDirectories() + "), and start it again"
 	return f
 }
 
-// BeginAnew returns the advice on how to start over with an empty cluster, for the warnings of
-// other packages. Only the goroutine that starts the node may call it.
+// BeginAnew returns a text that tells the operator how to start over with an empty cluster. Only
+// the goroutine that starts the node may call it.
 func (m *Member) BeginAnew() string { return newSituation(m.facts).beginAnew() }
 
 // begunBesideOlderCluster is the startup check for a node that stopped earlier because it had
@@ -80,8 +81,8 @@ func (s *situation) secondCluster() *Finding {
 			recoverCommand, filepath.Join(s.own.Path, NodeStateFile)).orBeginAnew(s)
 }
 
-// mostControllersAreEmpty reports whether this node has been part of a cluster that cannot elect a
-// leader, because too many controllers have lost their metadata.
+// mostControllersAreEmpty reports whether so many controllers have lost their metadata that the
+// rest are not a majority. It returns false if this node has never been part of a cluster.
 func (s *situation) mostControllersAreEmpty() bool {
 	all, empty := len(s.controllers()), 0
 	for _, who := range s.matchingControllers() {

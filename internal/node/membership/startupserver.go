@@ -23,8 +23,10 @@ import (
 )
 
 const (
-	maxStartupConns    = 256              // the limit of concurrent connections from controllers and starting brokers
-	maxStartupFrame    = 64 << 10         // the largest request, enough for a token or ticket that lists many groups
+	maxStartupConns = 256 // the limit of concurrent connections from controllers and starting brokers
+	// maxStartupFrame limits the size of a request. It leaves room for a large OAuth token or
+	// Kerberos ticket.
+	maxStartupFrame    = 64 << 10
 	startupConnTimeout = 10 * time.Second // how long a connection may be idle
 	startupAPIVersion  = 4                // the highest version of ApiVersions
 )
@@ -36,8 +38,9 @@ const (
 // identify each other. Any other request closes the connection, so that the client reconnects and
 // eventually reaches the real server.
 type startupServer struct {
-	who       func() peer.Identity
-	called    func(principal string, c Caller) // receives what a request reveals about its sender
+	who func() peer.Identity
+	// called is a callback that reports which other node has sent a request.
+	called    func(principal string, c Caller)
 	shapes    func() *wire.Shapes
 	logins    *startupLogins
 	diagnosis diagnosis
@@ -71,8 +74,9 @@ func newStartupServer(
 	return s
 }
 
-// stop stops serving, but leaves the listeners open for the next server. It returns the connections
-// that were held for that server, and closes all other connections. A second call does nothing.
+// stop stops the startup server, but leaves the listeners open for the node's real server. It
+// returns the connections that are waiting for the real server, and closes all others. A second
+// call does nothing.
 func (s *startupServer) stop() listeners.Early {
 	s.mu.Lock()
 	if s.closed {
@@ -121,8 +125,8 @@ func (s *startupServer) accept(b *listeners.Bound) {
 		}
 		c := &startupConn{EarlyConn: wire.EarlyConn{Conn: conn}, listener: b.Name, forLater: s.diagnosis.onlyDoctor}
 		s.mu.Lock()
-		// At the limit, evict the oldest connection. A node needs its connection only for a moment,
-		// and idle connections must not lock it out.
+		// At the limit, close the oldest connection, so that idle clients cannot lock out other
+		// nodes. Those nodes need their connections only for a moment.
 		if len(s.conns) == maxStartupConns {
 			_ = s.conns[0].Close()
 			s.conns = slices.Delete(s.conns, 0, 1)
@@ -133,7 +137,8 @@ func (s *startupServer) accept(b *listeners.Bound) {
 	}
 }
 
-// serve handles a connection until it is closed, or is held for the broker's server.
+// serve handles one connection while the node is starting. If the client needs the running broker,
+// serve leaves the connection open, so that the broker can take it over later.
 func (s *startupServer) serve(c *startupConn, b *listeners.Bound) {
 	principal, err := s.logins.handshake(c.Conn, b.Name)
 	if err == nil && s.diagnosis.onlyDoctor {
@@ -151,8 +156,8 @@ func (s *startupServer) serve(c *startupConn, b *listeners.Bound) {
 	_ = c.Close()
 }
 
-// talk answers requests until it receives an unsupported request. principal comes from the client's
-// certificate, or is "".
+// talk answers the requests on c until the connection fails or sends an unsupported request. The
+// principal is that of the client's TLS certificate, or "".
 func (s *startupServer) talk(c *startupConn, b *listeners.Bound, principal string) {
 	from := &unauthenticatedConn{rules: b.Login, certified: principal}
 	from.report = func(mechanism, user string, err error) { s.logins.report(c, b.Name, mechanism, user, err) }
@@ -219,7 +224,7 @@ func (s *startupServer) answer(frame []byte, from *unauthenticatedConn) []byte {
 	case h.Key == wire.ApiVersionsKey:
 		r := kmsg.NewPtrApiVersionsResponse()
 		if h.Version < 0 || h.Version > startupAPIVersion {
-			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
+			r.ErrorCode = kerr.UnsupportedVersion.Code // The response keeps version 0 (KIP-511).
 		} else {
 			if software == "apache-kafka-java" {
 				// Close the connection instead of answering. The response below lists only a few

@@ -78,8 +78,9 @@ func (s *survey) planRollback(ctx context.Context) error {
 	return s.needAllStopped(ctx, newest.Image)
 }
 
-// awaitedVoters returns the voters whose metadata logs the rollback still has to collect. The
-// result is empty if enough logs were collected for the brokers to start on ZooKeeper again.
+// awaitedVoters is used when a migration from ZooKeeper to KRaft is rolled back. It returns the
+// voters whose metadata logs still have to be collected. The result is empty once the brokers may
+// start on ZooKeeper again.
 func awaitedVoters(move zk.Move) []int32 {
 	notReturned := func(ids []int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(move.Returned, id) })
@@ -98,8 +99,9 @@ func awaitedVoters(move zk.Move) []int32 {
 	return notReturned(quorum)
 }
 
-// quorumOf returns the voters according to the newest log that was copied to ZooKeeper, or else the
-// initial voters.
+// quorumOf returns the ids of the voters during a rollback to ZooKeeper. They come from the newest
+// metadata log collected so far. If that gives none, they are the voters with which the migration
+// began.
 func quorumOf(move zk.Move) []int32 {
 	if len(move.Quorum) > 0 {
 		return move.Quorum

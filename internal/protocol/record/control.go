@@ -8,8 +8,8 @@ import (
 // ControlType is the type of a control record, the second field of its key.
 type ControlType int16
 
-// The control records that Kafka defines. The first two end a transaction (KIP-98), the others
-// belong to the log of the quorum (KIP-595, KIP-630, KIP-853).
+// These are Kafka's types of control records. The first two end a transaction (KIP-98). The others
+// are used in the KRaft metadata log (KIP-595, KIP-630, KIP-853).
 const (
 	ControlAbort          ControlType = 0
 	ControlCommit         ControlType = 1
@@ -36,7 +36,8 @@ func AppendControlKey(dst []byte, t ControlType) []byte {
 	return binary.BigEndian.AppendUint16(dst, uint16(t))
 }
 
-// ParseControlKey parses the key of a control record. Newer versions of the key can only be longer.
+// ParseControlKey parses the key of a control record. It accepts unknown versions, because a new
+// version can only append fields.
 func ParseControlKey(key []byte) (version int16, t ControlType, err error) {
 	if len(key) < 4 {
 		return 0, 0, invalidf("control record key of %d bytes", len(key))
@@ -54,7 +55,7 @@ type EndTxnMarker struct {
 	CoordinatorEpoch int32
 }
 
-// AppendTo appends the value in version 0.
+// AppendTo appends the encoded marker to dst. It always writes version 0.
 func (m EndTxnMarker) AppendTo(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, 0)
 	return binary.BigEndian.AppendUint32(dst, uint32(m.CoordinatorEpoch))
@@ -72,7 +73,7 @@ func ParseEndTxnMarker(value []byte) (EndTxnMarker, error) {
 	return m, nil
 }
 
-// EndTxnBatch returns the batch with a transaction marker that a partition leader appends.
+// EndTxnBatch returns a control batch that holds one commit or abort marker.
 func EndTxnBatch(producerID int64, producerEpoch int16, commit bool, coordinatorEpoch int32, nowMs int64) Batch {
 	t := ControlAbort
 	if commit {

@@ -15,12 +15,11 @@ var ErrShape = errors.New("malformed message")
 //go:embed requests.txt
 var requestShapes string
 
-// Shapes knows the structure of all of Kafka's requests, or of all responses. The decoders of kmsg
-// are made for clients that trust their broker: they allocate an array according to its length
-// field, and loop as often as a tag count says. Check walks through a message without allocations,
-// so that only valid messages are decoded.
+// Shapes validates encoded requests, or encoded responses, before they are decoded. The decoders of
+// kmsg trust the lengths and counts in their input, so a forged message could make them use
+// excessive memory or time. [Shapes.Check] detects such a message without allocating.
 //
-// The structure of a version is parsed from the embedded table when it is first needed.
+// The layout of each message version is parsed from an embedded table on first use.
 type Shapes struct {
 	mu    sync.Mutex
 	apis  map[int16]*apiShapes
@@ -69,7 +68,8 @@ func readShapes(text string) *Shapes {
 	return s
 }
 
-// number parses a number in the embedded table. A test parses the whole table.
+// number parses a number in requests.txt or responses.txt. It panics on invalid input, which a test
+// of these embedded files rules out.
 func number(s string) int16 {
 	n, err := strconv.ParseInt(s, 10, 16)
 	if err != nil {
@@ -142,8 +142,8 @@ type shape struct {
 	tags     map[uint32]*shape
 }
 
-// shapeParser parses the notation of requests.txt by recursive descent. Its input is part of the
-// program.
+// shapeParser is a recursive descent parser for the message layouts in requests.txt and
+// responses.txt. It trusts its input, because these files are embedded in the program.
 type shapeParser struct{ s string }
 
 func (p *shapeParser) take(prefix string) bool {
@@ -164,7 +164,8 @@ func (p *shapeParser) word() string {
 	return w
 }
 
-// structure parses {name type, ..., tags(...)}.
+// structure parses the layout of a struct: a list of fields in braces. Each field is a name and a
+// type, except that tagged fields are grouped in "tags(...)".
 func (p *shapeParser) structure() *shape {
 	sh := &shape{kind: shapeStruct}
 	p.take("{")

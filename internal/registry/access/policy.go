@@ -30,7 +30,7 @@ type policy struct {
 
 	// sasl is the listener that verifies passwords and tokens, or nil.
 	sasl *config.Listener
-	// logins contains the SASL mechanisms of the listener in the field sasl. [Guard] fills it in.
+	// logins contains the SASL mechanisms that verify passwords and tokens. [Guard] fills it in.
 	logins *login.Listener
 	// needsCertificate is true if the sasl listener also requires a client certificate.
 	needsCertificate bool
@@ -146,8 +146,8 @@ func (p *policy) isUnfitForSecrets() bool {
 }
 
 // exposesSecrets reports whether logins to the registry send passwords or tokens over the network
-// unencrypted. That deserves a warning even in a cluster that uses SASL without TLS. SCRAM never
-// sends the password, whereas the registry's HTTP Basic login does.
+// unencrypted. This matters even if Kafka clients do not use TLS either. Their SCRAM logins never
+// send the password, but the registry's HTTP Basic login does.
 func (p *policy) exposesSecrets() bool { return p.err == nil && p.sasl != nil && p.isUnfitForSecrets() }
 
 func (p *policy) requiresLogin(l config.Listener) bool {

@@ -95,9 +95,9 @@ func first(versions iter.Seq[*subjects.Version]) *subjects.Version {
 	return nil
 }
 
-// ExactlyByID returns a version with the given schema id that the client may read, or nil. It
-// searches only scope, which is a subject or a context. A non-nil result is correct even if d.State
-// lacks the most recently registered ids.
+// ExactlyByID looks up a schema id in one subject or context, without the fallbacks of
+// [Decider.ByID]. It returns a version that the client may read, or nil. A non-nil result is
+// correct even if d.State is not up to date.
 func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 	v := d.State.FirstUse(scope, id)
 	if v == nil || d.Caller.May(registry.Read, v.Subject) {
@@ -129,8 +129,8 @@ func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
 	return nil, d.schemaNotFound(id, hidden)
 }
 
-// InEachContext yields, from each context, one version that has the given guid and that the client
-// may read.
+// InEachContext looks up a schema GUID in every schema context. From each, it yields at most one
+// version, which the client may read.
 func (d Decider) InEachContext(guid subjects.GUID) iter.Seq[*subjects.Version] {
 	return func(yield func(*subjects.Version) bool) {
 		for context := range d.State.ContextsOfGUID(guid) {
@@ -142,13 +142,13 @@ func (d Decider) InEachContext(guid subjects.GUID) iter.Seq[*subjects.Version] {
 	}
 }
 
-// ExactlyByGUID returns a version that has the given guid and that the client may read, or nil.
+// ExactlyByGUID is like [Decider.ByGUID], but returns nil instead of an error.
 func (d Decider) ExactlyByGUID(guid subjects.GUID) *subjects.Version {
 	return first(d.InEachContext(guid))
 }
 
-// ByGUID returns a version that has the given guid and that the client may read, or an error if
-// there is none.
+// ByGUID looks up a schema by its GUID. It returns one of the schema's versions that the client may
+// read, or an error if there is none.
 func (d Decider) ByGUID(guid subjects.GUID) (*subjects.Version, error) {
 	if v := d.ExactlyByGUID(guid); v != nil {
 		return v, nil

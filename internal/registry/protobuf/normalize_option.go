@@ -19,8 +19,9 @@ func (l *linker) findExtension(in *scope, name string) (fullName string, ok bool
 	return "", false
 }
 
-// normalizeOptions sorts options by name. A custom option with a known definition gets its full
-// name, and its values are merged unless it is repeated.
+// normalizeOptions sorts Protobuf options by name. If a custom option's definition is known, its
+// name becomes fully qualified. Several values for that option are merged into one, unless the
+// option is a repeated field.
 func (l *linker) normalizeOptions(in *scope, all options) options {
 	for i, o := range all {
 		if fullName, ok := l.findExtension(in, o.name); ok && o.isCustom {

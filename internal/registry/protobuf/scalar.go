@@ -116,8 +116,8 @@ func (s scalar) float(raw uint64) float64 {
 	return math.Float64frombits(raw)
 }
 
-// parse converts a number, boolean or enum constant to its raw wire value. base is passed to
-// strconv.ParseInt.
+// parse converts a number, boolean or enum constant to its raw wire value. Integers are read in the
+// given base, as by strconv.ParseInt.
 func (t *typeName) parse(text string, base int) (raw uint64, ok bool) {
 	if t.enum != nil && t.enum.byName[text] != nil {
 		return uint64(t.enum.byName[text].number), true

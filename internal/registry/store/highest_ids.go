@@ -32,9 +32,10 @@ import (
 const (
 	saveTimeout    = 2 * time.Second
 	contextsAtOnce = 64
-	// After an unclean election, the registry skips idsPerElection ids, plus idsPerEpoch for each
-	// leader epoch that may have lost records. At most maxLostEpochs epochs are counted, so that
-	// the 31-bit ids last for many elections.
+	// An unclean election may lose the newest records of the schemas topic. To avoid reusing their
+	// schema ids, the registry then skips idsPerElection ids, plus idsPerEpoch for each leader
+	// epoch that may have lost records. It counts at most maxLostEpochs epochs, so that the 31-bit
+	// ids last for many elections.
 	//
 	// A restore from a backup skips far fewer ids. So the ids assigned after a restore do not
 	// overlap with those assigned after an election.
@@ -70,8 +71,8 @@ func (s *Store) keepSavingIDs() {
 	}
 }
 
-// saveIDs sends the controller the highest id of each context, where that id is not saved yet.
-// Concurrent calls may overwrite each other's update of s.saved, which only causes ids to be sent
+// saveIDs asks the controller to save the highest schema id of each schema context in the cluster
+// metadata. It skips ids that are already saved. Concurrent calls are safe: at worst, an id is sent
 // again.
 func (s *Store) saveIDs(state *subjects.State) {
 	image := s.o.Image()

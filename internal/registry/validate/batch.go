@@ -12,8 +12,9 @@ import (
 
 const (
 	maxRefused = 100 // checking a batch stops after this many refused records
-	// maxBareBytes limits the data that isBare decodes for one record, and maxDecodedBytes limits
-	// the JSON that it produces for one batch.
+	// Some Avro data must be decoded to tell whether it starts with a schema id; see isBare.
+	// maxBareBytes limits the decoder's input for one record, and maxDecodedBytes limits its JSON
+	// output for one batch.
 	maxBareBytes    = 4 << 20
 	maxDecodedBytes = 256 << 20
 )
@@ -42,7 +43,9 @@ type side struct {
 	rule metadata.SubjectRule
 	last accepted
 	field
-	data []byte // a copy of the current key or value, made only if prefixErr is set
+	// data is a copy of the current key or value. It is made only if the schema id at its start is
+	// invalid.
+	data []byte
 }
 
 // field is the validation state for the key or the value of the current record.
@@ -92,9 +95,9 @@ func (c *batchCheck) visitData(s *side, data []byte) {
 	}
 }
 
-// visitHeader checks the value of a schema header. If the header is repeated, the last value wins,
-// as in Confluent's Java deserializers. That happens with Kafka Streams, which forwards the header
-// of its input before its serializer adds a new header.
+// visitHeader looks up the schema that a record header names. If the header is repeated, the last
+// value wins, as in Confluent's Java deserializers. Kafka Streams writes repeated headers: it
+// copies those of the input record, and its serializer then adds another.
 func (c *batchCheck) visitHeader(s *side, value []byte) {
 	if s.isChecked && s.inHeader {
 		s.header, s.headerErr = c.find(s.rule, &s.last, value)

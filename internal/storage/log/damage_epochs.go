@@ -32,8 +32,8 @@ type lastWritten struct {
 	epoch  int32
 }
 
-// recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the
-// last batch.
+// recoverEpochs rebuilds the leader epoch history by scanning the log. It does so if
+// leader-epoch-checkpoint is lost, or disagrees with the epoch of the last batch.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
 	// If leader-epoch-checkpoint is lost, and Open has not read the last batch's epoch, the file
@@ -51,12 +51,13 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 	if err != nil {
 		return l.locate(list, math.MaxInt64, err)
 	}
-	l.epochs.publish(found) // The next flush writes the file.
+	l.epochs.publish(found) // The next flush writes leader-epoch-checkpoint.
 	return nil
 }
 
-// epochsOf rebuilds the leader epochs from the batches below end. It omits epochs that end before
-// the log start offset, and keeps the known epochs of the remote part.
+// epochsOf rebuilds the leader epoch history from the batches below the given end offset. It omits
+// epochs that end before the log start offset. For records that exist only in the remote store, it
+// keeps the current entries.
 func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, err error) {
 	if l.remote.possible.Load() {
 		found = before(l.epochs.entries(), list[0].base)
@@ -93,8 +94,8 @@ func (l *Log) startAfter(checkpointed, base int64) int64 {
 }
 
 // compareEpochs verifies the entries of leader-epoch-checkpoint against the batches around the
-// start of each epoch, and rebuilds the entries if they do not match. One successful check is
-// enough. Damaged batches are left to the periodic scrub.
+// start of each epoch, and rebuilds the entries if they do not match. If it meets a damaged batch,
+// it gives up and returns nil. The periodic check for corruption deals with that batch.
 func (l *Log) compareEpochs() error {
 	seen := l.revision()
 	list, known, end := *l.segments.Load(), l.epochs.entries(), l.end.Load()
@@ -130,7 +131,7 @@ func (l *Log) compareEpochs() error {
 	if err != nil {
 		return err
 	}
-	// Keep a final epoch that has no records yet.
+	// The latest leader epoch may have no records yet, so the scan cannot find it. Keep its entry.
 	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].Start >= l.next {
 		found = withEpoch(found, latest[len(latest)-1].Epoch, latest[len(latest)-1].Start)
 	}

@@ -51,8 +51,8 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.Aborted
 }
 
 // undecidedError means that corruption hides whether some transactions were committed or aborted.
-// Their markers may be in the corrupt bytes, and there is no verified transaction index. The field
-// named from is the first offset whose outcome is unknown.
+// Their markers may be in the corrupt bytes, and there is no verified transaction index. The error
+// holds the first offset whose outcome is unknown.
 type undecidedError struct {
 	damage *Damage
 	from   int64
@@ -62,9 +62,9 @@ func (e *undecidedError) Error() string { return e.damage.Error() }
 
 func (e *undecidedError) Unwrap() error { return e.damage }
 
-// abortedIn returns the aborted transactions that overlap [from, to), and verifies the indexes that
-// it uses. If transactional is false, the range has no transactional records, and empty indexes are
-// not verified.
+// abortedIn returns the aborted transactions that overlap [from, to). It reads them from the
+// transaction indexes, and first verifies each index against the log. If the range has no
+// transactional records, pass transactional=false to skip the verification of empty indexes.
 func (l *Log) abortedIn(list []*segment, from, to int64, transactional bool) ([]logfile.AbortedTxn, error) {
 	return l.indexedAborts(list, from, to, transactional, func(i int) error { return l.verifyTxns(context.Background(), list, i) })
 }

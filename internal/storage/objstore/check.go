@@ -42,7 +42,8 @@ func CheckRange(offset, length int64) error {
 	return nil
 }
 
-// ReadSmall reads the body of an object for Load.
+// ReadSmall reads an object into memory, and fails if it exceeds [MaxSmallBytes]. Stores use it to
+// implement Load.
 func ReadSmall(body io.Reader) ([]byte, error) {
 	content, err := io.ReadAll(io.LimitReader(body, MaxSmallBytes+1))
 	if err != nil {

@@ -15,8 +15,7 @@ import (
 // Instead, it refuses new requests before they take a lock, and the controller moves the leadership
 // to another broker.
 
-// errDiskHung is the ErrStorage of a replica whose disk hangs. The condition ends when the disk
-// responds again.
+// errDiskHung is returned for a replica for as long as its disk does not respond.
 var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 
 // diskWork tracks the disk operations of a replica that are queued or running. All fields are
@@ -41,11 +40,11 @@ type diskWork struct {
 	stepQueued atomic.Bool
 	// removed is set once the metadata has removed the replica from this broker.
 	removed atomic.Bool
-	// repairing and copying are set while a step of a repair, or of a move between directories, is
-	// running.
+	// repairing is set during a disk operation that repairs the log. copying is set during one that
+	// moves the log to another log directory.
 	repairing, copying atomic.Bool
-	// deposedBelow fences leaders: a leader with a lower epoch serves no requests, even if a slow
-	// disk has delayed the role change.
+	// deposedBelow is the lowest leader epoch in which this replica may still serve as the leader.
+	// Raising it stops a former leader at once, even if a slow disk delays its switch to follower.
 	deposedBelow atomic.Int32
 }
 
@@ -109,8 +108,8 @@ func (p *Partition) checkDisk() error {
 // still keep the replica from changing its role. It returns false if ld is nil.
 func (p *Partition) isDeposed(ld *leader) bool { return ld != nil && ld.epoch < p.deposedBelow.Load() }
 
-// DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has
-// begun to hang.
+// DiskHangs must be called when a disk stops responding. It ends the long polls of the replicas on
+// that disk.
 func (m *Manager) DiskHangs() {
 	m.All(func(p *Partition) {
 		if p.diskHangs() {

@@ -12,10 +12,11 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// This file matches the replicas in the metadata with the logs on disk.
+// This file finds or creates a log for each replica that the metadata assigns to this broker, and
+// deals with logs that are no longer assigned.
 
-// openLog opens or creates the log of a replica. After an error the replica stays offline, and a
-// repair or a retry is scheduled if it can help.
+// openLog opens or creates the log of a replica. If that fails, the replica stays offline. A
+// corrupt log is then queued for repair, and a failure that may be temporary is retried.
 func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	l, err := m.findLog(p, mp)
 	if err == nil {
@@ -40,8 +41,9 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// findLog returns the log of a replica, and creates it if that is safe. The log's configuration is
-// provisional until the caller passes the log to Partition.useLog. The caller holds lockReplica.
+// findLog returns the log of a replica, and creates it if that is safe. Retention and compaction
+// skip the log until the caller passes it to Partition.useLog. The caller must have locked p with
+// lockReplica.
 func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
 	l, err := m.existingLog(p, mp)
 	if err != nil {
@@ -95,7 +97,8 @@ func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, e
 
 // logForEmptyReplica returns the log for a replica that has no records on disk. Before it accepts
 // an empty log, it checks whether the records may be in a failed directory, on a missing disk, in a
-// stray log or in the trash. empty is the replica's existing empty log, or nil.
+// stray log or in the trash. The last argument is the replica's existing log, or nil if it has
+// none.
 func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty *log.Log) (*log.Log, error) {
 	if empty == nil && m.mayBeInFailedDir(mp) || m.inAbsentDir(mp) && len(m.o.Dirs.Offline()) > 0 {
 		return nil, fmt.Errorf(
@@ -156,8 +159,8 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 	return l, err
 }
 
-// deleteRemoved ends the replicas that a metadata change has removed from this broker, and deletes
-// their logs in one batch.
+// deleteRemoved stops the replicas that a metadata change has removed from this broker. It deletes
+// their logs where that is known to be safe, and keeps the others as stray logs.
 func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 	var online, offline []ident.TopicPartition
 	for _, s := range removed {
@@ -204,8 +207,8 @@ func (m *Manager) markStrays(image *metadata.Image) {
 	}))
 }
 
-// markAsStray marks the named logs as stray, which keeps their files. Logs of topics whose deletion
-// the metadata records are deleted instead.
+// markAsStray marks the named logs as stray, which keeps their files. But if the metadata says that
+// a log's topic was deleted, it deletes the log.
 func (m *Manager) markAsStray(names []ident.TopicPartition) {
 	defer m.reviewSetAside()
 	names, err := m.deleteIfDeleted(names...)

@@ -102,8 +102,8 @@ func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
 
 // showsLoss reports whether this broker's replica is marked in the metadata as having lost its log.
-// The mark requires directory ids. If the metadata version is too old for them, the result is
-// always true.
+// An old metadata version without directory ids cannot hold that mark. showsLoss then returns true,
+// so that callers do not wait for the mark forever.
 func (m *Manager) showsLoss(mp *metadata.Partition) bool {
 	return metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
 }
@@ -160,7 +160,7 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 		return nil
 	}
 	// Report the loss, so that the controller takes the leadership and the ISR membership away from
-	// this replica. The resulting metadata change calls replaceLost again.
+	// this replica. replaceLost runs again when that metadata change arrives.
 	if (!shownNow || mp.Leader != metadata.NoLeader) && !metadata.IsLostDir(dir) && m.reportsDirs() {
 		m.placements.report(p.key(), m.current.Load().LostDir())
 	}

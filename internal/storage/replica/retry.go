@@ -13,7 +13,7 @@ import (
 // second. If the first retry fails and another replica is in sync, the leadership moves to that
 // replica.
 
-// openAgain tries to open a replica's log.
+// openAgain retries opening the log of an offline replica.
 func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	r, now := m.repairOf(p)
 	if !now || ctx.Err() != nil {
@@ -42,7 +42,8 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	}
 }
 
-// bringOnline tries to give an offline replica its log and its role again.
+// bringOnline tries to open the log of an offline replica, and to make the replica a leader or
+// follower again.
 func (m *Manager) bringOnline(p *Partition) error {
 	defer m.lockReplica(p)()
 	mp := m.metadataOf(p)

@@ -11,7 +11,8 @@ func (v View) LastDeleted() (epoch int32, end int64) {
 	return last.epoch, last.end
 }
 
-// LastDeletedEnd is like LastDeleted, but returns only the offset.
+// LastDeletedEnd returns the offset after the newest record that was deleted from the remote store,
+// or 0. See [View.LastDeleted].
 func (v View) LastDeletedEnd() int64 {
 	_, end := v.LastDeleted()
 	return end

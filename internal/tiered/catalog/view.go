@@ -14,11 +14,13 @@ import (
 // and none is in the state DeleteFinished. Callers must not modify a segment's Epochs or Custom
 // slices.
 type View struct {
-	partition   tiered.Partition
-	root        *node
-	bytes       [tiered.DeleteFinished]int64 // total size of the segments in each state
-	counts      [tiered.DeleteFinished]int
-	deletedEnds []epochEnd // ascending by epoch; never changed in place
+	partition tiered.Partition
+	root      *node
+	bytes     [tiered.DeleteFinished]int64 // total size of the segments in each state
+	counts    [tiered.DeleteFinished]int
+	// deletedEnds records, for each leader epoch in ascending order, how far its records were
+	// deleted from the remote store. The slice is never modified in place.
+	deletedEnds []epochEnd
 	deleted     bool
 }
 
@@ -29,8 +31,9 @@ type epochEnd struct {
 	end   int64
 }
 
-// Partition returns the partition of the view, with the topic name of its first catalog record.
-// Individual segments may have a different topic name.
+// Partition returns the partition that the view describes. A topic may be restored under a new
+// name, so its segments may have different topic names. The result has the name from the
+// partition's first record in the remote log metadata.
 func (v View) Partition() tiered.Partition { return v.partition }
 
 // Same reports whether two views of a partition are certain to have the same content. It takes
@@ -81,8 +84,8 @@ func (v View) All() iter.Seq[tiered.Segment] {
 	}
 }
 
-// Unfinished yields the segments in the states CopyStarted and DeleteStarted, without visiting all
-// others.
+// Unfinished yields the segments whose upload or deletion has started but not finished. It is
+// faster than filtering all segments.
 func (v View) Unfinished() iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		allFinished := func(n *node) bool { return n.unfinished == 0 }
@@ -156,10 +159,10 @@ func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
 	return v.Skim(l, offset, nil)
 }
 
-// CopiedEnd returns how far the fully uploaded segments cover the log without a gap, starting at
-// the from argument. Only records that belong to the leader epoch history l count. The results are
-// the offset after the last covered record, and that record's leader epoch. If nothing is covered,
-// they are (from, -1).
+// CopiedEnd returns the first offset, at or after the given one, that is in no fully uploaded
+// segment. It also returns the leader epoch of the preceding record. If the given offset itself is
+// not uploaded, it returns (from, -1). It ignores records that do not belong to the leader epoch
+// history l.
 //
 // CopiedEnd skips over adjacent segments without visiting each one.
 func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {

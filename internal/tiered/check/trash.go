@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// findKept finds the topics that look deleted, but whose remote segments are still needed: they are
-// in the trash, or now have another name than in the store.
+// findKept finds the topics that look deleted, but whose remote segments are still needed. Such a
+// topic is in the trash, or was restored under a new name.
 //
-// If the user may not list the trash, the check normally continues. With Options.UnknownTopics it
-// fails instead, because it could then delete the segments of such topics.
+// If the user may not list the trash, findKept normally ignores that error. It returns the error if
+// Options.UnknownTopics is set, because that option could delete the segments of these topics.
 func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	partitions := c.partitions()
 	for _, stored := range c.listed.Segments {

@@ -13,16 +13,17 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Folder contains all objects that are not segments of topics, relative to the prefix. It cannot
-// collide with a topic's folder, whose name ends with the topic id.
+// Folder is the folder in the store for all objects other than segments. Its path is relative to
+// the configured key prefix. It cannot collide with a topic's folder, whose name ends with the
+// topic id.
 const Folder = "gregor/"
 
 // ClaimName is the key of the object that names the cluster which owns a prefix of the store. It is
 // relative to that prefix.
 const ClaimName = Folder + "owner.json"
 
-// ClustersFolder has one subfolder for each cluster, with the cluster's backup and marker objects.
-// It is relative to the prefix.
+// ClustersFolder has one subfolder for each cluster. A subfolder holds the cluster's backups, and
+// markers such as [RestoredName]. The path is relative to the configured key prefix.
 const ClustersFolder = Folder + "clusters/"
 
 // A restore writes these marker objects into the folder of the new cluster.
@@ -56,7 +57,7 @@ var (
 		ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state",
 	}
 	// ErrWaiting means that the broker may not write to the store yet. It is still checking whether
-	// a clone of its cluster, with the same ids, uses the store. The wait ends by itself.
+	// a clone of its cluster, with the same ids, uses the store. The caller should try again later.
 	// ErrWaiting wraps ErrNotYet.
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 
@@ -83,7 +84,7 @@ func (c Cluster) String() string {
 	return fmt.Sprintf("cluster %q (its __remote_log_metadata has the id %s)", c.ID, c.MetadataTopic)
 }
 
-// Key returns the key of one of the cluster's own objects.
+// Key returns the key of the named object in the cluster's subfolder of [ClustersFolder].
 func (c Cluster) Key(prefix, name string) string {
 	return prefix + ClustersFolder + c.MetadataTopic.String() + "/" + name
 }

@@ -11,11 +11,11 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// concurrentProbes is how many segments one call probes in parallel.
+// concurrentProbes is how many remote segments probeAll checks at a time for loss or damage.
 const concurrentProbes = 4
 
-// probeRetryPeriod is how long the probe of one segment is retried. No client request waits for a
-// probe.
+// probeRetryPeriod is how long to retry when checking that a remote segment is readable. It can be
+// long, because no client request waits for this check.
 const probeRetryPeriod = 10 * time.Second
 
 // LostEnd checks all uploaded segments that match a log's leader epoch history, given as lineage.
@@ -47,7 +47,8 @@ func (r *Reader) CheckCopies(ctx context.Context, p tiered.Partition, from, end 
 	return err
 }
 
-// probeAll probes segments, and returns the first segment that fails, with its error.
+// probeAll checks that the given segments can be read from the remote store. It returns the first
+// one that cannot, with its error.
 func (r *Reader) probeAll(ctx context.Context, copies []tiered.Segment) (tiered.Segment, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -66,8 +67,8 @@ func (r *Reader) probeAll(ctx context.Context, copies []tiered.Segment) (tiered.
 	return tiered.Segment{}, nil
 }
 
-// probe checks that the remote store serves a segment. It retries for longer than a normal read
-// does. The reason is that the caller checks several segments, and starts over if one fails. On an
+// probe checks that a segment can be read from the remote store. It retries for longer than a
+// normal read, because one failure makes the caller check all its segments again. With an
 // unreliable store, the caller might otherwise never finish.
 func (r *Reader) probe(ctx context.Context, s tiered.Segment) error {
 	return retryFor(ctx, probeRetryPeriod, timeoutFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
@@ -75,11 +76,12 @@ func (r *Reader) probe(ctx context.Context, s tiered.Segment) error {
 	})
 }
 
-// checkStillListed is called when the segment s cannot be read from the remote store. It tells a
-// lost segment from one that was deleted on purpose:
-//   - If __remote_log_metadata still lists s as uploaded, s is lost. The result is nil.
-//   - Otherwise s was deleted. The result is the read error, passed as cause, and the caller starts
-//     over with the new log start offset.
+// checkStillListed is called when reading segment s from the remote store has failed with the given
+// error. It returns nil if __remote_log_metadata still lists s as uploaded, which confirms that s
+// is lost.
+//
+// Otherwise s was deleted on purpose. checkStillListed then returns the given error, and the caller
+// starts over with the new log start offset.
 func (r *Reader) checkStillListed(ctx context.Context, s tiered.Segment, cause error) error {
 	view, err := r.currentView(ctx, s.Partition)
 	if err != nil {

@@ -97,12 +97,12 @@ func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segmen
 	return newer
 }
 
-// savedStartOf returns the highest log start offset that the backup files record for p. The history
-// argument has the leader epochs of the log in question. Offsets that were saved for a diverged log
-// are ignored.
+// savedStartOf returns the highest log start offset that the backup files record for p. It ignores
+// an offset that contradicts the given leader epoch history, because that offset belongs to a
+// diverged log.
 //
-// For example, the leader of epoch 3 saved the start offset 100, but in history, offset 99 has
-// epoch 5. That leader cannot have deleted a record of epoch 5, so its log was a different one.
+// For example, the leader of epoch 3 saved the start offset 100, but the history says that offset
+// 99 has epoch 5. That leader cannot have deleted a record of epoch 5, so it had a different log.
 func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
 	for _, f := range files {
@@ -141,8 +141,7 @@ func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 // firstUnsaved returns the first local offset, at or after the given one, that is not safely in the
 // remote store. A record is safe if a remote segment contains it, and both of these hold:
 //   - isStored returns true for the segment.
-//   - Up to that record, the segment has the same leader epochs as the two logs that the history
-//     and local arguments describe.
+//   - Up to that record, the segment agrees with both of the given leader epoch histories.
 func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64, isStored func(tiered.Segment) bool) int64 {
 	end := from
 	for s := range view.From(local, from) {

@@ -20,7 +20,7 @@ type Storage struct {
 
 // Options contains the dependencies of a store that do not come from the settings.
 type Options struct {
-	FS     vfs.FS              // file system for a store that is a directory
+	FS     vfs.FS              // used if the store is a local directory
 	Getenv func(string) string // if nil, credentials from the machine's environment are not used
 	Store  objstore.Store      // if not nil, it stands in for the store that the settings name
 }

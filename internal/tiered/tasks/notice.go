@@ -33,18 +33,22 @@ import (
 // offset from the first segment in the remote log metadata. Without the notice, that offset could
 // be too high, and hide local records.
 
-// noticeSuffix ends the segment id of a deletion notice. A notice is an entry in the remote log
-// metadata that looks like a segment, but only announces that the partition's remote segments will
-// be deleted. The other bytes of the id are random.
+// noticeSuffix is the end of a deletion notice's segment id, which is otherwise random. A notice is
+// a dummy segment in the remote log metadata. It announces that the partition's remote segments
+// will be deleted.
 const noticeSuffix = "tier-off"
 
 func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
 
 // needsNotice is called when tiering has been disabled for a partition. It reports whether the
 // leader has yet to announce, in the remote log metadata, that the remote segments will be deleted.
-// No announcement is needed unless the remote segments overlap the local log.
+//
+// The announcement tells the replicas to keep their local copies of these segments. So it is needed
+// only if the remote segments overlap the local log.
 func needsNotice(f facts) bool {
-	hasNone := len(noticesOf(f.view)) == 0 // Apache Kafka and older releases begin deletions without a notice
+	// If there is no notice yet, write one even if the deletion has begun. Apache Kafka and older
+	// releases begin deletions without a notice.
+	hasNone := len(noticesOf(f.view)) == 0
 	for s := range f.view.Reaching(f.lineage.Start) {
 		if hasNone || s.State != tiered.DeleteStarted && !isNotice(s) {
 			return true

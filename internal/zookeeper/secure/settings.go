@@ -23,8 +23,8 @@ var names = map[string]string{
 	"ssl.revocation.scope": "ssl.revocation.scope", "ssl.revocation.soft.fail": "ssl.revocation.soft.fail",
 }
 
-// TLSSettings translates ZooKeeper's TLS settings for package tls. java contains the JVM
-// properties, as [config.AddJava] adds them.
+// TLSSettings converts ZooKeeper's TLS settings to the Kafka-style settings that package tls reads.
+// The second argument holds the JVM properties; see [config.AddJava].
 func TLSSettings(ssl SSL, java map[string]string) (tls.Settings, error) {
 	if err := ssl.check(); err != nil {
 		return nil, err
@@ -82,7 +82,8 @@ func (s SSL) kafkaValue(key string) string {
 	case "ssl.truststore.type":
 		return s.storeType("ssl.trustStore")
 	case "ssl.keystore.password", "ssl.key.password": // ZooKeeper has one password for the store and its key
-		password, _ := s.password("ssl.keyStore") // without the password, opening the store fails later
+		// Ignore an unreadable password file. Opening the key store will then fail.
+		password, _ := s.password("ssl.keyStore")
 		return password
 	case "ssl.truststore.password":
 		password, _ := s.password("ssl.trustStore")
@@ -103,8 +104,8 @@ func (s SSL) kafkaValue(key string) string {
 	return s[names[key]]
 }
 
-// revocationSources returns the sources for certificate revocation checks. With ssl.ocsp, ZooKeeper
-// falls back to revocation lists.
+// revocationSources returns the methods for checking whether a certificate is revoked. As in
+// ZooKeeper, ssl.ocsp=true also enables CRLs as a fallback.
 func (s SSL) revocationSources() string {
 	switch {
 	case s.is("ssl.ocsp", "true"):

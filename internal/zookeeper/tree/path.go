@@ -29,9 +29,9 @@ func ValidPath(path string) bool {
 	return true
 }
 
-// hasParent reports whether path contains a slash and no null byte. ZooKeeper checks only this
-// before it looks up the parent. The whole path is validated later, so that a missing parent or
-// permission is reported first.
+// hasParent reports whether path is valid enough to look up its parent: it has a slash and no null
+// byte. As in ZooKeeper, the full validation comes later, so that errors about a missing parent or
+// permission take precedence.
 func hasParent(path string) bool {
 	return strings.IndexByte(path, '/') >= 0 && strings.IndexByte(path, 0) < 0
 }

@@ -51,7 +51,8 @@ func IsFinal(err error) bool {
 	return errors.Is(err, ErrNoCordon) || isRefused(err)
 }
 
-// isRefused reports whether the cluster or the user's permissions do not allow a task.
+// isRefused reports whether err means that the planner has refused the request, or that the user
+// lacks a permission.
 func isRefused(err error) bool {
 	_, refused := errors.AsType[*plan.Refusal](err)
 	_, denied := errors.AsType[*run.Denied](err)
@@ -70,7 +71,7 @@ func timingOf(o run.Options) timing {
 	return timing{interval: cmp.Or(o.Interval, run.DefaultInterval), timeout: cmp.Or(o.WaitTimeout, run.DefaultWaitTimeout)}
 }
 
-// pause waits for one interval.
+// pause sleeps for t.interval, or until ctx ends.
 func (t timing) pause(ctx context.Context) error {
 	clock.Sleep(ctx, t.interval)
 	return ctx.Err()

@@ -1,6 +1,6 @@
 package plan
 
-// step takes one replica to another disk.
+// step is a planned move of one replica to another disk.
 type step struct {
 	replica int32
 	to      *disk
@@ -32,7 +32,8 @@ func (m *model) mayGoToBroker(r int32, to *broker) bool {
 	return !m.isExcluded(replica.partition, to)
 }
 
-// isExcluded reports whether a broker must not get a replica of a partition, whatever room it has.
+// isExcluded reports whether placing a replica of partition p on broker b would be unsafe, for
+// example because b has a shorter retention.
 func (m *model) isExcluded(p int32, b *broker) bool {
 	return m.wasDroppedOutOfSync(p, b) || m.isBarred(p, b)
 }
@@ -78,13 +79,14 @@ func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
 	return to.fileSystem.hasRoom(m.partitions[p].bytes, from, demanded)
 }
 
-// mayCopy reports whether the goal justifies copying the data of replica r to the given disk.
+// mayCopy reports whether moving replica r to the given disk serves the user's [Goal], and so is
+// worth copying the replica's data.
 func (m *model) mayCopy(r int32, to *disk) bool {
 	from := m.diskOf(r)
 	if m.isCopy(r) {
 		// The plan already moves this replica, so changing its destination costs no extra copying.
-		// But unless Goal.Even is set, a replica that goes to one of the brokers in Goal.Fill may
-		// be redirected only to another of them.
+		// But a replica that is bound for a broker in Goal.Fill must stay among those brokers,
+		// unless the whole cluster is being balanced.
 		return m.receives(to.broker) || !from.broker.fill
 	}
 	if from.fileSystem.excess(0) > 0 && from.fileSystem != to.fileSystem && (m.goal.Even || m.goal.Relieve) {
@@ -99,14 +101,15 @@ func (m *model) mayLeave(r int32, to *disk) bool {
 	return !m.diskOf(r).cordoned || m.rackChange(r, to.broker) < 0
 }
 
-// receives reports whether an uneven load is reason enough to move replicas to b.
+// receives reports whether the plan may move replicas to b just to balance the load.
 func (m *model) receives(b *broker) bool { return m.goal.Even || b.fill }
 
 // canCopyWithin returns false if b holds the partition in an offline or unknown directory, and so
 // cannot copy it to another of its directories.
 func (m *model) canCopyWithin(p int32, b *broker) bool {
 	if len(b.disks) <= 2 {
-		// b has at most one log directory. The other entry of b.disks is a placeholder.
+		// b has at most one log directory, because one entry of b.disks stands for "unknown
+		// directory".
 		return true
 	}
 	for _, r := range m.given(p).Replicas {
@@ -146,8 +149,9 @@ func (m *model) stepTo(r int32, to *bin, demanded bool) (step, bool) {
 	return step{r, best}, best != nil
 }
 
-// isBetterFor reports whether a disk is a better place for some bytes than another disk of its
-// broker.
+// isBetterFor compares two disks of one broker, and reports whether d is the better place for a
+// replica of the given size. It first avoids overfilling a disk, then balances the replica counts,
+// and then the bytes.
 func (d *disk) isBetterFor(bytes float64, other *disk) bool {
 	excess := d.fileSystem.excess(bytes) - d.fileSystem.excess(0)
 	otherExcess := other.fileSystem.excess(bytes) - other.fileSystem.excess(0)
@@ -273,8 +277,8 @@ func (m *model) take(steps ...step) {
 	}
 }
 
-// shift moves a replica and updates all totals, but not disk.movable. A caller that only tries a
-// step out must shift the replica back.
+// shift moves a replica in the model and updates the load totals. It does not update the disks'
+// lists of movable replicas. To evaluate a move, shift the replica and then shift it back.
 func (m *model) shift(r int32, to *disk) {
 	replica := &m.replicas[r]
 	if replica.disk != none {

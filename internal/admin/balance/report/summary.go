@@ -12,8 +12,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Summary describes what a plan does, and how long that takes at throttle bytes per second (0 means
-// unlimited). It returns nil for a plan without moves.
+// Summary describes what a plan does, and how long it will take. The throttle is in bytes per
+// second, and 0 means unlimited. Summary returns nil for a plan without moves.
 func Summary(p *plan.Plan, throttle int64) []string {
 	if len(p.Moves) == 0 {
 		return nil
@@ -70,7 +70,8 @@ func copyTime(p *plan.Plan, throttle int64) time.Duration {
 	return time.Duration(min(most/throttle+1, longestSeconds)) * time.Second
 }
 
-// Pending counts the outstanding work that is not among a plan's moves.
+// Pending counts the reassignments and leader elections that are outstanding in addition to a
+// plan's own moves.
 type Pending struct {
 	Moving    int // partitions that are being moved already
 	Elections int // other partitions whose preferred leader is in sync, but does not lead
@@ -107,8 +108,8 @@ func (p Pending) Sentences() []string {
 	return sentences
 }
 
-// NothingToMove returns the message for an empty plan. The message claims that the goal is reached
-// only if the plan has no notes.
+// NothingToMove returns the message for a plan without moves. If p.Notes says that something stays
+// uneven, the message does not claim that the goal is reached.
 func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	switch {
 	case len(p.Notes) > 0:
@@ -121,7 +122,8 @@ func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	return "Nothing to move."
 }
 
-// Done says what a run has done; "" if it has done nothing.
+// Done returns a sentence that sums up r, such as "Changed 3 partitions." It returns "" if nothing
+// was done.
 func Done(r run.Result) string {
 	var parts []string
 	if r.Moves > 0 {

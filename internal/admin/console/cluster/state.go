@@ -127,9 +127,9 @@ func (c *Client) Forget() {
 	c.stale = true
 }
 
-// State returns a recent snapshot of the cluster. Larger clusters are cached for longer: about five
-// seconds with 10,000 partitions. If quick is set, a large cluster's snapshot may be a minute old,
-// which suits a page that gets a live update right after loading.
+// State returns a recent snapshot of the cluster. Snapshots of larger clusters are cached for
+// longer: about five seconds with 10,000 partitions. With quick=true, the snapshot of a large
+// cluster may be up to a minute old. Use that for a page that refreshes itself right after loading.
 func (c *Client) State(ctx context.Context, quick bool) (*State, error) {
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()

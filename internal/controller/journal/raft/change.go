@@ -87,7 +87,8 @@ func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	return index <= e.applied, false
 }
 
-// recentlyMs is how long a node that has paused its fetches still counts as caught up.
+// recentlyMs applies to a node that stops fetching while it waits to become a voter. The node may
+// be added if it was caught up within this time.
 const recentlyMs = 5000
 
 // awaitCaughtUp runs on the leader. It waits until node v, which is to become a voter, has fetched
@@ -145,7 +146,7 @@ func (e *Engine) countAwaited(observer journal.VoterKey, n int) {
 }
 
 // proposeChange proposes a change of the voter set, and returns the entry's Raft index, or 0 if the
-// change has no effect. The caller must call drain first.
+// change has no effect. The caller must first process Raft's pending output with e.drain.
 func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	if !e.isLeader {
 		return 0, fmt.Errorf("%w: %d leads", journal.ErrNotLeader, e.leader)

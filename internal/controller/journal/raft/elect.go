@@ -59,8 +59,8 @@ func (e *Engine) PeerGone(id int32) {
 	})
 }
 
-// electSoon schedules a campaign that does not wait for the election timeout. gone is the id of a
-// voter to leave out of the candidates, or -1.
+// electSoon schedules a campaign that does not wait for the election timeout. The voters take turns
+// to campaign. The argument is the id of a dead voter, which gets no turn, or -1.
 func (e *eventLoop) electSoon(gone int32) {
 	ids := slices.DeleteFunc(e.voters.IDs(), func(id int32) bool { return id == gone })
 	rank := slices.Index(ids, e.o.NodeID)
@@ -123,7 +123,9 @@ func (e *eventLoop) campaign() {
 // missed the earlier request.
 func (e *Engine) peerUp(id int32) {
 	e.enqueue(func(loop *eventLoop) error {
-		delete(loop.guard.refused, id) // The voter may have restarted with the correct log.
+		// This node may have rejected that voter as a leader because of its log. Forget the
+		// rejection, because the voter may have restarted with the correct log.
+		delete(loop.guard.refused, id)
 		if loop.asking() {
 			return loop.askEpochs()
 		}

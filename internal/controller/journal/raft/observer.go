@@ -52,13 +52,15 @@ type ObserverOptions struct {
 type Observer struct {
 	o    ObserverOptions
 	dir  string
-	wake chan struct{} // wake signals the event loop that queue has work.
+	wake chan struct{} // wake tells the event loop that tasks are queued.
 	done chan struct{} // Start creates done, and the event loop closes it on exit.
 	ctx  context.Context
 	stop context.CancelFunc
 	wg   sync.WaitGroup // wg tracks the goroutines of dials and timers.
 
-	problems health.Board // problems appear in Options.Problems while the event loop runs.
+	// problems holds the observer's health problems. They are reported to Options.Problems while
+	// the event loop runs.
+	problems health.Board
 
 	// mu guards the fields from queue to stalledSince.
 	mu     sync.Mutex
@@ -81,13 +83,16 @@ type Observer struct {
 	log     *metalog.Log
 	leader  int32 // leader is -1 if no leader is known.
 	epoch   int32
-	applied uint64 // applied is the Raft index of the handler's last batch.
+	// applied is the Raft index of the last batch that was passed to the handler.
+	applied uint64
 	route   route
 	fetch   *download // fetch is the running snapshot download, or nil.
 
-	check    leaderCheck
-	aside    asideCopier
-	takeover *takeover // takeover is nil if the whole log is known to be committed.
+	check leaderCheck
+	aside asideCopier
+	// takeover is set while the end of the log, which this node wrote as a voter, may be
+	// uncommitted and must be compared with the leader's log.
+	takeover *takeover
 }
 
 // task is a unit of work for the observer's event loop. An error from do stops the observer. If the
@@ -136,8 +141,9 @@ func (e *Observer) configured() metalog.VoterSet {
 }
 
 // Start implements journal.Journal. It replays the local log to the handler before the first fetch.
-// It skips this replay if the log lacks the newest batch that the node remembers as committed
-// (Options.Seen).
+//
+// But the log may lack a batch that the node once saw committed (Options.Seen). Such a log is not
+// replayed until it has been compared with the leader's log.
 func (e *Observer) Start(h journal.Handler) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -210,7 +216,7 @@ func (e *Observer) begin() error {
 	return nil
 }
 
-// maxApplyBytes limits the bytes that the handler gets in one call.
+// maxApplyBytes is the approximate limit on the size of the batches in one call of Handler.Commit.
 const maxApplyBytes = 16 << 20
 
 // applyCommitted passes new committed batches of the log to the handler.

@@ -9,14 +9,15 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// needsSync reports whether messages of a type may be sent only after the local sync. These are
-// votes and acknowledgements of entries.
+// needsSync reports whether a message of type t must wait until this node's Raft state is synced to
+// disk. That is true for votes and for acknowledgements of entries.
 func needsSync(t pb.MessageType) bool {
 	return t == pb.MsgAppResp || t == pb.MsgVoteResp || t == pb.MsgPreVoteResp
 }
 
-// send sends some of the messages. If the promising argument is true, it sends the votes and
-// acknowledgements, which must wait for the disk sync. If it is false, it sends all other messages.
+// send sends one of two subsets of the given Raft messages. With promising=true, it sends the votes
+// and acknowledgements, and must be called after the disk sync. With promising=false, it sends the
+// rest.
 func (e *eventLoop) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
 		if needsSync(m.GetType()) != promising {

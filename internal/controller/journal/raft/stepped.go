@@ -3,9 +3,10 @@ package raft
 import "gregor/internal/controller/journal"
 
 // Stepped is an Engine without a goroutine, timers or connections, for deterministic simulations.
-// The caller plays the event loop's goroutine: it calls Step after every other method, calls Tick
-// ten times per election timeout, and delivers the messages that Outgoing returns. A Stepped engine
-// is not safe for concurrent use.
+// It is not safe for concurrent use. The caller must:
+//   - call Step after calling any of the other methods
+//   - call Tick ten times per election timeout
+//   - deliver the messages that Outgoing returns
 type Stepped struct{ *eventLoop }
 
 // OpenStepped is like Open, but returns an engine that the caller drives.

@@ -35,8 +35,8 @@ type Witness struct {
 	Seen   journal.Mark // Seen is a batch that the node knows to be committed, or zero.
 }
 
-// ListenForCallers is how long a starting node waits for other nodes to contact it. A node without
-// a leader makes an attempt at least every half second.
+// ListenForCallers is how long a starting node waits for other nodes to contact it. That is long
+// enough, because a node that knows no Raft leader tries to connect at least every half second.
 const ListenForCallers = 700 * time.Millisecond
 
 // heedsWitnesses reports whether this voter still applies an extra check in elections: a candidate
@@ -95,10 +95,11 @@ func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
-// tickWitnesses handles a clock tick on a voter that has just started. For a limited time, this
-// voter rejects any candidate that lacks a batch which other nodes know to be committed. The tick
-// counts towards the time limit only if all voters have been heard from. While one is absent,
-// tickWitnesses instead warns periodically if this voter's own log lacks a committed batch.
+// tickWitnesses handles a clock tick on a voter that has just started. Such a voter rejects
+// candidates that lack a batch which another node has seen committed. This rule expires some time
+// after all voters are present, and tickWitnesses counts that time.
+//
+// While a voter is absent, it logs periodic warnings if the local log lacks a committed batch.
 func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return

@@ -19,8 +19,9 @@ type configChange struct {
 	// Entity is the path of the changed znode relative to /config, such as users/ann.
 	Entity string `json:"entity_path"`
 	// Set and Delete list the changed settings. Only gregor's kafka-configs writes these fields,
-	// and Apache Kafka's brokers ignore them. If they are absent, the change must be read from the
-	// entity's znode, which the controller may overwrite at any time.
+	// and Apache Kafka's brokers ignore them. Without them, the change must be read from the
+	// entity's znode. That is less reliable, because the controller may have overwritten the znode
+	// by then.
 	Set    map[string]string `json:"set,omitempty"`
 	Delete []string          `json:"delete,omitempty"`
 }
@@ -48,8 +49,8 @@ func (c configChange) supportedKeys() []string {
 	return nil
 }
 
-// without returns a copy of c that neither sets nor deletes the given keys. Set and Delete stay
-// non-nil if they were, so the copy still counts as a notification that lists its changes.
+// without returns a copy of c that neither sets nor deletes the given keys. It never makes c.Set or
+// c.Delete nil, because nil means that the changes must be read from the entity's znode.
 func (c configChange) without(keys []string) configChange {
 	c.Set = maps.Clone(c.Set)
 	configChange{Delete: keys}.applyTo(c.Set)

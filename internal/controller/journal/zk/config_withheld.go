@@ -97,7 +97,8 @@ func withheldData(p string, data []byte) []byte {
 		values[key] = value
 	}
 	data = zkdata.ConfigJSON(values)
-	// No legitimate client writes this many keys.
+	// The placeholders may make the data too large for a znode. Drop all keys in that case, because
+	// no legitimate client writes so many.
 	if len(data) > maxZnodeBytes {
 		return zkdata.ConfigJSON(nil)
 	}

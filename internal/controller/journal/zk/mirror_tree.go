@@ -7,16 +7,18 @@ import (
 	"gregor/internal/metadata"
 )
 
-// copiedTree is the mirror's state for one tree of znodes: either the topics or the settings.
+// copiedTree tracks the copying of the cluster metadata to one tree of znodes. There is one
+// copiedTree for the topics and one for the settings.
 type copiedTree struct {
 	copying mirrorTask
-	// written is the image that the tree reflects, or nil if the znodes must be read and compared.
+	// written is the metadata image that was last copied to the znodes, or nil if their content is
+	// unknown.
 	written *metadata.Image
 
 	// leftOut contains the znodes that the controller cannot update from the metadata, because
 	// their ACLs deny the brokers access. Their data may be stale.
 	leftOut subtrees
-	// completing schedules the next attempt to write the znodes in leftOut.
+	// completing schedules a retry for the znodes whose ACLs have denied the write.
 	completing mirrorTask
 }
 
@@ -46,8 +48,8 @@ func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, 
 	}
 }
 
-// tryLeftOutAgain makes the mirror retry the znodes whose ACLs excluded the brokers. They must be
-// polled, because no watch reports a changed ACL.
+// tryLeftOutAgain schedules another attempt to write the znodes whose ACLs have denied access. They
+// must be polled, because ZooKeeper's watches do not report ACL changes.
 func (t *copiedTree) tryLeftOutAgain() {
 	t.completing.pauseEnds = nil
 	t.forget()

@@ -17,14 +17,15 @@ type Throttle struct {
 	free time.Time // free is the earliest time at which the next Wait may return.
 }
 
-// NewThrottle returns a throttle. It calls rate each time, so the rate may change.
+// NewThrottle returns a Throttle. Every Wait calls rate to get the current limit in bytes per
+// second.
 func NewThrottle(rate func() float64) *Throttle { return &Throttle{rate: rate} }
 
 // maxWait is the interval at which a long Wait checks whether the limit has been lifted.
 const maxWait = time.Second
 
-// Wait blocks until n more bytes are within the rate, or until ctx ends. It returns ctx.Err(). A
-// nil Throttle never blocks.
+// Wait blocks until the rate limit allows n more bytes of I/O, or until ctx ends. It returns
+// ctx.Err(). A nil Throttle never blocks.
 func (t *Throttle) Wait(ctx context.Context, n int) error {
 	if t == nil {
 		return ctx.Err()

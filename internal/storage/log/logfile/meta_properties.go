@@ -96,9 +96,9 @@ func (m MetaProperties) Encode(now time.Time) []byte {
 	return fmt.Appendf(b, "version=%d\n", m.Version)
 }
 
-// CheckEngine returns ErrInconsistent if the directory was formatted for ZooKeeper and the node
-// uses controllers, or the reverse. The node's metadata would lack the directory's topics, so all
-// its logs would be marked as stray.
+// CheckEngine returns ErrInconsistent if the directory was formatted for ZooKeeper mode and the
+// node runs in KRaft mode, or the reverse. If the node started anyway, its metadata would lack the
+// directory's topics, and it would mark all their logs as stray.
 func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
 	switch {
 	case zooKeeper && m.Version != 0:

@@ -29,8 +29,9 @@ func (e *notSetUpError) Unwrap() error { return errNotSetUp }
 type sources struct {
 	Options
 	Host
-	// found is the source in which the default search has found keys. Later fetches use only this
-	// source, so that a briefly missing file does not switch a running broker to the instance role.
+	// found is the source that has supplied the credentials, such as the environment or a file.
+	// Refreshes use only this source. Otherwise a briefly missing file could switch a running
+	// broker to the EC2 instance role.
 	found Source
 }
 
@@ -71,8 +72,8 @@ func (s *sources) fetch(ctx context.Context) (Keys, error) {
 		if !errors.Is(err, errNotSetUp) {
 			return keys, err
 		}
-		// System properties are rarely used, so the error mentions them only if they are the chosen
-		// source.
+		// Java system properties rarely hold credentials. Mention them in the error only if no
+		// other source was tried.
 		if source != SystemProperties || len(order) == 1 {
 			reasons = append(reasons, err.Error())
 		}

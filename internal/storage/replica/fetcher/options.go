@@ -39,8 +39,8 @@ type Config struct {
 	PartitionMax  int32         // replica.fetch.max.bytes, of one partition
 	Backoff       time.Duration // replica.fetch.backoff.ms: longest pause after a failure
 	SocketTimeout time.Duration // replica.socket.timeout.ms: the connection is closed after so long without an answer
-	// WaitIsDefault is set if Wait was not configured. Only then may an idle follower let its
-	// leader hold a fetch for longer (see [SetIdleWait]).
+	// WaitIsDefault is true if replica.fetch.wait.max.ms is not set. Only then may an idle follower
+	// use a longer wait; see [SetIdleWait].
 	WaitIsDefault bool
 	// FromLastTiered is follower.fetch.last.tiered.offset.enable: an empty replica skips all
 	// records that the remote tier has.

@@ -125,9 +125,9 @@ func (l *Log) OffsetAfter(index uint64) int64 {
 	return l.At(index).End()
 }
 
-// WriteBytes limits the unsynced data in the log. Every batch of a write begins within WriteBytes
-// of the start of that write. Recovery relies on this to tell a torn write from damage; see cutTail
-// and syncLastWrite.
+// WriteBytes is the size at which Append ends a write and syncs it. So a crash can tear only the
+// last WriteBytes of the log, plus one batch. Recovery relies on this to tell a torn write from
+// corruption; see cutTail and syncLastWrite.
 const WriteBytes = 1 << 20
 
 // Append writes one or more consecutive batches, and syncs them. If the first batch starts before
