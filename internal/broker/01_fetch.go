@@ -98,8 +98,9 @@ func (f *servedFetch) Access() fetch.Access {
 	return fetch.Access{Principal: f.principal, Host: f.Conn.ClientHost(), ACLs: f.b.authorizer.Index()}
 }
 
-// MaxBytes implements [fetch.Request]. For a consumer it caps the size at the largest burst that
-// the quota allows, because Throttle would replace every larger response by an empty response.
+// MaxBytes implements [fetch.Request]. For a consumer, the limit is at most the largest burst that
+// its quota allows. A larger response would always be throttled, so its records would never be
+// sent.
 func (f *servedFetch) MaxBytes(follower bool) int {
 	maxBytes := int(f.b.fetchMaxBytes.Load())
 	if follower || !f.b.quotas.fetched.IsOn() {

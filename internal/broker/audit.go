@@ -64,12 +64,12 @@ func (n *node) auditChange(r *server.Request) {
 	}
 }
 
-// beginChange starts to audit a request. It returns nil if there is nothing to record. Otherwise it
-// returns a function that takes the response and writes the audit event.
+// beginChange starts to audit a request. It returns a callback that takes the response and writes
+// the audit event, or nil if there is nothing to record.
 //
-// That function may return a wait function, which blocks until the event is stored.
-// [server.Request.Observe] calls wait before it replies, so the client learns of a change only
-// after it is in the audit log.
+// The callback may return a function that waits until the event is stored. The server calls it
+// before replying (see [server.Request.Observe]), so the client learns of a change only after it is
+// in the audit log.
 func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg.Response) (wait func()) {
 	if n.audit == nil {
 		return nil
@@ -134,9 +134,9 @@ func (n *node) isRoutine(r *server.Request) bool {
 }
 
 // commitSeries counts the consecutive offset commits that a connection makes for a group without
-// being a member. Such a commit may be an administrator's offset reset, or come from a consumer
-// that assigns its own partitions. Only a consumer keeps committing, so only the first
-// recordedCommits of a series are audited.
+// being a member. They may come from an administrator who resets offsets, or from a consumer that
+// assigns its own partitions. A consumer commits endlessly, so only the first few commits of a
+// series are audited; see recordedCommits.
 type commitSeries struct {
 	group string
 	count int

@@ -26,19 +26,22 @@ type produceState struct {
 	b       *Broker
 
 	timeout time.Duration
-	// unwritten counts the batches that are not yet in their logs, because their append is
-	// postponed or waits for the transaction coordinator. The handler adds 1 until it has visited
-	// all partitions, so that the counter cannot reach zero too early.
+	// unwritten counts the batches that are not yet in their logs, because they are queued or wait
+	// for the transaction coordinator. The handler holds one extra count while it loops over the
+	// partitions, so that the counter cannot reach zero too early.
 	unwritten atomic.Int32
 	openings  []replica.Opening // batches whose transaction must be verified
-	// uncommitted counts the partitions that wait for their batch to be replicated. It is 1 higher
-	// until all batches are written, so that it cannot reach zero too early.
+	// uncommitted counts the batches that wait to be replicated. One extra count is held until all
+	// batches are written, so that the counter cannot reach zero too early.
 	uncommitted atomic.Int32
 	counted     time.Time // when the request was charged to the produce quota
 	room        float64   // bytes that the quota allows after this request
-	postponing  bool      // the batches are appended together with the batches of the following requests
-	caughtUp    bool      // validate has already caught up with the schema registry for this request
-	shared      bool      // a callback may use this struct after the response, so it must not be reused
+	// postponing is set if the batches are queued, to be appended together with those of the
+	// connection's next requests.
+	postponing bool
+	// caughtUp is set once this request has waited for the registry's latest schemas.
+	caughtUp bool
+	shared   bool // a callback may use this struct after the response, so it must not be reused
 
 	// mu guards waits and timer. It also guards resp.Brokers until all batches are written.
 	mu    sync.Mutex
@@ -76,9 +79,9 @@ func (p *produceState) reuse() {
 // Carrier implements [server.SelfDecoder].
 func (p *produceState) Carrier() *server.Request { return &p.request }
 
-// Decode implements [server.SelfDecoder]. A transactional batch may be written after the handler
-// has returned, when the coordinator has answered. So its request needs its own buffer, and must
-// not point into the connection's read buffer.
+// Decode implements [server.SelfDecoder]. It copies a transactional request out of the connection's
+// read buffer. The request's batches may have to wait for the transaction coordinator, and by then
+// the buffer may have been reused.
 func (p *produceState) Decode(body []byte, frame *wire.Frame) (err error) {
 	p.memory, err = wire.DecodeProduce(&p.ProduceRequest, body)
 	if err == nil && p.TransactionID != nil && frame.Borrowed() {

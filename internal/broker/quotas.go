@@ -69,9 +69,9 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	}
 	size := float64(p.request.Size())
 	if t := p.conn().postponed; t != nil {
-		// Earlier Produce requests of this connection are queued for writing. The first of them has
-		// noted, in first.room, how many more bytes the quota allows. If this request fits, just
-		// add its size to t.uncounted, which is charged to the quota when the queue is written.
+		// Earlier Produce requests of this connection are queued for writing, and first.room is how
+		// many more bytes the quota allowed after the first of them. If this request fits, just add
+		// its size to t.uncounted. That total is charged to the quota when the queue is written.
 		if first := t.waiting[0].request; first.request.ClientID == p.request.ClientID && t.uncounted+size <= first.room {
 			t.uncounted += size
 			return 0
@@ -82,8 +82,8 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	return p.count(size)
 }
 
-// count charges t.uncounted produced bytes to the client's quota. It attributes all of them to the
-// first Produce request in the queue.
+// count charges the bytes in t.uncounted to the client's produce quota, as if they belonged to the
+// first queued request.
 func (t *postponedAppends) count() {
 	first := t.waiting[0].request
 	if t.uncounted > 0 {

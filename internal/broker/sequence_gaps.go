@@ -56,8 +56,8 @@ type sequenceGap struct {
 	err  error
 }
 
-// maxSequenceGaps limits the memory per connection. A producer has at most one gap in each
-// partition.
+// maxSequenceGaps limits how many gaps one connection tracks, to bound its memory. A producer has
+// at most one gap in each partition.
 const maxSequenceGaps = 10_000
 
 // sequenceAfter reports whether sequence number a comes after b. Sequence numbers run from 0 to
@@ -67,8 +67,8 @@ func sequenceAfter(a, b int32) bool {
 	return distance > 0 && distance < 1<<30
 }
 
-// precedes reports whether the gap starts before batch b in the same producer epoch, so that b
-// cannot be written yet.
+// precedes reports whether batch b must wait for an earlier, refused batch of the same producer
+// epoch.
 func (g *sequenceGap) precedes(b record.Batch) bool {
 	return b.ProducerEpoch() == g.epoch && sequenceAfter(b.BaseSequence(), g.next)
 }
@@ -102,9 +102,9 @@ func (s *sequenceGaps) check(k ident.PartitionKey, b record.Batch) error {
 	return g.err
 }
 
-// noteRefused records that batch b was refused with err, so that the producer's following batches
-// are refused too. That applies only to a retriable error. After any other error the producer does
-// not resend b, and the log checks the sequence of the following batches.
+// noteRefused records that batch b was refused with err. If err is retriable, the producer's later
+// batches are refused until it resends b. Otherwise the producer will not resend b, so its later
+// batches go through the log's usual sequence check.
 func (s *sequenceGaps) noteRefused(k ident.PartitionKey, b record.Batch, err error) {
 	if !b.HasProducerID() || b.IsControl() {
 		return
@@ -138,9 +138,8 @@ func (s *sequenceGaps) noteRefused(k ident.PartitionKey, b record.Batch, err err
 	s.open.Store(int32(len(s.byPart)))
 }
 
-// noteWritten records that batch b is in the log. If the broker had refused b earlier, b is removed
-// from the range of batches that the producer must resend. Once the range is empty, it is
-// forgotten.
+// noteWritten records that batch b is in the log. If b was refused earlier, the producer's gap
+// shrinks. The gap is deleted once all refused batches have been written.
 func (s *sequenceGaps) noteWritten(k ident.PartitionKey, b record.Batch) {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return

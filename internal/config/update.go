@@ -8,14 +8,16 @@ import (
 	"strings"
 )
 
-// ErrNotDynamic is returned for a broker key that cannot be changed in this way at run time.
+// ErrNotDynamic is returned for a broker setting that cannot be changed at run time. It is also
+// returned for a change in the wrong scope, such as a cluster-wide value for a per-broker setting.
 var ErrNotDynamic = errors.New("not a dynamic configuration")
 
 // listenerPrefix matches a key for a single listener, such as
 // listener.name.internal.ssl.keystore.location.
 var listenerPrefix = regexp.MustCompile(`^listener\.name\.([^.]+)\.(.+)$`)
 
-// listenerOverride returns the key that name sets for one listener, or nil.
+// listenerOverride returns the setting that a per-listener name refers to, or nil. For example,
+// listener.name.internal.ssl.client.auth refers to ssl.client.auth.
 func listenerOverride(name string) *Key {
 	m := listenerPrefix.FindStringSubmatch(name)
 	if m == nil {
@@ -38,9 +40,8 @@ var clusterLevelListenerKeys = map[string]bool{"max.connections": true, "max.con
 // dynamic settings of one broker if perBroker is set, and otherwise all cluster-wide ones. The
 // static argument is the configuration that they override.
 //
-// References to config providers, ${...}, are not resolved, so they are valid only in settings that
-// accept any text. The controller can therefore parse numbers and booleans straight from the
-// metadata.
+// A config provider reference, ${...}, is validated as literal text. So it is refused in numeric
+// and boolean settings, and the controller can parse those straight from the metadata.
 func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker bool) error {
 	if err := checkJavaUpdate(props); err != nil {
 		return err

@@ -17,8 +17,8 @@ const (
 	quotaIP       = "ip"
 )
 
-// These maps list the valid quota keys. A value above 0 means that the quota must be a whole number
-// up to that value.
+// These maps give the maximum value of each valid quota key. A quota with a maximum must be a whole
+// number. 0 means that there is no maximum, and that fractions are allowed.
 var (
 	clientQuotaKeys = map[string]float64{
 		"producer_byte_rate":       math.MaxInt64,

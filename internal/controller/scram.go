@@ -16,7 +16,7 @@ import (
 // scramHashes are the SCRAM mechanisms by their number in the protocol.
 var scramHashes = map[int8]func() hash.Hash{1: sha256.New, 2: sha512.New}
 
-// Limits for the number of iterations.
+// The allowed range of a SCRAM credential's iteration count.
 const (
 	minScramIterations = 4096
 	maxScramIterations = 16384

@@ -153,8 +153,8 @@ func expiringAt(r *metadata.DelegationTokenRecord, ms int64) *metadata.Delegatio
 	return &next
 }
 
-// removeExpiredTokens runs every delegation.token.expiry.check.interval.ms. It returns in how many
-// milliseconds the next check is due.
+// removeExpiredTokens returns the records that delete expired delegation tokens, and the time until
+// the next check. It checks once per delegation.token.expiry.check.interval.ms.
 func (m *machine) removeExpiredTokens(e env) (records []metadata.Record, nextMs int64) {
 	interval := e.config.Int64("delegation.token.expiry.check.interval.ms")
 	if m.soft.tokensDueMs == 0 {

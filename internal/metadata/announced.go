@@ -11,9 +11,11 @@ import (
 const (
 	ProtectionFeature = "gregor.deletion.protection" // the node honours deletion.protection
 	TrashFeature      = "gregor.trash"               // the node supports the trash for deleted topics
-	// SettingFeaturePrefix is followed by NAME=VALUE of a setting in the node's properties file.
+	// SettingFeaturePrefix begins a feature name that announces a setting from the node's
+	// properties file: gregor.setting.NAME=VALUE.
 	SettingFeaturePrefix = "gregor.setting."
-	// StoreFeaturePrefix is followed by the identity of the broker's remote store, as JSON.
+	// StoreFeaturePrefix begins a feature name that announces the broker's remote store. The rest
+	// of the name is JSON that identifies the store.
 	StoreFeaturePrefix = "gregor.store="
 )
 

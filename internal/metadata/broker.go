@@ -19,7 +19,7 @@ const (
 	SASLSSL       SecurityProtocol = 3
 )
 
-// Name returns the name of the protocol in settings, or "" if it is unknown.
+// Name returns the protocol's name, such as "SASL_SSL", or "" if it is unknown.
 func (p SecurityProtocol) Name() string {
 	return map[SecurityProtocol]string{Plaintext: "PLAINTEXT", SSL: "SSL", SASLPlaintext: "SASL_PLAINTEXT", SASLSSL: "SASL_SSL"}[p]
 }
@@ -48,7 +48,7 @@ type Broker struct {
 	Rack        *string
 	// Fenced brokers are registered but lead no partitions, and clients do not see them.
 	Fenced bool
-	// ShuttingDown brokers are in a controlled shutdown: their leaderships are moved to others.
+	// ShuttingDown is set during a controlled shutdown, while leaderships move to other brokers.
 	ShuttingDown bool
 	Dirs         []UUID // online log directories, sorted; empty if unknown
 	CordonedDirs []UUID // log directories that get no new replicas (KIP-1066)

@@ -7,8 +7,8 @@ import (
 )
 
 // AllowsAny reports whether the ACLs allow op on at least one resource of the given type, whether
-// or not that resource exists (KIP-679). As in Kafka, implied operations do not count. It scans the
-// client's ALLOW ACLs for op until it finds one that no DENY overrides.
+// or not that resource exists (KIP-679). It looks for an ALLOW that no DENY overrides. As in Kafka,
+// one operation does not imply another here: an ACL for Read does not grant Describe.
 func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	all := &x.byType[kind]
 	if r, ok := all.literal.Get([]byte(anyName)); ok {

@@ -2,9 +2,9 @@ package keystore
 
 import "bytes"
 
-// aliases contains the entries of a store by alias. As in Java, a later entry replaces an earlier
-// entry with the same alias. keytool does not list the earlier entry, and a certificate that the
-// operator cannot see must not be trusted.
+// aliases indexes the entries of a key store by alias. As in Java, a later entry replaces an
+// earlier one with the same alias. Keeping both would mean trusting a certificate that keytool does
+// not show to the operator.
 type aliases struct {
 	index map[string]int
 	all   []aliasEntry

@@ -26,7 +26,8 @@ type Shared struct {
 	log     *slog.Logger
 	replays kerberos.Replays
 
-	// ReportProblems reads these fields without mu, because mu is held during file reads.
+	// These two fields need no lock, so ReportProblems does not block while mu is held for a file
+	// read.
 	faults  health.Board
 	inForce atomic.Pointer[map[string]*oauth.Checker]
 
@@ -103,7 +104,8 @@ func (s *Shared) Attach(name string, l *Listener) {
 	if l.kerberos != nil {
 		l.kerberos.Share(&s.replays)
 		subject := "GSSAPI at listener " + name
-		s.faults.Clear(health.LoginUnavailable, subject) // the listener has just read its keytab
+		// Clear any earlier keytab problem, because the new listener has just read its keytab.
+		s.faults.Clear(health.LoginUnavailable, subject)
 		l.kerberos.OnKeytab(func(err error) { s.faults.Track(health.LoginUnavailable, subject, err) })
 	}
 	l.checkToken = func(token string) (string, int64, error) { return s.CheckToken(name, token, true) }

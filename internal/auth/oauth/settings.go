@@ -11,8 +11,8 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Settings looks up a setting, and reports whether it is set. For Java properties, whose names do
-// not begin with "sasl.", it must return the process-wide value, ignoring listener prefixes and
+// Settings looks up a setting, and reports whether it is set. A name that does not begin with
+// "sasl." is a Java system property. For such a name the function must ignore listener prefixes and
 // dynamic changes.
 type Settings func(name string) (value string, ok bool)
 
@@ -95,7 +95,8 @@ func IsKnown(setting, class string) bool {
 	return ok && slices.Contains(classes[setting], name)
 }
 
-// class returns the class of a setting without its package, "" if it is not set.
+// class returns the name of the Java class that a setting selects, without the package. It returns
+// "" if the setting is not set.
 func (s Settings) class(setting string) (string, error) {
 	class := strings.TrimPrefix(s.get(setting), "class ")
 	if class != "" && !IsKnown(setting, class) {

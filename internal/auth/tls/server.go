@@ -25,8 +25,8 @@ const retryEvery = 10 * time.Second
 
 const keptOldSettings = "changed TLS settings or stores cannot be used; the old ones stay in force"
 
-// Server secures the connections of a listener. Each new connection uses the current settings and
-// stores.
+// Server provides TLS for the connections of a listener. Each new connection uses the current
+// settings, key store and trust store.
 type Server struct {
 	buffers      buffers
 	settings     Settings
@@ -36,9 +36,11 @@ type Server struct {
 	refused      atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 	log          *slog.Logger
 
-	mu      sync.Mutex                // held while stores are read
-	tried   state                     // the settings and files at the last attempt to load them
-	retry   time.Time                 // when to retry a failed reload without any change; zero means never
+	// mu is held while the key store and trust store are read.
+	mu    sync.Mutex
+	tried state // the settings and files at the last attempt to load them
+	// retry is when to repeat a failed reload even if nothing has changed. Zero means never.
+	retry   time.Time
 	checked atomic.Pointer[time.Time] // when refresh last checked for changes; nil at first
 }
 
@@ -128,7 +130,8 @@ func readServer(s Settings, h revocationHistory) (read *serverConfig, err error)
 		return nil, fmt.Errorf("ssl.client.auth is %q, but must be none, requested or required", auth)
 	}
 	read.verifier.expiries = newExpiries(read.pairs, read.verifier.trusted, c.ClientAuth != tls.NoClientCert)
-	c.DynamicRecordSizingDisabled = true // small initial records help only browsers
+	// Use full-size TLS records from the start. Small first records help only browsers.
+	c.DynamicRecordSizingDisabled = true
 	if err := read.readResumption(s); err != nil {
 		return nil, err
 	}
@@ -153,9 +156,11 @@ func (c *serverConfig) readKeys(s Settings) error {
 	return nil
 }
 
-// readResumption decides whether to issue session tickets. A configured ticket lifetime disables
-// them, because crypto/tls cannot enforce it. A restriction on client signature schemes disables
-// them too, because crypto/tls sends the ticket before the scheme can be checked.
+// readResumption reads the settings for TLS session resumption. It also disables session tickets in
+// two cases:
+//   - A ticket lifetime is configured. crypto/tls cannot enforce it.
+//   - The clients' signature schemes are restricted. crypto/tls would send the ticket before the
+//     scheme is checked.
 func (c *serverConfig) readResumption(s Settings) error {
 	tickets, err := s.flag("jdk.tls.server.enableSessionTicketExtension", true)
 	if err != nil {
@@ -218,7 +223,8 @@ func (s *Server) Reload() {
 
 // Check validates new settings without applying them.
 func (s *Server) Check(settings Settings) error {
-	s.Reload() // compare the new settings against the current files
+	// Pick up any changed store files first, so that the comparison below is up to date.
+	s.Reload()
 	next, err := s.read(settings)
 	if err != nil || !s.betweenNodes {
 		return err

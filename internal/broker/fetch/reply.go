@@ -41,7 +41,7 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 	c.request.ReplyFetch(resp)
 }
 
-// emptyResponse returns the response without partitions.
+// emptyResponse returns a response that contains no partitions yet.
 func (c *Call) emptyResponse() *wire.FetchResponse {
 	resp := &c.memory.response
 	resp.Version = c.version
@@ -100,7 +100,8 @@ func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 	})
 }
 
-// buildSession makes a session from a full request and its answers.
+// buildSession creates a fetch session from a full Fetch request and the results for its
+// partitions.
 func (c *Call) buildSession(answers []wire.FetchPartition) *session {
 	s := newSession(c.byID(), c.followerID())
 	for i := range c.parts {
@@ -124,11 +125,11 @@ func (c *Call) buildSession(answers []wire.FetchPartition) *session {
 
 func everyPart(int) bool { return true }
 
-// groupByTopic groups the answers for which include returns true by topic, and keeps their order.
+// groupByTopic groups the answers by topic, keeping their order. It drops those for which include
+// returns false.
 //
-// It compacts answers in place. An answer only moves towards the front, so include sees each answer
-// before it can be overwritten. The caller may use answers afterwards only if include accepted all
-// of them.
+// It filters the slice in place, but answers[i] is still intact when include(i) is called. The
+// caller may use the slice afterwards only if nothing was dropped.
 func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) bool) []wire.FetchTopic {
 	topics := c.memory.topic[:0]
 	if c.pooled != nil {

@@ -239,8 +239,8 @@ func (s *quorumState) inOrder() []quorumReplica {
 	return append(out, s.Observers...)
 }
 
-// ago formats a timestamp relative to now. A timestamp in the future means that the leader's clock
-// is ahead of the local clock.
+// ago formats a timestamp as "N ms ago". It fails if the timestamp is 0 or in the future, which
+// suggests that the clocks disagree.
 func ago(nowMs, thenMs int64, what string) (string, error) {
 	switch {
 	case thenMs < 0:

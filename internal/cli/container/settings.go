@@ -126,8 +126,8 @@ func (s *Settings) set(key, value, variable string) {
 	s.variables[key] = variable
 }
 
-// setDefault sets a property unless it is already set. variable is the source of the value, or ""
-// for a built-in default.
+// setDefault sets a property unless it is already set. The last argument names the environment
+// variable that the value came from, or is "" for a built-in default.
 func (s *Settings) setDefault(key, value, variable string) {
 	if _, ok := s.Properties[key]; !ok {
 		s.set(key, value, variable)
@@ -151,7 +151,8 @@ func (s *Settings) WithVariables(warnings []config.Warning) []config.Warning {
 	return all
 }
 
-// Explain adds the source of the offending setting to a configuration error.
+// Explain adds to a configuration error where the setting came from, such as the name of the
+// environment variable.
 func (s *Settings) Explain(err error) error {
 	if bad, ok := errors.AsType[*config.Error](err); ok && s.variables[bad.Key] != "" {
 		return fmt.Errorf("%s: %w", s.variables[bad.Key], err)

@@ -18,7 +18,8 @@ type streamsGroup struct {
 	Topology       []subtopology   `json:"topology,omitempty"`
 
 	topologyStatus int8
-	reads          map[string][]string // the topics that the tasks of a subtopology read
+	// reads maps a subtopology id to the topics that it consumes.
+	reads map[string][]string
 }
 
 type streamsMember struct {

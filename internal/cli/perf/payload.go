@@ -92,7 +92,7 @@ func (p *payloads) release(b []byte) {
 	}
 }
 
-// letters fills b with letters from A to Z, eight from each random number.
+// letters fills b with random letters from A to Z.
 func letters(b []byte, rng *rand.Rand) {
 	for len(b) > 0 {
 		bits := rng.Uint64()

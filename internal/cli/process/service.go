@@ -54,9 +54,8 @@ func (s *Service) Ready() {
 
 // Close undoes StartService. Call it after the server has stopped.
 func (s *Service) Close() {
-	// A context.AfterFunc sends STOPPING=1 to systemd when the server is asked to stop. A fast
-	// server may get here before that function has started, and s.unwatch would then cancel it. So
-	// if a stop was requested, wait until the message is sent.
+	// If a stop was requested, wait until STOPPING=1 has been sent to systemd. A context.AfterFunc
+	// sends it, and s.unwatch would cancel that function if it had not started yet.
 	select {
 	case <-s.asked:
 		<-s.stopping

@@ -33,7 +33,8 @@ func readRegistryChoice(f *options) (registryChoice, error) {
 }
 
 // urls chooses a schema registry URL for each broker. clientPort is the first broker's client port,
-// or 0 for arbitrary ports. A busy port is an error only if the user has specified it.
+// or 0 for arbitrary ports. If a port is busy, urls picks another, or fails if the user chose it
+// with --registry-port.
 func (c registryChoice) urls(planned *plannedPorts, clientPort, brokers int) (urls []string, err error) {
 	if c.off {
 		return nil, nil

@@ -76,8 +76,8 @@ func (f *Forwarder) step() bool {
 		f.dialing, f.cancelDial = leader, cancel
 		f.wg.Go(func() { f.dial(ctx, leader) })
 	} else if leader >= 0 && f.dialing >= 0 && f.dialing != leader {
-		// Cancel the attempt to connect to the former leader, whose host may be dropping all
-		// packets.
+		// Stop connecting to the former leader. If its host is unreachable, the attempt would last
+		// until dialTimeout.
 		f.cancelDial()
 	}
 	link, busy := f.link, f.mustProbe || len(f.calls) > 0
@@ -101,7 +101,7 @@ func (f *Forwarder) step() bool {
 	return busy
 }
 
-// dial connects to a leader.
+// dial connects to the active controller, whose node id is given.
 func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	addr, ok := f.o.Endpoint(leader)
 	var conn *peer.Conn
@@ -214,7 +214,8 @@ func (f *Forwarder) later(do func()) bool {
 	return !f.closed
 }
 
-// awaitApplied waits until this node has applied the metadata log up to an offset, or a timeout.
+// awaitApplied waits until this node has applied the metadata log up to offset. It gives up
+// silently after a timeout.
 func (f *Forwarder) awaitApplied(c *call, offset int64) {
 	ctx, cancel := context.WithTimeout(c.ctx, min(appliedWithin, time.Until(c.deadline)/2))
 	defer cancel()

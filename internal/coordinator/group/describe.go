@@ -65,7 +65,7 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 	// Filters ignore upper and lower case. An unknown name matches nothing.
 	states, types := map[string]bool{}, map[string]bool{}
 	for _, s := range req.StatesFilter {
-		// Kafka trims states but not types
+		// Like Kafka, trim white space in the states filter, but not in the types filter.
 		states[strings.ToLower(strings.ReplaceAll(strings.TrimSpace(s), "_", ""))] = true
 	}
 	for _, s := range req.TypesFilter {

@@ -23,10 +23,12 @@ type memberHeartbeat struct {
 	epoch         int32
 	instance      *string
 	rack          *string
-	owned         assign.Tasks   // the tasks that the member reports; nil if the request omits them
-	update        func(*profile) // copies the kind-specific fields of the request to a profile
-	classic       bool
-	replaces      *conversion // set by groupFor if the group is still a classic one
+	owned         assign.Tasks // the tasks that the member reports; nil if the request omits them
+	// update copies the request fields that depend on the group type into the member's metadata.
+	update  func(*profile)
+	classic bool
+	// replaces is set if this heartbeat converts a classic group; see groupFor.
+	replaces *conversion
 }
 
 // check validates the fields that do not depend on the state of the group.
@@ -129,8 +131,8 @@ func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch, "")
 }
 
-// sender validates the sender of a heartbeat, and returns its entry in the group. For a joining
-// static member it returns the member being replaced. It returns nil for a new member.
+// sender validates the sender of a heartbeat, and returns its entry in the group, or nil for a new
+// member. If a static member rejoins with a new member id, sender returns its old entry.
 func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *failure) {
 	if b.epoch != joinEpoch {
 		mb, f := g.identify(b.member, b.instance)
@@ -177,8 +179,8 @@ func (m *Machine) admit(g *epochGroup, b *memberHeartbeat) (mb *epochMember, cha
 	if !m.fits(record) {
 		return nil, false, tooLarge("subscription of the member")
 	}
-	// All checks have passed. Only now may the heartbeat create a group, or end a classic group and
-	// interrupt its members.
+	// All checks have passed. Only now is it safe to create the group, or to convert a classic
+	// group, which interrupts its members.
 	m.epochGroups[g.id] = g
 	if b.replaces != nil {
 		m.convert(b.replaces, g)
@@ -228,9 +230,9 @@ func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, ch
 // nextHeartbeat returns the interval until a member's next heartbeat. The interval is short during
 // a rebalance, because moving a partition to another member takes up to three heartbeats.
 //
-// After the rebalance, each member returns to the normal interval at a different time. That spreads
-// the group's heartbeats over the interval. When a partition later loses its owner, the coordinator
-// therefore soon hears from a member that can take it over.
+// Afterwards, the members return to the normal interval at different times, which staggers their
+// heartbeats. So when a partition loses its owner, some member's heartbeat arrives soon, and that
+// member can take it over.
 func (m *Machine) nextHeartbeat(g *epochGroup, mb *epochMember) int32 {
 	interval := m.limits(g).HeartbeatIntervalMs
 	if short := m.cluster.RebalanceHeartbeatMs; short > 0 && short < interval {

@@ -31,8 +31,8 @@ func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
 // heartbeat, in order to resolve a regular expression. The timeout can be extended repeatedly.
 const heldGraceMs = 1000
 
-// timeOut removes a member whose timer has fired. If the coordinator itself is holding a heartbeat
-// of the member, timeOut extends the timer instead.
+// timeOut removes a member whose timer has fired. But if the member's heartbeat has arrived, and is
+// waiting for a regular expression to be resolved, timeOut extends the timer instead.
 func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason string) {
 	if m.isHeld(g.id, mb.id) {
 		m.timers.schedule(t, m.now+heldGraceMs, nil)
@@ -88,7 +88,7 @@ func (m *Machine) eraseMember(g *epochGroup, mb *epochMember) {
 	m.erase(g.profileRecord(mb.id, profile{}))
 }
 
-// eraseGroup deletes all records of a group but its offsets.
+// eraseGroup writes tombstones for all records of a group, except for its committed offsets.
 func (m *Machine) eraseGroup(g *epochGroup) {
 	for _, mb := range g.sorted() {
 		m.eraseMember(g, mb)

@@ -75,8 +75,9 @@ func (g *epochGroup) isBlocked(mb *epochMember) bool {
 	return mb.state == unreleased && mb.blocked == g.reconcileInputs()
 }
 
-// targetOf returns a member's target. If the target is stale, targetOf omits the tasks that no
-// longer exist, or that the member no longer subscribes to.
+// targetOf returns a member's target assignment. If the group has changed since the assignment was
+// computed, targetOf omits the tasks that no longer exist, or that the member no longer subscribes
+// to.
 func (m *Machine) targetOf(g *epochGroup, mb *epochMember) assign.Tasks {
 	target := g.target[mb.id]
 	if g.epoch == g.targetEpoch {
@@ -101,8 +102,8 @@ func (m *Machine) targetOf(g *epochGroup, mb *epochMember) assign.Tasks {
 	return subscribed
 }
 
-// isFree reports whether t may be assigned to mb now. A task may be active on at most one member,
-// and at most one member of a Streams process may hold it in any role.
+// isFree reports whether task t may be assigned to mb now. A task may be active on only one member.
+// Also, two members of the same Streams process must not have the same task, even as a standby.
 func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool {
 	return !slices.ContainsFunc(g.owners[t.As(assign.Active)], func(o *epochMember) bool {
 		return o != mb && (t.Role == assign.Active && o.holds(t) || o.process == mb.process)

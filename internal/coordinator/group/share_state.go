@@ -12,12 +12,12 @@ import (
 // coordinators have not lost the state of its partitions.
 const stateCheckIntervalMs = 10 * 60 * 1000
 
-// prepareState returns the work that the share coordinators must do so that all subscribed
-// partitions of a share group have state.
+// prepareState returns the share state that the share coordinators must initialize or delete for a
+// group.
 //
-// It finds the work by comparing the subscribed topics with the group's record of initialized
-// partitions. Later heartbeats repeat the comparison until nothing is left to do, so failed or lost
-// work is retried. Only then is the result cached, in soft.ledgerFor.
+// It compares the subscribed topics with the partitions that the group has recorded as initialized.
+// Heartbeats repeat the comparison until nothing is left to do, so failed or lost requests are
+// retried.
 func (m *Machine) prepareState(g *epochGroup) Work {
 	if m.now < g.soft.retryMs {
 		return Work{}
@@ -27,7 +27,8 @@ func (m *Machine) prepareState(g *epochGroup) Work {
 	}
 	l := m.ledger(g)
 	if len(l) == 0 {
-		g.soft.checkMs = m.now + stateCheckIntervalMs // the group has no earlier state that could be missing
+		// The group has no share state yet, so postpone the check for lost state.
+		g.soft.checkMs = m.now + stateCheckIntervalMs
 	}
 	w := Work{Group: g.id, StateEpoch: g.epoch}
 	for _, name := range g.consumed() {
@@ -65,7 +66,9 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 	t := l[topic.ID]
 	switch {
 	case t.deleting:
-		return nil // the topic is added as new once the deletion has finished
+		// The topic's old share state must be deleted first. A later call then adds the topic as
+		// new.
+		return nil
 	case t.isNew:
 		return sharePartitions(topic, partitionsOf(topic), noStartOffset)
 	}
@@ -78,9 +81,9 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 // the subscribed partitions. The check is due once after the group is loaded, and then every
 // stateCheckIntervalMs.
 //
-// The state can vanish if a request to delete it is delayed until the group has initialized the
-// partition again. Without this check, the partition's leader would refuse all consumers forever,
-// because it cannot notify the group coordinator.
+// A delayed request can delete the state after the group has initialized it again. The partition's
+// leader then refuses all consumers, and has no way to tell the group coordinator. Only this check
+// finds the problem.
 func (m *Machine) checkState(g *epochGroup) Work {
 	if m.now < g.soft.checkMs {
 		return Work{}
@@ -142,9 +145,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		if t == nil {
 			continue
 		}
-		// Record a newly subscribed topic as initialized only if all its partitions have succeeded.
+		// Record a newly subscribed topic as initialized only once all its partitions are.
 		// Otherwise the failed partitions would look as if they were added later, and would start
-		// at offset 0.
+		// at offset 0 regardless of share.auto.offset.reset.
 		if t.isNew && m.areAllPartitions(id, done) {
 			t.beginInitializing(done)
 		}
@@ -154,7 +157,7 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 
 	// An earlier group with this id may have left share state with a higher epoch. The share
 	// coordinators would then refuse every offset reset of this group. So raise the group's epoch
-	// to that epoch, unless it is so high that it could overflow later.
+	// to match, unless that risks an overflow.
 	if w.FoundEpoch > g.epoch && w.FoundEpoch < math.MaxInt32/2 {
 		m.write(g.epochRecord(w.FoundEpoch, g.topicsHash, nil))
 	}

@@ -18,11 +18,13 @@ var errRecordGone = errors.New("the record cannot be read")
 // deadReader reads the records that are bound for the dead-letter queue from the log. It reads each
 // batch once, however many of these records it contains, and keeps only one batch in memory.
 type deadReader struct {
-	p      *partition
-	left   []flight.Dead // the offset ranges still to read; left[0] contains the next offset
-	next   int64
-	found  func(letter) error // receives each letter, and must copy the key and value to keep them
-	passed int64              // bytes read or skipped so far, as a measure of the work done
+	p    *partition
+	left []flight.Dead // the offset ranges still to read; left[0] contains the next offset
+	next int64
+	// found is called with each record for the dead-letter queue. It must copy the key and value if
+	// it keeps them.
+	found  func(letter) error
+	passed int64 // bytes read or skipped so far, as a measure of the work done
 }
 
 func newDeadReader(p *partition, dead []flight.Dead, found func(letter) error) *deadReader {
@@ -31,9 +33,9 @@ func newDeadReader(p *partition, dead []flight.Dead, found func(letter) error) *
 
 // cooldown returns how long to pause before the next write to the dead-letter queue.
 //
-// A consumer can reject the records of a large batch one by one. Decoding the batch from its start
-// for each rejection would take quadratic time. So the pause is several times the decoding time,
-// which lets many rejections accumulate and share the next read.
+// A consumer can reject the records of a large batch one by one. Decoding the batch again for each
+// of them would take quadratic time. So the pause grows with the number of bytes read. Rejections
+// accumulate meanwhile, and one read serves them all.
 func (r *deadReader) cooldown() time.Duration {
 	const perByte = 20 * time.Nanosecond
 	return min(time.Duration(r.passed)*perByte, 5*time.Second)
@@ -116,12 +118,12 @@ func (r *deadReader) unreadable(end int64) error {
 	return nil
 }
 
-// gap handles offsets that are due for the dead-letter queue, but whose records compaction has
-// removed. It stops at the end argument.
+// gap handles the offsets below end that are due for the dead-letter queue, but whose records
+// compaction has removed.
 //
-// If a consumer has explicitly rejected an offset, it must have received a record. gap then emits a
-// dead letter without key and value. It emits nothing for the other offsets: consumers acquire
-// whole ranges of offsets, so these records may have been removed before any consumer saw them.
+// If a consumer explicitly rejected an offset, it saw a record there, so a dead letter without key
+// and value is emitted. Other offsets are skipped. Consumers acquire whole ranges of offsets, so
+// those records may have been removed before any consumer saw them.
 func (r *deadReader) gap(end int64) error {
 	for r.isBefore(end) {
 		until := min(end, r.left[0].Last+1)
@@ -145,7 +147,8 @@ func sizeOf(r record.Record) int {
 }
 
 // batchAt returns the batch that contains offset, or the next batch if compaction has removed it.
-// If the remote tier is unavailable, the error is not errRecordGone, so the caller retries.
+// It returns errRecordGone if the record is lost for good. Other errors, such as an outage of the
+// remote store, should be retried.
 func (p *partition) batchAt(offset int64) (record.Batch, error) {
 	if offset < p.replica.StartOffset() {
 		return nil, errRecordGone

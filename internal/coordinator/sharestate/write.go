@@ -9,8 +9,10 @@ import (
 )
 
 const (
-	storedBatchBytes = 20  // the size of a Batch in a record
-	fixedRecordBytes = 200 // upper bound of all other bytes of a one-record batch, except the group id
+	storedBatchBytes = 20 // the size of a Batch in a record
+	// fixedRecordBytes bounds the size of a record batch with one record, not counting the group id
+	// and the state batches.
+	fixedRecordBytes = 200
 )
 
 // batchesPerRecord returns how many state batches of a share partition fit into one record. The
@@ -33,8 +35,9 @@ func (e *entry) read() State {
 	return s
 }
 
-// write appends the records for the change w. Normally these are updates. After UpdatesPerSnapshot
-// updates it writes a snapshot instead, if the whole state fits into one record.
+// write stores w, a change of a share partition's state. It normally appends update records. After
+// UpdatesPerSnapshot updates it appends a snapshot record instead, if the whole state fits into one
+// record.
 func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 	next := e.withPosition(w)
 	next.Batches = nil
@@ -92,7 +95,7 @@ func isPartOf(r *records.ShareSnapshot, e *entry) bool {
 		r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset
 }
 
-// nextSnapshotEpoch returns the epoch of the snapshot that replaces e, which may be nil.
+// nextSnapshotEpoch returns the epoch for the share partition's next snapshot, or 0 if e is nil.
 func (e *entry) nextSnapshotEpoch() int32 {
 	if e == nil {
 		return 0

@@ -25,12 +25,12 @@ type transaction struct {
 	id string
 	stored
 	// lastEpoch is the previous epoch if the same producer instance held it, and otherwise -1. It
-	// distinguishes a retry from a request of a fenced producer. It is soft state, because Kafka's
-	// records have no field for it: after a failover, a client that retries its InitProducerId is
+	// tells a retry from a request of a fenced producer. It is kept only in memory, because Kafka's
+	// records have no field for it. So after a failover, a client that retries InitProducerId is
 	// fenced and must start again.
 	lastEpoch int16
-	// sent contains the markers that are being delivered. It is soft state: a new coordinator sends
-	// the markers again.
+	// sent contains the markers that are being delivered. It is kept only in memory, because a new
+	// coordinator sends the markers again.
 	sent *Markers
 	// waiting lists the requests that wait until the markers are written, in the order of arrival.
 	waiting []*waiter
@@ -46,13 +46,15 @@ type stored struct {
 	state      State
 	producerID int64
 	previousID int64 // the producer id before the last state transition
-	nextID     int64 // the producer id after this transaction if no epoch is left; otherwise -1
+	// nextID is the producer id to switch to after this transaction, if the producer epoch is
+	// exhausted. Otherwise it is -1.
+	nextID     int64
 	epoch      int16
 	timeoutMs  int32
 	partitions []ident.TopicPartition // sorted
-	// stints holds an encoded Stint for each partition of the transaction, or is empty. A Stint
-	// later shows whether the partition was missing from the metadata for a while, and so may have
-	// missed a transaction marker.
+	// stints holds an encoded [Stint] for each partition, or is empty. If a partition's Stint
+	// differs later, the partition was missing from the metadata for a while, and may have missed a
+	// transaction marker.
 	stints    []byte
 	history   history
 	startMs   int64 // start of the transaction, -1 if there is none
@@ -65,7 +67,7 @@ type stored struct {
 // fencing.
 func exhausted(epoch int16) bool { return epoch >= math.MaxInt16-1 }
 
-// become returns a copy of t's stored state that has moved to the state next. It does not modify t.
+// become returns a copy of t.stored with the given new state. It does not modify t.
 func (t *transaction) become(next State, now int64) stored {
 	if !t.state.mayBecome(next) {
 		panic(fmt.Sprintf("txn: %q cannot become %s from %s", t.id, next, t.state))

@@ -7,7 +7,8 @@ import "time"
 // worth of tokens. The zero value is ready for use. Buckets is not safe for concurrent use.
 type Buckets struct {
 	byClient map[Client]*bucket
-	prune    int // size of byClient at which removeFull next scans it
+	// prune is the number of buckets at which removeFull next looks for buckets to delete.
+	prune int
 }
 
 type bucket struct {

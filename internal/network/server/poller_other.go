@@ -2,7 +2,7 @@
 
 package server
 
-// poller is a stub on this system, so readers are never suspended and keep their goroutines.
+// poller is a stub outside Linux. An idle connection therefore keeps its reading goroutine.
 type poller struct{}
 
 func (*poller) add(*Conn) bool    { return false }

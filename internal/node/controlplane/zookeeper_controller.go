@@ -12,8 +12,8 @@ import (
 )
 
 // zkController wraps this node's controller when the metadata is in ZooKeeper. It adds two things:
-//   - Client requests and the changes that tools write directly to ZooKeeper are applied in order.
-//   - WantFence in heartbeats is ignored during and shortly after a ZooKeeper outage. Otherwise all
+//   - It preserves the order between client requests and tools' direct writes to ZooKeeper.
+//   - It ignores WantFence in heartbeats during and shortly after a ZooKeeper outage. Otherwise all
 //     brokers would be fenced; see zookeeper_fencing.go.
 type zkController struct {
 	*controller.Controller

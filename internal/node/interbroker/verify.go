@@ -41,9 +41,9 @@ func (t *Transactions) verify(v replica.Verification) []error {
 	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
 	began := time.Now()
 	errs := t.ask(v, firstTryLanes)
-	// On CONCURRENT_TRANSACTIONS, retry without a pause only if the response was fast. A slow
-	// response has one of two causes. Either the coordinator has already waited for the previous
-	// transaction to end, or the brokers are so busy that an extra request would hurt.
+	// If CONCURRENT_TRANSACTIONS came back quickly, retry at once, and allow more spare connections
+	// for the wait. A slow response means that the coordinator has already waited for the previous
+	// transaction, or that the brokers are too busy for an extra request.
 	if stillEnding(errs) && time.Since(began) < pause/4 {
 		errs = t.ask(v, maxLanes)
 	}
@@ -60,10 +60,10 @@ func stillEnding(errs []error) bool {
 
 // ask sends one AddPartitionsToTxn request to the transaction coordinator.
 //
-// If the producer's previous transaction is still ending, the coordinator can delay its response
-// until the markers are written. The request must allow this delay. A delay would block the shared
-// connection to another broker, which carries the markers and the requests for all other producers.
-// So a remote coordinator may delay only if a spare connection, called a lane, is free.
+// The request can allow the coordinator to hold its response until the producer's previous
+// transaction has ended. That would block the shared connection to the coordinator's broker, which
+// also carries markers and other producers' requests. So ask allows it only if the coordinator is
+// local, or if a spare connection (a lane) is free.
 //
 // The lanes argument is the number of lanes to try. If it is 0, even a local coordinator must
 // respond at once.

@@ -79,9 +79,8 @@ func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, e
 }
 
 // awaitBarrier makes the controller write to the metadata log, and waits until this broker has
-// applied all records before that write. It is the fallback if heartbeat responses do not say where
-// the log ends. That is so in ZooKeeper mode, and if the controller runs Apache Kafka or an older
-// gregor release.
+// applied all earlier records. It is used when heartbeat responses do not say where the log ends:
+// in ZooKeeper mode, or if the controller runs Apache Kafka or an older gregor release.
 func (g *Registration) awaitBarrier(ctx context.Context) error {
 	isPassed, err := g.barriers.next(ctx, g.Epoch())
 	if err != nil {

@@ -15,9 +15,11 @@ import (
 // history checks that the log still contains that batch. It also tracks the newest batch, which is
 // written to the file for the next start.
 type history struct {
-	next    journal.Handler
-	news    chan struct{} // wakes Member.decide after each event of the log
-	changed chan struct{} // likewise wakes the goroutine that writes gregor-node.json
+	next journal.Handler
+	// news wakes Member.decide when the metadata log or its leader changes.
+	news chan struct{}
+	// changed wakes the goroutine that writes gregor-node.json.
+	changed chan struct{}
 
 	mu         sync.Mutex
 	seen       journal.Mark  // a batch applied before this start, from gregor-node.json
@@ -126,7 +128,7 @@ func (h *history) forget() {
 	h.seen, h.other = journal.Mark{}, false
 }
 
-// awaitNoLeader returns when this node knows no leader, or when ctx has ended.
+// awaitNoLeader waits until the metadata log has no known leader, or ctx ends.
 func (h *history) awaitNoLeader(ctx context.Context) {
 	h.mu.Lock()
 	lost := h.leaderLost

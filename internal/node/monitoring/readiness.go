@@ -10,14 +10,13 @@ import (
 
 // Ready returns an error if this node should receive no traffic.
 //
-// Two conditions are checked only after a start, so that a rolling restart waits for them:
+// Two conditions need to hold only once, at startup, so that a rolling restart waits for them:
 //   - The node's replicas have caught up. If one falls behind later, the node can still serve its
 //     clients.
 //   - The node has the keys of its OAuth identity providers. If this were checked later, a failed
 //     or changed provider would make all nodes unready at once.
 //
-// If restart is set, Ready also returns an error if it is unsafe to stop any node of the cluster
-// now.
+// If restart is set, Ready also checks that any one node of the cluster can safely be stopped now.
 func (h *Listener) Ready(restart bool) error {
 	if !h.running.Load() {
 		return errors.New("the node is starting or stopping")
@@ -33,7 +32,8 @@ func (h *Listener) Ready(restart bool) error {
 	case (restart || !h.isBroker()) && h.parts.Controller.Status().Stall != nil:
 		return errors.New("the disk of the metadata log is full, or does not answer")
 	}
-	// The image may be stale, so also check the responses to the broker's heartbeats.
+	// A stale image may not show that the broker is fenced, so also check the controller's
+	// heartbeat responses.
 	if h.isBroker() {
 		if err := h.parts.InService(); err != nil {
 			return err

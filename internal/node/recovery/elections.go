@@ -63,7 +63,8 @@ type replica struct {
 	end    int64
 	store  storeCopy // the end of the remote segments, according to this replica's broker
 
-	uncommitted int64 // the number of offsets between the high watermark and end
+	// uncommitted is the log end offset minus the high watermark.
+	uncommitted int64
 	cleanSince  int32 // all elections after this leader epoch were clean
 }
 
@@ -312,10 +313,8 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	return true
 }
 
-// describeDivergence adds warnings to the plan about electing the replica w. An unavailable replica
-// may hold different records than w at the same offsets, and these would be lost. That is possible
-// in two cases:
-//
+// describeDivergence warns in the plan if electing replica w may lose records even below w's end
+// offset. An unavailable replica may have different records at those offsets, in two cases:
 //   - An unclean election may have happened since w received its last record.
 //   - w has records above its high watermark.
 func describeDivergence(plan *Plan, p *leaderless, w *replica) {

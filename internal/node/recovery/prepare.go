@@ -25,13 +25,13 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Options specify the node on which a recovery runs, and its sources.
+// Options describe the node to recover, and where to look for surviving metadata and logs.
 type Options struct {
 	Config       *config.Values
 	ConfigFile   string // the path to show in suggested commands; the default is "FILE"
 	HasOverrides bool   // Config contains settings that are not in ConfigFile
-	// From lists additional sources: log directories of other nodes, metadata logs, snapshot files
-	// of brokers on ZooKeeper, and results of Export.
+	// From lists further paths to recover from. Each is another node's log directory, a metadata
+	// log, a broker's metadata snapshot in ZooKeeper mode, or the output of Export.
 	From []string
 	// Prefer and the following flags are passed on to [rebuild.Settings].
 	Prefer         string
@@ -39,8 +39,9 @@ type Options struct {
 	StopRetention  bool
 	StopCompaction bool
 
-	FS   vfs.FS           // the default is the operating system's file system
-	Dial peer.Dialer      // connects without TLS and SASL; the default is plain TCP
+	FS vfs.FS // the default is the operating system's file system
+	// Dial opens raw connections, without TLS or SASL. The default is TCP.
+	Dial peer.Dialer
 	Now  func() time.Time // the default is time.Now
 }
 
@@ -75,10 +76,12 @@ type recovery struct {
 	*sources
 	plan      *Plan
 	clusterID string
-	// foreign lists this node's directories that belong to another cluster, which the node created
-	// by mistake when its disk was empty.
-	foreign   []*rebuild.Directory
-	unchanged string // the result of fingerprint before the directories were read
+	// foreign lists this node's directories that belong to another cluster. A node that starts with
+	// an empty disk can create a new cluster by mistake.
+	foreign []*rebuild.Directory
+	// unchanged is the fingerprint of the directories, taken before they were read. It is used to
+	// detect later changes.
+	unchanged string
 }
 
 // Prepare plans the recovery of a stopped node, and changes nothing. It always returns a plan,
@@ -152,12 +155,10 @@ var errNoSource = errors.New(
 
 const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
-// notNeeded returns the error that refuses a recovery because it has found nothing that the
-// existing metadata lacks.
+// notNeeded returns the error for a recovery that would add nothing to the existing metadata.
 //
-// Running the recovery anyway could do harm if the existing metadata is stale. Brokers recognize
-// stale metadata by its low offsets, and refuse it. A recovery raises the offsets, so the brokers
-// would no longer notice.
+// Such a recovery is refused because it could hide that the metadata is stale. Brokers recognize
+// stale metadata by its low offsets, and a recovery raises the offsets.
 func notNeeded(where string, result *rebuild.Result) error {
 	unseen := ""
 	if len(result.Unseen) > 0 {
@@ -173,7 +174,7 @@ func (r *recovery) snapshotOf(image *metadata.Image) journal.Snapshot {
 		rebuild.Records(image))
 }
 
-// asidePath returns a new path in a log directory for a metadata log that is set aside.
+// asidePath returns a unique -stray path in dir, to which an old metadata log can be renamed.
 func asidePath(dir string) string {
 	id := ident.NewUUID()
 	return filepath.Join(dir, fmt.Sprintf("%s.%x-stray", metalog.TopicDir, id[:]))
@@ -181,7 +182,7 @@ func asidePath(dir string) string {
 
 const asideReason = "gregor recover has replaced this metadata"
 
-// addLastSteps adds the operator's tasks for the time when the nodes run again.
+// addLastSteps adds to the plan what the operator must do after restarting the nodes.
 func (r *recovery) addLastSteps() {
 	add(&r.plan.Next,
 		"A partition waits until all its brokers have started. If one never will, or a disk is gone for good, run: gregor recover --bootstrap-server HOST:PORT")
@@ -189,9 +190,9 @@ func (r *recovery) addLastSteps() {
 	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", logfile.RemoveSetAsideCommand)
 }
 
-// locked locks the node's log directories, runs the change function, and unlocks them. It skips
-// directories that have no lock file. The create argument may name one directory that is created
-// first and always locked.
+// locked calls change while holding the locks of the node's log directories. Directories without a
+// lock file are not locked. If the create argument names a directory, that one is created first,
+// and always locked.
 func (r *recovery) locked(create string, change func() error) error {
 	if create != "" {
 		if err := vfs.MakeDir(r.FS, create); err != nil {
@@ -223,7 +224,8 @@ func (r *recovery) locked(create string, change func() error) error {
 	return change()
 }
 
-// fingerprint returns a text that changes when a node has run with these directories.
+// fingerprint summarizes the state of the node's directories in a string. Running the node changes
+// the result.
 func (r *recovery) fingerprint() string {
 	var b strings.Builder
 	for _, dir := range r.Config.Directories() {

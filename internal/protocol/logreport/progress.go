@@ -10,7 +10,7 @@ import (
 
 // Progress is the position of a leader's log, which the leader sends with each change of the ISR.
 type Progress struct {
-	// EndOffset is above all records that have been committed so far.
+	// EndOffset is higher than the offset of every record committed so far.
 	EndOffset int64
 	// LastEpoch is the leader epoch of the record before EndOffset; -1 if there is none, or it is
 	// unknown.

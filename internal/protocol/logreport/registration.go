@@ -13,9 +13,9 @@ import (
 // accepts and stores it.
 const Feature = "gregor.log.reports"
 
-// ProgressLevel is the level of the feature gregor.log.reports from which partition leaders send
-// [Progress] reports to the controller. From this level on, a leader commits records that some
-// replica lacks only after the metadata has marked that replica as behind.
+// ProgressLevel is the lowest level of the feature gregor.log.reports at which partition leaders
+// send [Progress] reports to the controller. At this level, the metadata must mark a replica as
+// behind before the leader commits records without it.
 const ProgressLevel = 2
 
 // intactTag is the number of a tagged field in BrokerRegistration. The field contains a broker
@@ -25,8 +25,7 @@ const intactTag = 26490
 // Announce adds the feature gregor.log.reports to a broker's registration.
 //
 // intactSince is the broker epoch since which the broker's logs have lost no records, or -1 if
-// unknown. For example, a crash of the process loses no records as long as the machine keeps
-// running.
+// unknown. Logs stay intact even across a crash of the process, if the machine keeps running.
 func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	feature := kmsg.NewBrokerRegistrationRequestFeature()
 	feature.Name = Feature

@@ -5,7 +5,8 @@ import "fmt"
 // Field is a part of a record.
 type Field int8
 
-// The fields, in their order. A record has any number of headers.
+// These are the fields of a record, in the order in which they are visited. The two header fields
+// repeat for each header.
 const (
 	KeyField Field = iota
 	ValueField
@@ -15,9 +16,10 @@ const (
 )
 
 // VisitFields calls visit with the first frontBytes bytes of each field of each record, or with nil
-// for a null field. The bytes are valid only during the call. Unlike [Batch.Records], it uses
-// memory that depends neither on the size of a record nor on the number of its headers, so it is
-// safe for untrusted batches. It returns the same errors as Records.
+// for a null field. The bytes are valid only during the call.
+//
+// It returns the same errors as [Batch.Records]. But large records or many headers cost it no extra
+// memory, so it is safe for untrusted batches.
 func (b Batch) VisitFields(frontBytes int, visit func(f Field, front []byte)) error {
 	s, err := openSource(b.Codec(), b.Payload(), MaxDecompressedBytes)
 	if err != nil {

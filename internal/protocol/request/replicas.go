@@ -60,9 +60,8 @@ func NewReassign(replicas map[ident.TopicPartition][]int32, timeoutMs int32) *km
 	return req
 }
 
-// Reassign sends req, and returns a result for each partition in the response, which is nil if the
-// controller accepted the change. err reports a failure of the whole request. results is nil only
-// if no response arrived.
+// Reassign sends req, and returns each partition's error, or nil for a change that the controller
+// accepted. err reports a failure of the whole request. The map is nil only if no response arrived.
 func Reassign(ctx context.Context, to kmsg.Requestor, req *kmsg.AlterPartitionAssignmentsRequest,
 	errorOf ErrorFunc,
 ) (results map[ident.TopicPartition]error, err error) {

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// maxComparedDepth bounds the recursion of a comparison. Comparing a cycle of m records with a
-	// cycle of n records can recurse through m*n different pairs.
+	// maxComparedDepth limits the recursion of a comparison. It exceeds the depth limit for one
+	// schema, because types can be recursive: comparing a cycle of m record types with a cycle of n
+	// can go m*n levels deep.
 	maxComparedDepth = 10 * schema.MaxDepth
-	// stepsPerPair is charged for each pair of types that a comparison remembers, so that the
-	// budget also limits memory.
+	// stepsPerPair is how much of its work budget a comparison spends on remembering a pair of
+	// types. The budget thus limits memory as well as time.
 	stepsPerPair = 10
 	shownNames   = 10 // the maximum number of names that one message lists
 )
@@ -75,8 +76,8 @@ func (k kind) reads(written kind) bool {
 	return k == written || k.isNumber() && written.isNumber() && k > written || k.isByteString() && written.isByteString()
 }
 
-// compareUnion checks that some branch of the reader's union can read writer. It tries the branch
-// with the same name first, so a large union is searched only for types that have changed.
+// compareUnion checks that some branch of the reader's union can read the writer's type. It first
+// tries the branch with the same name, which usually avoids searching a large union.
 func (c *comparison) compareUnion(union, writer *node, depth int) {
 	var reasons []string
 	reads := func(branch *node) bool {
@@ -102,9 +103,8 @@ func (c *comparison) compareUnion(union, writer *node, depth int) {
 		c.Reader, writer, c.Writer)
 }
 
-// attempt compares two types on trial. If they are incompatible, it returns the messages instead of
-// recording them. It then also forgets the pairs of types that it assumed to be compatible during
-// the trial.
+// attempt compares two types. If they are incompatible, it returns the reasons, and removes what it
+// has added to c.messages and c.assumed.
 func (c *comparison) attempt(reader, writer *node, depth int) []string {
 	messageCount, assumedCount := len(c.messages), len(c.assumedInOrder)
 	c.compare(reader, writer, depth)

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// maxEntityPathBytes is the path length at which the search for tags stops descending into a
-// schema. Without it, a long name would be copied into the path of every nested property.
+// maxEntityPathBytes limits the length of the property paths that are searched for tags. It bounds
+// memory use, because a long name is repeated in the path of every property below it.
 const maxEntityPathBytes = 1024
 
 func (p *parsed) Tags() []schema.Tagged {
@@ -47,7 +47,8 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 			}
 		})
 	}
-	changes := map[*jsontree.Value]*table[bool]{} // for each entity and tag: true to keep it, false to remove it
+	// For each entity, map a tag to true if it is to be kept, and to false if it is to be removed.
+	changes := map[*jsontree.Value]*table[bool]{}
 	for i, change := range slices.Concat(add, remove) {
 		source := entities[strings.TrimPrefix(change.Path, ".")]
 		if !source.Is(jsontree.Object) {
@@ -130,8 +131,8 @@ func (w entityWalk) walkObject(n *node, path string) {
 	}
 }
 
-// inPathOrder sorts the subschemas of a combination in the order in which Confluent's entity paths
-// number them. That order differs from the order in the text.
+// inPathOrder sorts the subschemas of an allOf, anyOf or oneOf as Confluent's registry does. Its
+// tag paths refer to a subschema by its index in this order, not by its position in the text.
 func inPathOrder(parts []*node) []*node {
 	keys := map[*node][]string{}
 	for _, part := range parts {

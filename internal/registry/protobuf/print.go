@@ -17,8 +17,8 @@ type printer struct {
 	isInLine bool
 }
 
-// printFile returns the stored text of f. It stops with an error once indentation or full names
-// have made the text far too large to store.
+// printFile formats f as the text that the registry stores. Indentation and fully qualified names
+// can make that text much longer than the input, so printFile fails if it grows too large.
 func printFile(f *file) (string, error) {
 	var p printer
 	p.file(f)

@@ -93,7 +93,7 @@ func (c *cleaning) group(group []*segment, f *cleaner.Filter) error {
 	return nil
 }
 
-// copy writes the records of s that the filter keeps to w.
+// copy passes the batches of segment s through the filter, and writes what remains to w.
 func (c *cleaning) copy(s *segment, f *cleaner.Filter, w *cleanWriter) error {
 	list := *c.l.segments.Load()
 	at := floor(list, s.base)
@@ -116,10 +116,11 @@ func (c *cleaning) copy(s *segment, f *cleaner.Filter, w *cleanWriter) error {
 	})
 }
 
-// errNotOfLog means that retention deleted a segment before it was copied.
+// errNotOfLog means that retention deleted a segment before the cleaner could compact it.
 var errNotOfLog = errors.New("segment was deleted during its compaction")
 
-// activeProducers returns the producers whose last batch must be kept.
+// activeProducers returns all producers that the log has state for. Compaction must keep the last
+// batch of each.
 func (l *Log) activeProducers() map[int64]cleaner.Producer {
 	l.mu.Lock()
 	defer l.mu.Unlock()

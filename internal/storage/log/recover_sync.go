@@ -30,9 +30,9 @@ func (l *Log) needsSync() bool {
 	return l.now().UnixMilli()-s.createdMs < writebackTime.Milliseconds()
 }
 
-// syncEmptied syncs an empty segment file, because a process may have truncated it and been killed
-// before the sync; see needsSync. If the index files are empty as well, the segment never had
-// records, and needs no sync.
+// syncEmptied syncs an empty segment file. The previous broker process may have truncated the file,
+// and been killed before it could sync it; see needsSync. If the index files are empty too, the
+// segment never had records, and is not synced.
 func (r *recovery) syncEmptied(f vfs.File) error {
 	for _, suffix := range [...]string{logfile.TimeIndexSuffix, logfile.IndexSuffix} {
 		if info, err := r.l.fs.Stat(r.s.path(suffix)); err == nil && info.Size() > 0 {

@@ -31,7 +31,8 @@ func (d *directory) Put(ctx context.Context, key string, body io.Reader, size in
 	if err != nil {
 		return err
 	}
-	// The body is read here and not by the goroutine that writes, which may outlast this call.
+	// Pass the body through a pipe. The goroutine that writes the file may still run after Put
+	// returns, so it must not read from body itself.
 	source, sink := io.Pipe()
 	stop := context.AfterFunc(ctx, func() { source.CloseWithError(context.Cause(ctx)) })
 	defer stop()

@@ -18,9 +18,8 @@ const (
 // List yields the objects whose keys begin with prefix, in key order. It stops after yielding an
 // error.
 //
-// List resumes an interrupted listing after the last key. A caller could only restart from the
-// beginning, so a long listing might never finish in a store that fails now and then. An error
-// before the first object is not retried.
+// If the store fails partway, List retries from the last key, so that a long listing can finish
+// even on an unreliable store. An error before the first object is not retried.
 func List(ctx context.Context, store Store, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		last := ""

@@ -23,11 +23,12 @@ type leadership struct {
 	newest atomic.Pointer[leader]
 }
 
-// CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic,
-// during one leadership.
+// CoordinatorLog gives a coordinator access to its partition of an internal topic, such as
+// __consumer_offsets. It accepts appends only until this broker loses the leadership.
 type CoordinatorLog struct {
-	p          *Partition
-	leadership *leadership // leadership is nil if this broker was not the leader.
+	p *Partition
+	// leadership is nil if this broker was not the leader when the CoordinatorLog was created.
+	leadership *leadership
 	firstEpoch int32
 }
 
@@ -44,8 +45,8 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 // append writes to the log with the same ISR requirement as acks=all. After ErrStorage, the
 // coordinator must give up the batch and load the log again.
 //
-// The coordinator passes the leader epoch in which it received the log. The partition's epoch can
-// rise without a change of leader, and append then uses the newest epoch instead.
+// leaderEpoch is the epoch in which the coordinator took over the partition. If the epoch has risen
+// since, and this broker has stayed the leader, append uses the newest epoch.
 func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
 	if err := c.p.checkDisk(); err != nil {
 		return 0, err
@@ -61,7 +62,7 @@ func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int6
 	})
 }
 
-// Append appends batches as the leader of an epoch. It returns the last offset.
+// Append appends batches in the given leader epoch, and returns the offset of the last record.
 func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error) {
 	return c.AppendGuarded(leaderEpoch, batch, producer.Unverified)
 }
@@ -96,7 +97,8 @@ func (c CoordinatorLog) OnCommitted(f func(offset int64)) {
 	c.p.waiters.onCommitted = f
 }
 
-// Read returns whole batches up to the log's end, or nothing at the end.
+// Read returns whole batches, starting at the given offset. It may read beyond the high watermark,
+// and returns nothing at the log end offset.
 func (c CoordinatorLog) Read(from int64, maxBytes int) ([]byte, error) {
 	return OnDisk(c.p, func() ([]byte, error) {
 		batches, err := c.read(from, maxBytes)
@@ -124,7 +126,7 @@ func (c CoordinatorLog) read(from int64, maxBytes int) ([]byte, error) {
 	return s.Bytes()
 }
 
-// StartOffset is the log start.
+// StartOffset returns the log start offset, or 0 if the log is not open.
 func (c CoordinatorLog) StartOffset() int64 {
 	if l := c.p.log.Load(); l != nil {
 		return l.StartOffset()
@@ -132,7 +134,7 @@ func (c CoordinatorLog) StartOffset() int64 {
 	return 0
 }
 
-// EndOffset is the log end.
+// EndOffset returns the log end offset, or 0 if the log is not open.
 func (c CoordinatorLog) EndOffset() int64 {
 	if l := c.p.log.Load(); l != nil {
 		return l.EndOffset()

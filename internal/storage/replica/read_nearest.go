@@ -41,16 +41,16 @@ func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 
 func (m *Manager) sendsToNearest() bool { return m.o.Nearest != nil && m.o.Nearest() }
 
-// reviewNearest wakes the waiting clients after a change that may give them a preferred read
-// replica, such as a change of the ISR or of a follower's position.
+// reviewNearest wakes the consumers' waiting fetches, so that they check again for a preferred read
+// replica. It is called, for example, when the ISR or a follower's position changes.
 func (p *Partition) reviewNearest() {
 	if p.manager.sendsToNearest() {
 		p.wakeClients()
 	}
 }
 
-// reviewNearest wakes the waiting clients of all partitions, because a broker that has returned may
-// be their preferred read replica.
+// reviewNearest wakes the consumers' waiting fetches on all partitions, so that they check again
+// for a preferred read replica. A broker in their rack may be back online.
 func (m *Manager) reviewNearest() {
 	if m.sendsToNearest() {
 		m.All((*Partition).wakeClients)
@@ -72,8 +72,8 @@ func isNear(b *metadata.Broker, c *ClientRead) bool {
 // following returns the log if this replica is a follower that may serve the client, and otherwise
 // nil.
 //
-// A follower with a full disk refuses clients, because it receives no new records. If it used to be
-// the leader, some clients would keep fetching from it for as long as it answers, and get nothing.
+// A follower with a full disk may not, because it receives no new records. If it is the former
+// leader, some clients would keep fetching from it until they get an error.
 func (p *Partition) following(o *ReadOptions) *log.Log {
 	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.follower.staysOut || r.gone || r.offline || p.diskHangs() {
 		return nil

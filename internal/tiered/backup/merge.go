@@ -20,14 +20,15 @@ import (
 // rebuilt metadata may go back to lower numbers.
 const rivalWindow = time.Hour
 
-// Backup is the merged content of the files of all brokers and clusters.
+// Backup is the result of merging the backup files that all brokers have written, including those
+// of earlier clusters.
 type Backup struct {
 	At             time.Time // time of the newest file; zero if there is none
 	NextProducerID int64
 	Topics         map[metadata.UUID]*Saved
 	Schemas        []*SavedSchemas // one entry for each cluster with a schemas topic, oldest first
-	// CompleteAt is the time of the last backup that is known to list all topics. The backups of a
-	// cluster that was itself restored do not count.
+	// CompleteAt is the time of the last backup that is known to list all topics. A cluster that
+	// was itself restored may lack some topics, so its backups do not count.
 	//
 	// If a topic is missing from Topics, and all its remote segments are older than CompleteAt,
 	// then the topic was deleted.
@@ -160,7 +161,9 @@ func sharedSettings(files []*File, current *File) (defaults map[string]string, o
 	}
 	newest := withNewestMetadata(files)
 	if current.At.Sub(newest.At) > rivalWindow {
-		return nil, newest.GroupSettings // the cluster was downgraded, so the saved defaults are stale
+		// The recent backups have no topic defaults, so the cluster was downgraded to a release
+		// that does not save them. Those in the older backups may be stale.
+		return nil, newest.GroupSettings
 	}
 	defaults = maps.Clone(newest.TopicDefaults)
 	for _, f := range files {

@@ -31,8 +31,8 @@ type Report struct {
 // IsSound reports whether all remote records can be read, as far as the check can tell.
 func (r *Report) IsSound() bool { return len(r.Missing)+len(r.Damaged)+len(r.Gaps) == 0 }
 
-// OrphansMayFillAGap reports whether the store contains a segment that is missing from the catalog,
-// and that begins in or before one of r.Gaps. Such a segment may contain the missing records.
+// OrphansMayFillAGap reports whether one of r.Orphans may contain records that are missing in one
+// of r.Gaps. That requires a complete segment that begins in or before the gap.
 func (r *Report) OrphansMayFillAGap() bool {
 	lastMissing := map[ident.TopicPartition]int64{}
 	for _, gap := range r.Gaps {
@@ -62,8 +62,8 @@ func faultOf(s tiered.Segment) Fault {
 	return Fault{Topic: s.Partition.Topic, Partition: s.Partition.Index, First: s.First, Last: s.Last}
 }
 
-// Gap is a range of offsets that belongs to a log, is not on its leader's disk, and is in no
-// segment that the cluster knows.
+// Gap is a range of a partition's offsets that is neither on the leader's disk nor in any known
+// remote segment.
 type Gap struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// longPoll is how long a Fetch waits for records. It does not delay a leader change, which closes
-// the connection.
+// longPoll is how long a Fetch waits for records. A leader change closes the connection, and so
+// ends the wait early.
 const longPoll = 10 * time.Second
 
 // fetcher reads the partitions of __remote_log_metadata that one broker leads, over a dedicated
@@ -36,8 +36,9 @@ type fetcher struct {
 	done   chan struct{}
 }
 
-// cursor tracks a fetcher's progress in one partition of __remote_log_metadata. Its phase field
-// advances step by step, and starts over after an error.
+// cursor tracks a fetcher's progress in one partition of __remote_log_metadata. The fetcher asks
+// for the end offset, compares its last applied batch with the leader's, and then reads. If a
+// request fails, it starts again with the first of these phases.
 type cursor struct {
 	leadership
 	shard   *shard
@@ -129,8 +130,8 @@ func (r *fetcher) confirm(c *cursor) {
 	})
 }
 
-// publish wakes the goroutines that wait for this partition's records to be applied. It does not
-// wake them if the fetcher has missed records, and must read the partition again from its start.
+// publish wakes the goroutines that wait for this partition's records to be applied. If the fetcher
+// has missed records, publish instead makes it read the partition again from the start.
 func (r *fetcher) publish(c *cursor, changed changes) {
 	if c.shard.position >= c.end && r.f.settleMissed(c.shard) {
 		c.phase = askingForEnd
@@ -211,8 +212,8 @@ func (r *fetcher) take(c *cursor, batches []byte) error {
 	return nil
 }
 
-// compare checks that b, from the current leader, equals the last applied batch. If two logs agree
-// in one batch, they agree in all earlier batches.
+// compare checks that b, fetched from the current leader, equals the last applied batch. If so, all
+// earlier batches match too. If not, the partition is read again from the start.
 func (r *fetcher) compare(c *cursor, b record.Batch) {
 	if markOf(b) == c.shard.last {
 		r.confirm(c)
@@ -222,10 +223,9 @@ func (r *fetcher) compare(c *cursor, b record.Batch) {
 	c.phase = askingForEnd
 }
 
-// outOfRange handles OFFSET_OUT_OF_RANGE. If the given offset is below the log start, reading
-// continues at the log start. Otherwise the leader's log was truncated, and outOfRange returns the
-// error. The fetcher handles the truncation when it next compares its last applied batch with the
-// leader's log.
+// outOfRange handles OFFSET_OUT_OF_RANGE. If offset is below the log start, it skips to the log
+// start. Otherwise the leader's log was truncated, and it returns the error. The retry compares the
+// fetcher's state with the leader's log, and so detects the truncation.
 func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error {
 	start, err := c.offset(ctx, r.to, request.Earliest)
 	if err != nil {

@@ -40,12 +40,11 @@ func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
 // argument is how long a cached segment must have been unused before it may be evicted.
 func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	s := j.segment
-	// Opening a segment needs room in the cache. The cache may stay full for a long time, because
-	// segments that are in use cannot be evicted. So if a read is waiting for this segment, the
-	// size limit is multiplied by indexLimitFactor. Two further rules prevent deadlocks:
-	//
+	// Segments that are in use cannot be evicted, so the cache may stay full for a long time. If a
+	// read is waiting for this segment (idle is 0), raise the limit by indexLimitFactor. To prevent
+	// deadlocks:
 	//   - Segments that are still queued for opening do not count against the limit.
-	//   - The limit is ignored if the waiting read keeps another segment in the cache.
+	//   - There is no limit if the waiting read itself pins another segment in the cache.
 	limit := r.segments.limit
 	if idle == 0 {
 		limit *= indexLimitFactor
@@ -117,8 +116,8 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 	if err != nil {
 		return nil, err
 	}
-	// Corruption in the other indexes is detected when batches are read. Corruption in the
-	// transaction index would silently expose aborted records, so verify that index now.
+	// Verify the transaction index now, because a corrupt one would silently expose aborted
+	// records. Corruption in the offset and time indexes shows up later, when batches are read.
 	if len(indexes.Transactions) > 0 {
 		if err := r.confirm(ctx, s, opened, indexes, layout.Transactions); err != nil {
 			return nil, err

@@ -15,11 +15,10 @@ const (
 	pageOverhead = 256
 
 	// unreadLease is how long a downloaded page is protected from eviction, so that its consumer
-	// can read it. If more partitions are read than fit into the cache, they take turns. Without
-	// the lease they would evict each other's pages, and none would be served.
+	// can read it. Without it, consumers that need more pages than the cache holds would keep
+	// evicting each other's pages, and none would be served.
 	unreadLease = time.Second
-	// aheadLease is how long a cached page that nobody has read yet is safe from being evicted to
-	// make room for a prefetch.
+	// aheadLease is how long a page must stay unread before a prefetch may evict it.
 	aheadLease = 30 * time.Second
 )
 
@@ -148,9 +147,9 @@ func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Durati
 	fits := func() bool { return c.used+bytes <= c.limit || c.used == held }
 	c.evict(&c.spent, func(*page) bool { return !fits() })
 	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
-	// As a last resort, evict parked pages, which are reserved for slow or waiting consumers.
-	// Normally only expired reservations are given up. But if the new download can never fit beside
-	// the parked pages, evict them early. Waiting could deadlock, because their consumers may need
+	// As a last resort, evict parked pages, which are kept for slow or waiting consumers. Normally
+	// evict only those whose lease has expired. But ignore the lease if the new download can never
+	// fit beside the parked pages. Waiting could deadlock, because their consumers may need
 	// downloads that are queued behind this one.
 	c.evict(&c.parked, func(p *page) bool {
 		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)

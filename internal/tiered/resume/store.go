@@ -20,8 +20,9 @@ import (
 // requestsAtOnce limits the concurrent manifest reads and catalog writes of one partition.
 const requestsAtOnce = 8
 
-// findClaim checks that the store responds and contains an ownership object (see [owner.Claim]). A
-// bucket without that object may be the wrong bucket, whose empty listing would prove nothing.
+// findClaim checks that the remote store contains the object that names its owner; see
+// [owner.Claim]. Without that object this may be the wrong bucket, so finding no segments in it
+// would not prove that none exist.
 func (r *Resumer) findClaim(ctx context.Context) (none struct{}, err error) {
 	store := r.o.Bucket.Store()
 	key := r.o.Bucket.Prefix() + owner.ClaimName
@@ -67,13 +68,13 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 	return inventory.OfPartition(ctx, a.o.Bucket, a.name, slices.Compact(names))
 }
 
-// isStored reports whether the store serves a segment now.
+// isStored reports whether a segment can be read from the remote store.
 func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
 	return inventory.Retry(ctx, func() error { return a.o.Bucket.Probe(ctx, s) }) == nil
 }
 
-// laterEpochs returns the leader epochs that followed the remote segment s in the uploading
-// broker's log. They are stored with the segment, and must be downloaded.
+// laterEpochs downloads a list that is stored with the remote segment s: the leader epochs that
+// came after s in the uploading broker's log.
 func (a *attempt) laterEpochs(ctx context.Context, s tiered.Segment) (epochs []int32, err error) {
 	err = inventory.Retry(ctx, func() error {
 		opened, _, err := a.o.Bucket.Open(ctx, s)
@@ -90,7 +91,8 @@ func (a *attempt) unreadableError(s *inventory.Stored) error {
 		a.o.Bucket.Keys(s.Segment()).Manifest)
 }
 
-// describe reads the manifests of segments, and leaves out those that cannot be used.
+// describe reads the manifests of the stored segments, and returns the segments' metadata. It omits
+// a segment that is incomplete or has no usable manifest.
 func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]tiered.Segment, error) {
 	err := inventory.InParallel(ctx, len(stored), requestsAtOnce, func(ctx context.Context, i int) error {
 		if _, known := a.manifests.Load(stored[i].Key); known || !stored[i].IsComplete() {
@@ -114,9 +116,8 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 	return segments, err
 }
 
-// listCopies lists the partition's segments in the remote store, and compares them with view, a
-// snapshot of __remote_log_metadata. The result contains the view, and the stored segments that the
-// view does not show as completely uploaded.
+// listCopies lists the partition's segments in the remote store, to find those whose upload is not
+// recorded as finished. The view argument is a snapshot of __remote_log_metadata.
 func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, error) {
 	c := copies{view: view, listed: true}
 	objects, err := a.list(ctx)
@@ -149,12 +150,11 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// unreadableOf returns the segments in the remote store that are missing from the remote log
-// metadata and have no readable manifest. It logs a warning that names the first of them.
+// unreadableOf returns the stored segments that have neither an entry in __remote_log_metadata nor
+// a readable manifest. It logs a warning that names the first of them.
 //
-// A segment that lacks one of its objects is usually a failed upload or an unfinished deletion, and
-// is left out. It is included only if the cluster's backup in the store shows that its offsets had
-// been uploaded.
+// A segment with missing objects is usually a failed upload or an unfinished deletion. It is
+// returned only if the cluster's backup says that its offsets should be in the remote store.
 func (a *attempt) unreadableOf(c copies, stored []*inventory.Stored) (unreadable []*inventory.Stored) {
 	for _, s := range stored {
 		_, isRead := a.manifests.Load(s.Key)
@@ -215,12 +215,11 @@ func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error 
 	})
 }
 
-// recordMissing repairs gaps in the remote log metadata by adding segments that were found in the
-// remote store. It returns the updated metadata.
+// recordMissing adds segments that were found in the remote store to __remote_log_metadata, where
+// they fill gaps. It returns the updated metadata.
 //
-// The history argument gives the log's offset range and leader epochs. A segment with other epochs
-// comes from a diverged replica, and is left alone. If it were added to the metadata, retention
-// would delete it from the store.
+// A segment whose leader epochs do not match the given history comes from a diverged replica. It is
+// not added, because retention would then delete it from the store.
 func (a *attempt) recordMissing(
 	ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment,
 ) (catalog.View, error) {

@@ -27,7 +27,9 @@ func (t *Tasks) logFailedDeletion(ctx context.Context, jobs *pool[tiered.Partiti
 }
 
 func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool, err error) {
-	abandoned := t.abandoned.of(id) // read first, so that the view includes these segments
+	// List the abandoned uploads before taking the view of __remote_log_metadata, so that the view
+	// includes them.
+	abandoned := t.abandoned.of(id)
 	view, err := t.currentView(ctx, id)
 	if err != nil {
 		return false, err
@@ -64,9 +66,9 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if _, plan := t.unconfirmedPlan(p, view); len(plan.segments) == 0 {
 		return nil, nil
 	}
-	// Check access to the remote store before calling confirmedPlan. That call can make the
-	// controller write a record, which would be wasted on every retry during a long outage of the
-	// store.
+	// Check first that the remote store is usable. To confirm that this broker's metadata is
+	// current, confirmedPlan may make the controller write a record. During an outage of the store,
+	// every retry would waste such a write.
 	if err := t.allowDeletion(ctx, id); err != nil {
 		return nil, err
 	}
@@ -80,8 +82,8 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	return t.withoutRenewals(ctx, p, f, plan.segments)
 }
 
-// expireStep applies retention by raising the start of a log that this broker leads. It runs in its
-// own pool, so that a slow store does not delay it.
+// expireStep applies retention by raising the log start offset, if this broker is the leader. It
+// has its own worker pool, so that a slow remote store does not delay it.
 func (t *Tasks) expireStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -147,8 +149,8 @@ func (t *Tasks) awaitMetadata(ctx context.Context) error {
 	return nil
 }
 
-// allowDeletion checks that this cluster may delete in the store, and counts a failure in the
-// metrics.
+// allowDeletion returns an error unless this cluster may delete objects from the remote store. An
+// error that is not transient is counted in DeleteErrors.
 func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
 	err := t.o.Guard.Allow(ctx)
 	if err != nil && ctx.Err() == nil && !isTransient(t.deletions, id, err) {
@@ -158,9 +160,8 @@ func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
 }
 
 // deleteSegments deletes segments from the remote store. It writes DeleteStarted to
-// __remote_log_metadata, deletes the objects, and then writes DeleteFinished. The view argument
-// lists the segments that __remote_log_metadata knows. For any other segment, no records are
-// written.
+// __remote_log_metadata, deletes the objects, and then writes DeleteFinished. If the given view of
+// that topic does not list a segment, only the objects are deleted.
 func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view catalog.View, segments []tiered.Segment) error {
 	if len(segments) == 0 {
 		return nil
@@ -178,7 +179,8 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(copies))})
 	deleted, storeErr := t.deleteObjects(ctx, id, copies)
 	if storeErr != nil {
-		segments = copies[:deleted] // finish the deleted segments, so that the next step skips them
+		// Record only the successful deletions as finished. The others are retried later.
+		segments = copies[:deleted]
 		if ctx.Err() == nil {
 			t.counters.add(id.Topic, Counters{DeleteErrors: int64(len(copies) - deleted)})
 		}
@@ -211,15 +213,15 @@ func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []
 // succeed. So the batch size is halved for each consecutive failure to delete this partition's
 // segments.
 //
-// A call starts with no retries, and earns one for each batch that succeeds. So if the store is
-// down, the call returns at the first error.
+// Each successful batch allows one retry of a later batch. If the first batch fails, the store may
+// be down, and deleteObjects returns at once.
 func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
 	failed := t.deletions.failureOf(id)
 	partSize := max(len(segments)>>failed.pauses.Failures(), 1)
 	retries := 0
 	for deleted < len(segments) {
-		// Check again that this cluster owns the store, because the earlier calls may have taken
-		// long.
+		// Check before each batch that this cluster still owns the remote store, because deleting
+		// can take long.
 		err = t.o.Guard.Allow(ctx)
 		if err != nil {
 			return deleted, err
@@ -239,7 +241,8 @@ func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments
 	return deleted, nil
 }
 
-// maxRetriesOfPart limits consecutive retries, so that a step ends soon if the store goes down.
+// maxRetriesOfPart limits consecutive retries, so that deleteObjects returns soon if the remote
+// store goes down.
 const maxRetriesOfPart = 3
 
 // withAbandoned appends the segments of abandoned uploads to a batch of deletions, without
@@ -261,13 +264,13 @@ func (t *Tasks) abandon(s tiered.Segment) {
 	t.deletions.add(s.Partition)
 }
 
-// maxAbandoned limits how many failed uploads are remembered per partition. The objects of a
-// remembered upload are deleted by this process. Those of any further failed upload stay until its
-// records have been uploaded successfully, and are then deleted by the leader.
+// maxAbandoned limits how many failed uploads this process remembers per partition, in order to
+// delete their objects. Beyond the limit, the leader deletes the objects once the same records have
+// been uploaded successfully.
 const maxAbandoned = 30
 
-// abandonedCopies tracks this process's uploads that can never finish, until their objects are
-// deleted.
+// abandonedCopies tracks the uploads that this process has given up. Each stays listed until its
+// objects are deleted from the remote store.
 type abandonedCopies struct {
 	mu     sync.Mutex // no other lock is acquired while mu is held
 	copies map[tiered.Partition][]tiered.Segment

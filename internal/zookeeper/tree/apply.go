@@ -16,8 +16,8 @@ type Result struct {
 	// Parts are the results of the operations of a multi. If any operation failed, all have the
 	// type OpError, and the tree is unchanged.
 	Parts []Result
-	// Events are the changes that watches may wait for, in order, including those of a multi's
-	// parts. They must be passed to Watches.Fire before the next Apply, which reuses their memory.
+	// Events lists the changes that can trigger watches, in order. For a multi it covers all
+	// operations. Pass it to Watches.Fire before the next Apply, which reuses the slice.
 	Events []Event
 }
 
@@ -31,7 +31,7 @@ type Event struct {
 	ACL []proto.ACL
 }
 
-// Apply applies a transaction to the tree, and retains no memory of txn. A transaction that Decide
+// Apply applies a transaction to the tree, and keeps no reference to txn. A transaction that Decide
 // has just returned always applies cleanly.
 func (t *Tree) Apply(h proto.TxnHeader, txn proto.Txn) Result {
 	clear(t.events)
@@ -93,7 +93,8 @@ func (t *Tree) multi(r *Result, h proto.TxnHeader, txn *proto.MultiTxn) {
 	for _, p := range txn.Parts {
 		part := h
 		part.Type = p.Type
-		if failed && p.Type != proto.OpError { // a multi is atomic, so skip the parts before the failed part too
+		// A multi is atomic: if one part has failed, apply none of the others.
+		if failed && p.Type != proto.OpError {
 			part.Type, p.Txn = proto.OpError, &proto.ErrorTxn{}
 		}
 		r.Parts = append(r.Parts, t.apply(part, p.Txn))
@@ -130,8 +131,8 @@ func (t *Tree) create(r *Result, h proto.TxnHeader, path string, data []byte, ac
 	}
 	if n := parent.child(name); n != nil {
 		// The znode already exists, which happens only when the log is replayed over a snapshot.
-		// Set its ACL again. The snapshot stores ACLs in a separate table, which may have been
-		// written before this znode was created.
+		// Set its ACL again, because the snapshot may lack it: the snapshot's table of ACLs may
+		// have been written before this znode was created.
 		t.replaceACL(n, acl)
 		r.Err = proto.NodeExists
 		return
@@ -207,7 +208,9 @@ func (t *Tree) setACL(r *Result, txn *proto.SetACLTxn) {
 
 func (t *Tree) replaceACL(n *node, acl []proto.ACL) {
 	old := n.acl
-	n.acl = t.acls.use(acl) // acquire before releasing, because both may be the same entry
+	// Take the new reference before releasing the old one, because both may point to the same ACL
+	// entry.
+	n.acl = t.acls.use(acl)
 	t.acls.release(old)
 }
 

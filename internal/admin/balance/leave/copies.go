@@ -28,8 +28,8 @@ func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes 
 			replicas[n] = p.Brokers()
 		}
 	}
-	// The replica lists above omit the replicas that a running reassignment is removing, so get
-	// those from the reassignments.
+	// p.Brokers omits the replicas that a running reassignment is removing, so get those from the
+	// reassignments.
 	if moving {
 		moves, err := run.Running(ctx, client)
 		if err != nil {

@@ -12,11 +12,12 @@ import (
 // settings, such as a shorter retention. Several topics may share one Differences. A nil value
 // means that all moves are safe.
 //
-// Brokers that are down are not compared, so that a dead broker never blocks its own replacement.
-// This is safe: such a broker is never a target, and a longer retention there protects no records.
-// When the broker returns, it deletes whatever the leader has deleted.
+// Brokers that are down are ignored, so that a dead broker can always be replaced. This is safe. No
+// replica is moved to such a broker. And even if it has a longer retention, on its return it
+// deletes whatever the leader has deleted.
 type Differences struct {
-	Group map[int32]int // Group maps each broker id to a group of brokers with equal settings.
+	// Group maps each broker id to an index into Harms. Brokers with equal settings share an index.
+	Group map[int32]int
 	// Harms[source][target] is the setting that makes a move between two groups of brokers unsafe,
 	// or nil if the move is safe. The indexes are the values in Group.
 	Harms [][]*Harm
@@ -44,7 +45,7 @@ func (d *Differences) Between(from, to int32) *Harm {
 	return d.Harms[source][target]
 }
 
-// Explain returns the cause and the remedy in sentences.
+// Explain tells the operator why a move between the two brokers is unsafe, and what to change.
 func (h *Harm) Explain(from, to int32) string {
 	return fmt.Sprintf("Unlike broker %d, broker %d has %s. %s", from, to, h.Has, h.Remedy)
 }
@@ -53,15 +54,15 @@ func (m *model) differencesOf(p int32) *Differences {
 	return m.topics[m.partitions[p].topic].differences
 }
 
-// harmOn checks whether placing a replica of partition p on broker b could lose records. It
-// compares b's retention settings with those of the brokers that hold p now. If b would keep less
-// data than one of them, it returns the setting and the other broker's id.
+// harmOn checks whether placing a replica of partition p on broker b could lose records. If b's
+// settings would retain less data than those of a current replica, it returns the setting and that
+// replica's broker id.
 //
 // One replica with a shorter retention is enough to lose records. If it ever becomes the leader,
 // the followers adopt its log start offset.
 //
-// The check is weaker when a failed replica must be replaced: b is not compared with the remaining
-// followers. Matching the leader is enough to keep the records that the partition keeps today.
+// When b replaces a failed replica, it is not compared with the remaining followers. The leader's
+// settings decide what the partition keeps now, so matching them is enough.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
 	if d == nil {
@@ -99,10 +100,9 @@ func (m *model) isRepair(p int32) bool {
 	return slices.ContainsFunc(m.given(p).Replicas, func(r Replica) bool { return m.givenDisk(r).offline && m.givenDisk(r).leaving })
 }
 
-// isBarred reports whether the settings of broker b, such as a shorter retention, rule out a
-// replica of p on b. Normally only new replicas are ruled out. But if the replication factor is
-// being lowered, an existing replica on b is ruled out too, so that the safer replicas are the ones
-// kept.
+// isBarred reports whether b's settings, such as a shorter retention, forbid a replica of p on
+// broker b. A replica that is already there may stay, unless the replication factor is being
+// lowered: then the safer replicas should be the ones that remain.
 func (m *model) isBarred(p int32, b *broker) bool {
 	harm, _ := m.harmOn(p, b)
 	return harm != nil && (m.partitions[p].factor < m.partitions[p].slots || indexOfBroker(m.given(p).Replicas, b.id) < 0)
@@ -115,11 +115,11 @@ func (m *model) leadsWorse(p int32, b *broker) bool {
 	return d != nil && d.Between(m.given(p).Leader, b.id) != nil
 }
 
-// isUnsafeFirst reports whether putting broker b first in the replica list of p could give p a
-// leader with less safe settings, such as a shorter retention. Call it only after restoreOrder.
+// isUnsafeFirst reports whether making broker b the first replica of p could give p a leader with
+// less safe settings, such as a shorter retention. Call it only after restoreOrder.
 //
-// When a move removes the current leader, the controller elects the first replica that is in sync.
-// So if b is out of sync, another replica may become the leader, and all replicas are checked.
+// If b is out of sync, the other replicas are checked too. When a move removes the current leader,
+// the controller elects the first in-sync replica, which then is not b.
 func (m *model) isUnsafeFirst(p int32, b *broker) bool {
 	if m.differencesOf(p) == nil {
 		return false
@@ -163,8 +163,9 @@ func (m *model) withhold(p int32, refusal *Refusal) {
 // Differences value, and have replicas in the same group of brokers with equal settings.
 type holding struct {
 	differences *Differences
-	broker      int32 // broker is any member of the group.
-	topics      []string
+	// broker is any one of the brokers with these settings.
+	broker int32
+	topics []string
 }
 
 func (m *model) holdings() []*holding {
@@ -237,9 +238,8 @@ func (m *model) notesOnDifferences(brokers []*broker) (notes []string) {
 	return notes
 }
 
-// whatIsWithheld returns the message for Plan.Withheld. The message explains which broker settings,
-// such as a shorter retention, rule out moves that the plan should make. It is "" if there are
-// none.
+// whatIsWithheld returns the text of Plan.Withheld. It names the broker settings, such as a shorter
+// retention, that prevent required moves. It returns "" if there are none.
 func (m *model) whatIsWithheld() string {
 	if m.withheld != "" || len(m.goal.Fill) == 0 {
 		return m.withheld

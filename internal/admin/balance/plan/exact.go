@@ -233,9 +233,9 @@ func (e *exactSearch) isAcceptable() bool {
 			return false
 		}
 	}
-	// The loop above compares only the total by which all file systems exceed their limits. That
-	// total can fall while one file system gets worse. So reject a placement in which a file system
-	// receives replicas and ends up too full.
+	// The loop above checks disk space only as a sum over all file systems. The sum can improve
+	// while one file system gets worse. So also reject a placement that moves replicas to a file
+	// system and leaves it too full.
 	return len(e.fileSystems) == 1 || !slices.ContainsFunc(e.fileSystems, func(f *fileSystem) bool {
 		return f.incoming > 0 && f.used > relieved*f.total
 	})

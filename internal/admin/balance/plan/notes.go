@@ -37,9 +37,9 @@ func (m *model) hasDemands() bool {
 	return m.goal.ReplicationFactor > 0 || len(m.goal.Empty) > 0 || len(m.goal.EmptyDirs) > 0
 }
 
-// noteOnPartitions returns a note for the user that lists the partitions that match a predicate, or
-// "" if none does. It considers only the topics that are being balanced. The sentence argument is
-// the format string.
+// noteOnPartitions finds the partitions that match a predicate, among the topics being balanced. It
+// inserts a phrase like "3 partitions, such as orders-0" into a format string. It returns "" if
+// none matches.
 func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) string {
 	n := 0
 	var first int32
@@ -60,8 +60,8 @@ func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) stri
 	return fmt.Sprintf(sentence, fmt.Sprintf("%d partitions, such as %s", n, m.nameOf(first)))
 }
 
-// noteOnBrokers returns a note for the user that lists the brokers that match a predicate, or "" if
-// none does. The sentence argument is the format string.
+// noteOnBrokers finds the brokers that match a predicate, and inserts their ids into a format
+// string. It returns "" if none matches.
 func (m *model) noteOnBrokers(sentence string, holds func(b *broker) bool) string {
 	var ids []int32
 	for _, b := range m.brokers {
@@ -221,7 +221,7 @@ func (m *model) noteOnLeaders(after []Load) string {
 		most.id, words.Count(after[most.index].Leaders, "partition"), least.id, after[least.index].Leaders)
 }
 
-// nameOf returns the name of a partition as Kafka writes it.
+// nameOf returns the name of a partition, such as "orders-0".
 func (m *model) nameOf(p int32) string {
 	t := m.partitions[p].topic
 	return fmt.Sprintf("%s-%d", m.cluster.Topics[t].Name, p-m.topics[t].firstPartition)
@@ -234,7 +234,7 @@ func brokersNamed(ids []int32) string {
 	return "brokers " + someOf(ids)
 }
 
-// someOf lists up to five items and counts the rest, as in "1, 2 and 3".
+// someOf formats a list, as in "1, 2 and 3". Items after the fifth are only counted.
 func someOf[T any](things []T) string {
 	const most = 5
 	if len(things) > most {

@@ -60,7 +60,8 @@ func (m *model) checkDir(name DirName) error {
 	return nil
 }
 
-// checkFrozen refuses a goal that demands a change of a partition without a leader.
+// checkFrozen returns an error if the goal requires moving partition p, but p has no leader to copy
+// from.
 func (m *model) checkFrozen(p int32) error {
 	given := m.given(p)
 	if !m.topics[m.partitions[p].topic].selected || given.Moving || !m.mustChange(given) {
@@ -70,7 +71,7 @@ func (m *model) checkFrozen(p int32) error {
 		"its replicas are on %s. If that broker is lost for good, use `gregor recover`.", m.nameOf(p), brokersNamed(given.Brokers()))
 }
 
-// checkFactor refuses a replication factor that would stop the writes with acks=all.
+// checkFactor refuses to lower the replication factor below min.insync.replicas.
 func (m *model) checkFactor(p int32) error {
 	t := &m.cluster.Topics[m.partitions[p].topic]
 	factor := int(m.partitions[p].factor)
@@ -149,8 +150,8 @@ func (m *model) racksOf(p int32) (before, now int) {
 	return before, len(racks)
 }
 
-// hasLostRacks reports whether a partition spans fewer racks than before, beyond the loss that a
-// lower replication factor forces.
+// hasLostRacks reports whether a partition spans fewer racks than before. It returns false if every
+// replica is still in a rack of its own, as after lowering the replication factor.
 func (m *model) hasLostRacks(p int32) bool {
 	if len(m.racks) < 2 {
 		return false

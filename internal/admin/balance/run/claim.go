@@ -27,7 +27,7 @@ import (
 const (
 	claimTimeout = 5 * time.Second
 	claimPoll    = 250 * time.Millisecond
-	// catchUpTimeout is how long a broker may take to learn of a change.
+	// catchUpTimeout is how long to wait for a changed setting to reach a broker.
 	catchUpTimeout = 10 * time.Second
 )
 
@@ -42,7 +42,7 @@ type marker struct {
 	// number in an extra setting. A broker that reports the current number has therefore applied
 	// the latest write.
 	stamp stamp
-	// stale names the counter settings that earlier writes have left. The next write deletes them.
+	// stale names the settings that hold the stamps of earlier writes. The next write deletes them.
 	stale []string
 	// off is set if the user may not change cluster-wide settings. The run then stores no state, so
 	// it does not lock out other runs, and other processes cannot resume or cancel its moves.
@@ -74,9 +74,8 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	}
 	edits = append(slices.Clone(edits), deleteMarks(k.stale)...)
 	k.stamp.count++
-	// Each write adds a setting with its sequence number (a stamp), so that the balancer can see
-	// when a broker has applied the write. The next write deletes the settings in k.stale. Add the
-	// new stamp to k.stale now, because even a failed request may create it.
+	// Schedule the new stamp for deletion by the next write. Do so before sending the request,
+	// because even a failed request may have stored the stamp.
 	k.stale = append(k.stale, k.stamp.name())
 	err := k.client.editBroker(ctx, allBrokers, append(edits, setMark(k.stamp.name())))
 	if err != nil {
@@ -94,8 +93,8 @@ func deleteMarks(names []string) (edits []request.ConfigEdit) {
 	return edits
 }
 
-// await polls the run state stored in the cluster-wide settings, as one broker sees it, until isMet
-// returns true.
+// await polls one broker's view of the balancer's state until isMet returns true, or the timeout
+// expires.
 func (k *marker) await(ctx context.Context, broker int32, timeout time.Duration, isMet func(*marks) bool) error {
 	return request.Retry(ctx, timeout, func() error {
 		found, err := k.client.brokerSettings(ctx, broker)
@@ -106,9 +105,9 @@ func (k *marker) await(ctx context.Context, broker int32, timeout time.Duration,
 	})
 }
 
-// acquire takes the lock that lets this run of the balancer move replicas. The seen argument is the
-// state that all runs have stored in the cluster-wide settings, as the caller last read it. The
-// result is true if the lock was taken away from a run that may still be alive.
+// acquire takes the lock that lets this run of the balancer move replicas. It reports whether it
+// took the lock from a run that may still be alive. The caller passes the balancer's state, as last
+// read from the cluster-wide settings.
 func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err error) {
 	var edits []request.ConfigEdit
 	for _, other := range seen.claims {
@@ -152,8 +151,8 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 	}
 }
 
-// removeOldClaims deletes the settings with which earlier runs locked the cluster (claims) and
-// numbered their writes (stamps).
+// removeOldClaims deletes the locks (claims) and write counters (stamps) that earlier runs of the
+// balancer have left in the cluster-wide settings.
 func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []claim) error {
 	var edits []request.ConfigEdit
 	for _, s := range stamps {
@@ -171,7 +170,7 @@ func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []c
 // hold checks that this run of the balancer still holds the lock for moving replicas. It returns
 // ErrBusy if another run has the lock, and ErrCancelled if this run was cancelled.
 //
-// Otherwise it deletes the requests of other runs for the lock, which makes those runs give up. It
+// If other runs are waiting for the lock, hold deletes their claims, so that they give up. It
 // returns the balancer's state, as read from the cluster-wide settings.
 func (k *marker) hold(ctx context.Context) (*marks, error) {
 	m, err := k.read(ctx)

@@ -25,7 +25,8 @@ const (
 
 func entry(number, broker int32) string { return fmt.Sprintf("%d:%d", number, broker) }
 
-// entriesOf returns the entries that moves own in the given throttled-replicas list of a topic.
+// entriesOf returns the partition:broker entries that the given moves add to one of a topic's
+// throttled-replicas lists.
 func entriesOf(moves []*move, topic, list string) []string {
 	var entries []string
 	for _, m := range moves {
@@ -44,9 +45,9 @@ func entriesOf(moves []*move, topic, list string) []string {
 }
 
 // chooseEntries selects the PARTITION:BROKER entries that this move will add to the topic's
-// throttled-replicas lists. The move removes its entries when it ends, so it must skip those that
-// another tool has added. The last argument lists gregor's own moves. Any existing entry that
-// belongs to none of them counts as another tool's.
+// throttled-replicas lists. It skips entries that another tool has added, because the move removes
+// its entries when it ends. An entry counts as another tool's unless it belongs to a move in the
+// last argument.
 //
 // leader.replication.throttled.replicas gets the old and the new replicas, because any of them may
 // become leader during the move.
@@ -62,7 +63,8 @@ func (m *move) chooseEntries(lists settings, marked []*move) {
 	m.followerEntries = missing(followerList, m.adding())
 }
 
-// addEntries returns the edits that add the moves' missing entries to the throttled-replicas lists.
+// addEntries returns the config edits that add the moving replicas to their topics'
+// throttled-replicas lists, unless they are already listed.
 func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
@@ -78,9 +80,9 @@ func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 	return edits
 }
 
-// removeEntries returns the config edits that remove the entries of finished moves from the
-// throttled-replicas lists. A list that would become empty is deleted instead. The topics argument
-// holds the topics' settings, which must already show the last edit that this run has made.
+// removeEntries returns the config edits that remove finished moves from the throttled-replicas
+// lists. A list that would become empty is deleted instead. The given topic settings must reflect
+// all earlier edits of this run.
 func removeEntries(
 	ended, running []*move, topics map[string]settings, reassignments map[ident.TopicPartition]reassignment,
 ) request.ConfigEdits {
@@ -112,13 +114,13 @@ func removeEntries(
 	return edits
 }
 
-// sharedEntries returns the entries that must stay in each throttled-replicas list although our
-// move has ended. That happens if another tool has replaced the move with its own throttled
-// reassignment. That tool removes the entries later.
+// sharedEntries returns the throttled-replicas entries that another tool still needs, because it
+// has replaced one of the ended moves with its own throttled reassignment. That tool removes the
+// entries later.
 //
 // A reassignment counts as throttled if both of these hold:
 //   - One of its new replicas is in the list of throttled followers.
-//   - The partition's entries in that list differ from those that we added.
+//   - The partition's entries in that list differ from those that the move added.
 func sharedEntries(ended []*move, topic string, lists settings, reassignments map[ident.TopicPartition]reassignment) map[string][]string {
 	var theirs []*move
 	present := properties.List(lists[followerList])
@@ -165,8 +167,9 @@ func (k rateKind) setting() string {
 // noRate stands for a rate that is not set.
 const noRate int64 = -1
 
-// rateChange contains the edits that change one throttle rate. They must be applied in field order,
-// or atomically.
+// rateChange contains the edits that change one throttle rate. Apply them atomically, or in the
+// order newMarks, rates, oldMarks. A mark is a setting that remembers which rate the balancer has
+// replaced.
 type rateChange struct {
 	newMarks []request.ConfigEdit
 	rates    []request.ConfigEdit
@@ -185,12 +188,12 @@ func (k rateKind) in(values settings) int64 {
 	return rate
 }
 
-// operatorsRate returns the dynamic throttle rate that a broker, or the whole cluster, would have
-// if gregor's rebalancing had never changed it.
+// operatorsRate returns the dynamic throttle rate that the operator has chosen for a broker or the
+// cluster.
 //
-// The last argument lists the rates that gregor has set, each with the value that it replaced. If
-// the present rate is in the list, the result is the replaced value. Otherwise the operator has
-// since changed or deleted the rate, and the result is the present rate.
+// The last argument lists the rates that the balancer has set. If the present rate is one of them,
+// operatorsRate returns the value that it replaced. Otherwise the present rate is the operator's
+// own.
 func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark) int64 {
 	for _, r := range slices.Backward(marked) {
 		if r.broker == broker && r.kind == kind && r.set == present {

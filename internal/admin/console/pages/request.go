@@ -24,9 +24,9 @@ import (
 // changeTimeoutMs is the timeout sent in requests that change the cluster.
 const changeTimeoutMs = 8000
 
-// Node contains facts about the console's broker that Kafka's protocol does not expose. No ACL
-// protects them, so a page may show a fact only after the broker has authorized a related request
-// by the user.
+// Node describes the broker that runs the console. These fields are not fetched with Kafka
+// requests, so no ACL protects them. A page may show one only after the broker has authorized a
+// related request by the user.
 type Node struct {
 	ID             int32
 	SuperUsers     []string
@@ -96,7 +96,8 @@ func only[T any](items []T, keep func(T) bool) []T {
 
 func first[T any](items []T, n int) []T { return items[:min(n, len(items))] }
 
-// number reads a number that is not negative and fits its type.
+// number parses text as a non-negative integer of type N. The first argument names the value in
+// error messages.
 func number[N int16 | int32 | int64](what, text string) (N, error) {
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if err != nil || n < 0 {
@@ -185,7 +186,7 @@ func isRefusedRun(err error) bool {
 	return refused || errors.Is(err, background.ErrBusy) || errors.Is(err, run.ErrBusy) || errors.Is(err, run.ErrStalled)
 }
 
-// problem returns the message for an error that affects only one section, or "" if err is nil.
+// problem returns an error message to show within one section of a page, or "" if err is nil.
 func problem(err error) string {
 	if err == nil {
 		return ""
@@ -194,7 +195,8 @@ func problem(err error) string {
 	return text
 }
 
-// incomplete returns the message for an error that left a list incomplete, or "" if err is nil.
+// incomplete returns a message such as "Some topics are missing", followed by the error. It returns
+// "" if err is nil.
 func incomplete(what string, err error) string {
 	if err == nil {
 		return ""

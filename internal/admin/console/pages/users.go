@@ -18,7 +18,7 @@ const scramIterations = 8192
 
 type scramUser = kmsg.DescribeUserSCRAMCredentialsResponseResult
 
-// The mechanisms, as the protocol numbers them.
+// The numbers of the SCRAM mechanisms in Kafka's protocol.
 const (
 	scram256 int8 = 1
 	scram512 int8 = 2

@@ -70,8 +70,8 @@ func Trend(values []int64) Cell {
 		return Label("measuring").As(Muted).SortedAs(-1)
 	}
 	c := Label("steady").SortedAs(1)
-	// Consumer lag grows between two commits and then drops. So derive the trend from the minimums
-	// of the older and the newer half of the recent values.
+	// Consumer lag is a sawtooth: it grows until a commit, and then drops. So compare the low
+	// points of the older and the newer half of the recent values.
 	recent := values[max(0, len(values)-20):]
 	switch before, now := slices.Min(recent[:len(recent)/2]), slices.Min(recent[len(recent)/2:]); {
 	case now > before:
@@ -109,7 +109,7 @@ func (c Cell) SortedAs(n float64) Cell {
 	return c
 }
 
-// FoundBy makes filters search words instead of the cell's text.
+// FoundBy sets the text that table filters search, in place of the cell's visible text.
 func (c Cell) FoundBy(words string) Cell {
 	c.words = words
 	return c

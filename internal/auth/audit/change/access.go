@@ -80,8 +80,9 @@ var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest
 	}
 })
 
-// token is the key for the single delegation token of a request. Events name a token by its id, and
-// never contain its HMAC, which is the password.
+// token identifies the delegation token within an audit record. It needs no name, because a request
+// concerns only one token. The audit log shows a token's id, but never its HMAC, which is the
+// password.
 var token = named("token", "")
 
 // NewToken defines how to audit CreateDelegationToken.

@@ -309,7 +309,7 @@ func (m *Member) Voters() []journal.Voter {
 	return nil
 }
 
-// Address returns host:port at which this node reaches a controller.
+// Address returns the host:port of the controller with the given id.
 func (m *Member) Address(id int32) (string, bool) {
 	if e, o := m.current(); e != nil {
 		return e.Address(id)
@@ -319,7 +319,7 @@ func (m *Member) Address(id int32) (string, bool) {
 	return "", false
 }
 
-// ReadLog implements journal.Quorum. An observer refuses it.
+// ReadLog implements journal.Quorum. It returns ErrNotLeader if this node is not a voter.
 func (m *Member) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	if e, _ := m.current(); e != nil {
 		return e.ReadLog(from, maxBytes)

@@ -19,15 +19,16 @@ const (
 	maxMessages    = 1 << 10 // maxMessages limits the number of messages in one request.
 )
 
-// MessageRequest carries Raft messages from one voter to another, with the ids that let the
-// receiver verify that it is the addressee.
+// MessageRequest carries Raft messages from one voter to another. The receiver uses its cluster,
+// node and directory ids to check that the request has reached the right node.
 type MessageRequest struct {
 	Version   int16
 	ClusterID string
 	From, To  int32
 	// FromDirectory is the sender's directory id.
 	FromDirectory [16]byte
-	// FromHost and FromPort are the sender's address, which the receiver's log may not contain yet.
+	// FromHost and FromPort are the sender's address. The receiver may not have learned it from the
+	// metadata log yet.
 	FromHost string
 	FromPort uint16
 	// ToDirectory is the directory id that the sender expects the receiver to have, or zero if the
@@ -46,9 +47,8 @@ type MessageResponse struct {
 	Version   int16
 	ErrorCode int16
 	Text      string // Text describes the error, for the sender's log.
-	// VotersOffset tells the requesting node that it is not a voter. It is the log offset of the
-	// responding node's committed voter set, if that set lacks the requesting node. Otherwise it is
-	// -1.
+	// VotersOffset is normally -1. If the requester is not in the responder's committed voter set,
+	// it is the log offset of that set. The requester thus learns that it is not a voter.
 	VotersOffset int64
 }
 

@@ -12,7 +12,8 @@ const (
 	// cannot prevent compaction.
 	maxObserverWait      = time.Second
 	observerWaitInterval = 5 * time.Millisecond
-	// observerSilence is how long after its last fetch an observer still delays snapshots.
+	// observerSilence is how long an observer may go without fetching before snapshots stop waiting
+	// for it.
 	observerSilence = 2 * time.Second
 )
 

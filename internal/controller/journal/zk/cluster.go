@@ -53,7 +53,8 @@ func (c *Client) prepare(ctx context.Context) error {
 	if err := s.refuseMoved(ctx); err != nil {
 		return err
 	}
-	// Read the log's ACL again, because another broker may have created the log meanwhile.
+	// Read the ACL of the metadata log's znode again, because another broker may have just created
+	// that znode.
 	if err := s.readOwners(ctx); err != nil {
 		return err
 	}
@@ -78,7 +79,8 @@ type Cluster struct {
 	HasLog bool
 }
 
-// check reads which cluster is stored in ZooKeeper, and passes it to Options.Check.
+// check reads the cluster id from ZooKeeper, and whether a metadata log exists there. It passes
+// both to Options.Check.
 func (c *Client) check(ctx context.Context, s *session) error {
 	if c.o.Check == nil {
 		return nil
@@ -99,7 +101,7 @@ func (c *Client) check(ctx context.Context, s *session) error {
 	return c.o.Check(found)
 }
 
-// prepareLog creates an empty log, completely or not at all.
+// prepareLog atomically creates the znodes of an empty metadata log, unless the log already exists.
 func (c *Client) prepareLog(ctx context.Context, s *session) error {
 	for {
 		if n, err := s.get(ctx, ownPath); err == nil && phaseOf(n.data) != PhaseDone {
@@ -153,9 +155,8 @@ func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	if foreign == "" {
 		return nil
 	}
-	// The znode that was found need not belong to Apache Kafka. Another gregor broker may have
-	// started just now and created it. That broker would have created /gregor first, so look for
-	// /gregor again.
+	// The znode may belong to another gregor broker that has just started, rather than to Apache
+	// Kafka. That broker would have created /gregor first, so look for /gregor again.
 	if stat, err := s.exists(ctx, ownPath); err != nil || stat != nil {
 		return err
 	}
@@ -192,9 +193,9 @@ func (c *Client) ClusterID(ctx context.Context, propose func() string) (string, 
 	}
 }
 
-// GenerateBrokerID returns the next generated broker id (broker.id.generation.enable): reservedMax
-// (reserved.broker.max.id) plus the new version of /brokers/seqid. An id may be skipped if a
-// connection breaks.
+// GenerateBrokerID allocates a broker id for broker.id.generation.enable. It increments the version
+// of /brokers/seqid, and adds it to reservedMax, the value of reserved.broker.max.id. An id may be
+// skipped if a connection breaks.
 func (c *Client) GenerateBrokerID(ctx context.Context, reservedMax int32) (int32, error) {
 	for {
 		s, err := c.live(ctx)

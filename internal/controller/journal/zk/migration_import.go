@@ -46,8 +46,8 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 	} else if err != nil {
 		return fmt.Errorf("znode %s: %w", m.c.path(snapshotPath(ref.Name)), err)
 	}
-	// Let the empty log start at znode number 2. A reader takes a log that starts at number 1 to be
-	// complete, and would not load the snapshot.
+	// Start the empty log at znode number 2. If it started at 1, readers would assume that it
+	// contains all records, and would not load the snapshot.
 	h := head{Epoch: epoch, Leader: -1, First: 2, Last: 1, EndOffset: end, Snapshot: ref}
 	_, err = m.change(ctx, func(st MigrationState) (ops, error) {
 		if st.Phase == PhaseDone {

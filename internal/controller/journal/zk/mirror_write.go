@@ -17,30 +17,29 @@ const (
 	// mirrorReaders limits the concurrent ZooKeeper reads of the Mirror, so that they do not delay
 	// the requests for the metadata log.
 	mirrorReaders = 4
-	// Each znode whose ACL denies a write costs the Mirror several extra requests. After more than
-	// manyLocked of them, the Mirror interrupts its writes if a config change notification is
-	// waiting.
+	// manyLocked is how many unwritable znodes the Mirror handles before it gives way to a waiting
+	// config change notification. Each such znode costs several extra requests; see yieldIfSlow.
 	manyLocked = 100
 )
 
-// mirrorWrite is one attempt to write the topics or the settings to Kafka's znodes. It groups
-// operations into multis.
+// mirrorWrite is one attempt to write the topics or the settings to Kafka's znodes. It batches the
+// writes into ZooKeeper multi requests.
 type mirrorWrite struct {
 	m     *Mirror
 	f     *fence
 	s     *session
 	ctx   context.Context
 	batch opBatch
-	// root is the top-level znode of the tree. Before each multi, the mirror verifies that no other
-	// client has replaced it.
+	// root, if set, is the znode below which the mirror writes, such as /config. Before each multi,
+	// the mirror verifies that no other client has replaced it.
 	root ownedRoot
 
 	// versions contains the versions of the znodes that were read, so that concurrent writes by
 	// tools are detected.
 	versions map[string]int32
-	// leftOut contains the znodes whose ACLs exclude the brokers. Writes to them are skipped.
+	// leftOut contains the znodes that the brokers may not write. They are skipped.
 	leftOut subtrees
-	// slowItems counts the znodes found in this attempt whose ACLs exclude the brokers.
+	// slowItems counts the znodes to which this attempt was denied access; see yieldIfSlow.
 	slowItems int
 	// The config znode of a user or broker has a companion znode, its baseline, that records which
 	// values the controller already knows. baselines contains the pending writes to these
@@ -62,8 +61,8 @@ func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
 	}
 }
 
-// version returns the version at which the znode p was read, or anyVersion if it was not read. A
-// write with this version cannot erase a later change by a tool.
+// version returns the version at which the znode p was read, so that a write to p fails if a tool
+// has changed p since. It returns anyVersion if p was not read.
 func (w *mirrorWrite) version(p string) int32 {
 	if version, read := w.versions[p]; read {
 		return version
@@ -71,9 +70,9 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-// write queues the operation op on the config znode p, together with any pending update of p's
-// baseline. The baseline is a second znode that notes which of p's values the controller already
-// knows. Its update comes first, because it may check the version of p, which op changes.
+// write queues op for the config znode p, in the same multi as any pending update of p's baseline
+// (see mirrorWrite.baselines). The baseline is updated first, because that update may check p's
+// version, and op changes the version.
 func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
 	baseline := w.baselines[p]
 	delete(w.baselines, p)
@@ -168,8 +167,8 @@ func (w *mirrorWrite) leaveOut(p string) error {
 	return nil
 }
 
-// leaveOutIfStuck stops mirroring the znode p if err was caused by its ACL or its children. It
-// returns all other errors.
+// leaveOutIfStuck handles an error from an operation on znode p. If p's ACL or children prevented
+// the operation, it stops mirroring p. Otherwise it returns err.
 func (w *mirrorWrite) leaveOutIfStuck(p string, err error) error {
 	if isStuck(err) {
 		return w.leaveOut(p)

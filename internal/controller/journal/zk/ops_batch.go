@@ -1,6 +1,6 @@
 package zk
 
-// The approximate limits of a multi.
+// These constants roughly limit the operations and bytes in one ZooKeeper multi request.
 const (
 	mirrorOps   = 500
 	mirrorBytes = 256 << 10

@@ -49,9 +49,8 @@ type deletion struct {
 	// id identifies the topic that currently has the requested name. It is zero if there is no such
 	// topic.
 	id metadata.UUID
-	// current identifies the topic that now has the requested name, in the text form that is
-	// written to the request's znode. It contains the topic id and, for a restored topic, the time
-	// of the restore.
+	// current is id as text, in the form that is written to the request's znode. For a restored
+	// topic it includes the time of the restore.
 	current string
 	// stuck is the error that kept the controller from writing the topic's id into the request's
 	// znode.
@@ -102,8 +101,8 @@ func (o *deleteOrders) bindAll(open []requestZnode) ([]deletion, error) {
 		return nil, err
 	}
 	deletions := make([]deletion, len(open))
-	// Right after an election, the cached metadata image may be stale. The callback of a metadata
-	// write always gets the newest image, so use a write that produces no records.
+	// Call o.m.write only to get the newest metadata image; no records are written. The cached
+	// image may be stale right after an election.
 	err = o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
 		for i, r := range open {
 			topic := image.Topic(path.Base(r.path))
@@ -128,9 +127,9 @@ func (o *deleteOrders) bindAll(open []requestZnode) ([]deletion, error) {
 	return deletions, err
 }
 
-// bind ties a topic deletion request to one topic id, by writing the binding argument into the
-// request's znode. It then reads the znode again. It does nothing if the znode already identifies a
-// topic.
+// bind writes a topic's identity into the znode of a deletion request, so that the request can
+// delete no other topic. It then updates d from the znode. It does nothing if the znode already
+// identifies a topic.
 func (o *deleteOrders) bind(d *deletion, binding string) error {
 	if isBinding(d.data) {
 		return nil
@@ -150,8 +149,8 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 	return err
 }
 
-// deleteTopics executes the deletion requests that bindAll has returned, and schedules the removal
-// of their znodes.
+// deleteTopics deletes the topics that tools have listed under /admin/delete_topics, and schedules
+// the removal of the requests' znodes.
 func (o *deleteOrders) deleteTopics(deletions []deletion) error {
 	var requests []requestZnode
 	for _, d := range deletions {

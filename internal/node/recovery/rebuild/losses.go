@@ -94,11 +94,11 @@ func (b *builder) warnOfCompaction() {
 	}
 }
 
-// evidenceOfLater checks whether any node has seen newer metadata than the copy that the recovery
-// starts from. It returns a description of what the node has seen, or "".
+// evidenceOfLater looks for a node that has seen newer metadata than the copy being recovered. It
+// describes what that node has seen, or returns "".
 //
-// isOlder is true if important changes may be missing. It is false if the copy is a broker's
-// snapshot file that probably lacks only leader changes.
+// isOlder reports whether the copy may lack important changes. It is false for a broker's snapshot
+// file that probably lacks only leader changes.
 func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	c := b.Chosen
 	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool {
@@ -141,9 +141,9 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	return "", false
 }
 
-// otherCopies looks at the copies of the metadata that the recovery did not choose, and warns about
-// anything in them that the result lacks. It skips a copy that is known to be just an earlier state
-// of the chosen copy.
+// otherCopies warns if an unused copy of the metadata contains something that the recovered
+// metadata lacks. It skips copies that are just earlier states of the chosen copy. It also warns if
+// the chosen copy is damaged.
 func (b *builder) otherCopies() {
 	for _, c := range b.ranked[1:] {
 		if c.Kind == SetAsideLog && !b.lent[c] || b.Chosen.includes(c) {
@@ -233,10 +233,9 @@ func (b *builder) missingSources() {
 	}
 }
 
-// missingLogs warns about partitions for which the recovery found no log. It reports a partition in
-// two cases:
-//   - The recovery has read directories of all brokers that have a replica of it.
-//   - The partition was not in the surviving metadata, and the recovery has added it.
+// missingLogs warns about each partition for which no log was found, if either of these is true:
+//   - The recovery has searched every broker that has a replica of the partition.
+//   - The partition is missing from the surviving metadata too.
 func (b *builder) missingLogs() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]

@@ -22,8 +22,8 @@ import (
 // raisedEpoch is a placeholder for the leader epoch that the recovery will give a partition.
 const raisedEpoch = -1
 
-// awaitMissedMarkers warns about the partitions that may have missed transaction markers. It also
-// marks them, so that a partition with an unresolved transaction gets no leader until the operator
+// awaitMissedMarkers flags the partitions that may have missed transaction markers, and warns about
+// them. If such a partition has an unresolved transaction, it gets no leader until the operator
 // agrees to abort the transaction.
 func (b *builder) awaitMissedMarkers() {
 	coordinatorsWentOn := b.coordinatorsWentOn()
@@ -54,12 +54,11 @@ func (b *builder) openTransactions() {
 	}
 }
 
-// markComebacks finds the partitions of t that may have missed transaction markers. It sets their
-// Comeback field, as for a topic that is restored from the trash. A partition with this field gets
-// no leader while the outcome of one of its transactions is unknown.
+// markComebacks sets [metadata.Partition.Comeback] on the partitions of t that may have missed
+// transaction markers. Such a partition gets no leader while the outcome of one of its transactions
+// is unknown.
 //
-// The result lists the partitions that may have to wait for this reason, including those whose
-// field was already set.
+// It returns the partitions that may have to wait, including those that were marked before.
 func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	logs := t.latestLogs()
 	wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
@@ -123,10 +122,9 @@ func (t *topic) latestLogs() (latest []located) {
 		hasEnd := l.EndOffset >= fullest.EndOffset
 		// Keep the logs that match the partition's best log in both leader epoch and end offset.
 		//
-		// For a log in the trash, one of the two is enough, because the log is needed as evidence
-		// that the topic was deleted. The best log may come from a leader that missed the deletion,
-		// and so got ahead in one of the values. If the best log is ahead in both, the topic was
-		// probably restored and used again.
+		// Keep a log in the trash if either one matches, because it shows that the topic was
+		// deleted. A leader that missed the deletion may be ahead of it in epoch or in offset. If
+		// the best log is ahead in both, the topic was probably restored and used again.
 		if hasEpoch && hasEnd || l.Trashed && (hasEpoch || hasEnd) {
 			latest = append(latest, l)
 		}
@@ -134,9 +132,9 @@ func (t *topic) latestLogs() (latest []located) {
 	return latest
 }
 
-// withEndsLost returns a copy of a partition's metadata, with its list of transaction outcomes
-// marked as incomplete. The list has the commits and aborts that happened while the topic was in
-// the trash. `gregor recover` can never be sure that it has found the newest of them.
+// withEndsLost returns a copy of a partition's metadata, in which the list of transaction outcomes
+// is marked as incomplete. That list records the commits and aborts from the topic's time in the
+// trash. Recovered metadata may be stale, and lack the latest ones.
 func withEndsLost(old *metadata.Partition) *metadata.Partition {
 	p := *old
 	p.Comeback = new(*old.Comeback)

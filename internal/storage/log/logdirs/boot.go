@@ -16,13 +16,14 @@ import (
 // a crash can only have torn the last write. If the process is killed before it stores the id, the
 // next start repeats the whole recovery.
 
-// bootSyncFailed is written before the boot id in the lock file after a disk failure. It tells the
-// next start that data in the page cache may never have reached the disk; see
+// bootSyncFailed is a prefix of the boot id in the lock file, added after a disk failure. It tells
+// the next start that data in the page cache may never have reached the disk; see
 // log.Options.PagesLost.
 const bootSyncFailed = "sync-failed "
 
-// readBoot compares the boot id in the lock file with the now argument, which is the machine's
-// current boot id. The directory must be locked.
+// readBoot determines whether the machine has rebooted, by comparing the boot id in the lock file
+// with the current one. It also notes whether the file records a disk failure. The directory must
+// be locked.
 func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	boot, failed := strings.CutPrefix(owner.BootID+" ", bootSyncFailed)
 	dir.pagesLost = failed
@@ -47,9 +48,9 @@ func (d *Dirs) adoptNewDir(dir *logDir) error {
 	return nil
 }
 
-// notePagesLost records in the lock file that the disk has failed, so that data in the page cache
-// may never reach it. The next start then rewrites all records above the recovery points. The lock
-// file needs no sync: only a reboot can lose the write, and a reboot empties the page cache.
+// notePagesLost records a disk failure in the lock file. Data in the page cache may never reach the
+// disk, so the next start rewrites all records above the recovery points. The lock file needs no
+// sync: only a reboot can lose the write, and a reboot empties the page cache.
 func (d *Dirs) notePagesLost(dir *logDir) {
 	boot := bootSyncFailed
 	if dir.bootRecorded.Load() {
@@ -64,9 +65,9 @@ func (d *Dirs) notePagesLost(dir *logDir) {
 func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	list := slices.DeleteFunc(d.list(dir), func(p placed) bool { return !p.l.Maintenance().Status().NeedsSync })
 	if len(list) >= manyLogs && dir.sameBoot && !dir.pagesLost {
-		// Replace the fsyncs of the single logs by one sync of the whole disk. That is safe here
-		// because only the process died, and the page cache is intact. SyncRecovered then writes
-		// nothing, so the order of the syncs does not matter.
+		// Sync the whole disk once, instead of each log. That is safe here because only the process
+		// died, and the page cache is intact. SyncRecovered then writes nothing, so the order of
+		// the syncs does not matter.
 		dir.late.Begin()
 	}
 	threads := syncThreads

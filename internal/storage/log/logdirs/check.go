@@ -143,10 +143,11 @@ type checker struct {
 	dir      string
 	found    func(Finding)
 	recovery logfile.OffsetCheckpoint
-	clean    bool // the directory was closed, so no write can be torn
+	// clean is set after a clean shutdown, which leaves no torn writes.
+	clean bool
 }
 
-// checkDirFiles checks the files of the directory itself.
+// checkDirFiles checks meta.properties and the checkpoint files at the top of the log directory.
 func (c *checker) checkDirFiles(names []fs.DirEntry) error {
 	for _, e := range names {
 		path := filepath.Join(c.dir, e.Name())
@@ -299,8 +300,8 @@ func (p *partitionCheck) walk(
 	return pos, nil, nil
 }
 
-// reportBadBatch reports a batch that cannot be read: as a torn write if a crash can leave it
-// there, otherwise as damage.
+// reportBadBatch reports an invalid batch. It counts as a torn write if a crash could have caused
+// it, and as damage otherwise.
 func (p *partitionCheck) reportBadBatch(f vfs.File, path string, i int, pos, size int64, cause error) error {
 	if !p.clean && p.next >= p.recovery && p.last(i) && logfile.IsZeroed(f, pos, size) {
 		return nil // Trailing zeros are preallocated space.
@@ -330,7 +331,7 @@ func (p *partitionCheck) last(i int) bool {
 	return true
 }
 
-// indexes compares a segment's indexes with its intact batches, which end at position size.
+// indexes checks a segment's indexes against its intact batches, which occupy the first size bytes.
 func (p *partitionCheck) indexes(base, size int64, ends map[int32]int32, files map[string]bool) error {
 	kinds := map[string]func(path string, b []byte) error{
 		logfile.IndexSuffix: func(path string, b []byte) error {

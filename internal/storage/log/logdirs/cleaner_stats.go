@@ -43,8 +43,10 @@ type CleanerStats struct {
 	// saved.
 	ReadBytes, RemovedBytes int64
 
-	SinceLook     time.Duration // SinceLook is the time since the last search for a log to compact.
-	MaxDirtyRatio float64       // MaxDirtyRatio is the largest dirty ratio in the last search.
+	SinceLook time.Duration // SinceLook is the time since the last search for a log to compact.
+	// MaxDirtyRatio is the highest dirty ratio that the cleaner saw when it last looked for a log
+	// to compact.
+	MaxDirtyRatio float64
 	LastTook      time.Duration // LastTook is the duration of the last compaction.
 	LastKeptRatio float64       // LastKeptRatio is the share of bytes that the last compaction kept.
 

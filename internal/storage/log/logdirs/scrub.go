@@ -29,9 +29,9 @@ const (
 	scrubPollInterval = time.Second // how often the configuration is checked
 	scrubSave         = time.Minute // how often a pass stores its position
 
-	// scrubGrace delays the warning that the scrub is overdue. The broker must also have run for
-	// this long before it warns. Otherwise a short scrub interval would cause a warning after every
-	// restart.
+	// scrubGrace is the minimum uptime before the broker warns that the scrub is overdue. It is
+	// also added to the scrub's deadline. Without it, a short scrub interval would cause a warning
+	// after every restart.
 	scrubGrace = 10 * time.Second
 )
 
@@ -99,7 +99,9 @@ func (b *background) scrubber() {
 
 	throttle := b.scrubThrottle()
 	began := time.Now()
-	first := true // first is true until this process starts a pass from the beginning.
+	// The first pass after a start, or after the scrub is enabled, does not wait for a whole
+	// interval. Resuming an interrupted pass does not count as the first.
+	first := true
 	tick := time.NewTicker(scrubPollInterval)
 	defer tick.Stop()
 	for {
@@ -150,8 +152,9 @@ func (b *background) scrubThrottle() func(n int) error {
 	}
 }
 
-// noteScrubEnabled reacts to the scrub being turned on or off. Turning it on starts the clock by
-// which the scrub can become overdue. Turning it off discards its saved progress.
+// noteScrubEnabled handles the scrub being turned on or off. When it is turned on, the current time
+// counts as the end of the last pass, so the scrub is not overdue yet. When it is turned off, its
+// saved progress is deleted.
 func (d *Dirs) noteScrubEnabled(enabled bool) {
 	s := &d.scrubbing
 	switch known := s.position.FinishedMs > 0; {
@@ -202,8 +205,8 @@ func (d *Dirs) scrub(ctx context.Context, throttle func(int) error) {
 	d.slog.Info("scrub finished", "bytes", s.bytes.Load()-bytesBefore, "damaged", found, "ms", time.Since(begun).Milliseconds())
 }
 
-// logsToScrub returns the logs that the current pass of the periodic check for damage has yet to
-// finish. It also initializes the progress counters.
+// logsToScrub returns the logs that remain to be verified in the current pass. It also initializes
+// the progress counters.
 func (d *Dirs) logsToScrub() (logs []*log.Log) {
 	all := d.list(nil)
 	sortPlaced(all)
@@ -261,9 +264,9 @@ func (d *Dirs) logScrubFailure(l *log.Log, err error) bool {
 	return true
 }
 
-// recheckDamage verifies, in the background and without a rate limit, the segments in which an
-// earlier process found damage. After an error the segments stay suspect until the scrub has read
-// them.
+// recheckDamage verifies the segments that were found damaged before the restart. It runs in the
+// background, without a rate limit. If the check cannot be completed, the segments stay suspect
+// until the periodic scrub reads them.
 func (d *Dirs) recheckDamage(logs ...*log.Log) {
 	logs = slices.DeleteFunc(logs, func(l *log.Log) bool { return l == nil || !l.Maintenance().Status().HasSuspects })
 	if len(logs) == 0 {

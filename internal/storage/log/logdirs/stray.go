@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// strayLog is a set-aside directory that Restore can bring back.
+// strayLog is a partition directory that was renamed to take it out of use. Restore can bring it
+// back.
 type strayLog struct {
 	dir  *logDir
 	path string
@@ -51,16 +52,16 @@ func (d *Dirs) SetAside(name ident.TopicPartition, reason string) error {
 }
 
 // MarkStrays is like MarkStray, but handles many logs with one write of the checkpoints. It ignores
-// names without a log, and continues after an error.
+// partitions without a log. If one log fails, it continues with the others.
 func (d *Dirs) MarkStrays(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.setAside(logfile.ReasonStray, names...)
 }
 
-// Abandon renames the partitions' directories to -stray, like MarkStrays. It goes ahead even if it
-// cannot write the file that saves a log's offsets (logfile.AsideNote). Use it when the directory
-// names must become free. If that write fails and the log's topic id is unreadable, the log can be
-// restored only after a restart.
+// Abandon renames the partitions' directories to -stray, for callers that must free the directory
+// names. Unlike MarkStrays, it goes ahead even if it cannot save a log's offsets in a
+// [logfile.AsideNote]. If that log's topic id is unreadable too, Restore finds it only after a
+// restart.
 func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.removeWith(names, func(l *removedLog) error {
@@ -75,9 +76,9 @@ func (d *Dirs) setAside(reason string, names ...ident.TopicPartition) error {
 	return d.removeWith(names, func(l *removedLog) error { return d.writeNote(l, reason) })
 }
 
-// removeWith unregisters logs and renames their directories. The prepare callback must choose the
-// new name of each log. If the callback fails, that partition is skipped. The partitions' locks in
-// Dirs.moving are held.
+// removeWith unregisters logs and renames their directories. The prepare callback chooses each new
+// name. If it fails, that partition is skipped. The caller holds the partitions' locks in
+// Dirs.moving.
 func (d *Dirs) removeWith(names []ident.TopicPartition, prepare func(*removedLog) error) error {
 	d.PrepareReplacing(names...)
 	var errs []error
@@ -165,7 +166,8 @@ func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 		return err
 	})
 	if logio.Retriable(err) || d.failsDir(dir, err) {
-		return err // If the stray log were skipped, an empty log might be served in its place.
+		// Do not skip this stray log, or the broker might serve an empty log in its place.
+		return err
 	}
 	if err != nil {
 		d.slog.Warn("cannot read a directory that was set aside", "dir", path, "error", err)
@@ -209,7 +211,8 @@ func (d *Dirs) fullestStray(name ident.TopicPartition, topicID [16]byte) (best s
 	d.mu.Unlock()
 	for _, s := range list {
 		sum, err := logfile.Summarize(d.fs, s.path)
-		// The log has already been restored, or the operator has removed it.
+		// If the directory is gone, the log has already been restored, or the operator has removed
+		// it.
 		if logio.IsNotExist(err) {
 			continue
 		}
@@ -223,9 +226,9 @@ func (d *Dirs) fullestStray(name ident.TopicPartition, topicID [16]byte) (best s
 	return best, found, nil
 }
 
-// Restore reopens the stray log with the given topic id, provided that the partition has no log, or
-// a log that never had records. A future log whose current log is gone counts as a stray log. Use
-// Get and Broken to see the result.
+// Restore puts the partition's stray log with the given topic id back into use. It does nothing if
+// the partition already has a log that has ever had records. A -future directory without a current
+// log counts as a stray log. Use [Dirs.Get] and [Dirs.Broken] to see the result.
 func (d *Dirs) Restore(name ident.TopicPartition, topicID [16]byte) error {
 	if !d.mayRestore(name, topicID) {
 		return nil
@@ -290,8 +293,9 @@ func (d *Dirs) strayLoneFuture(name ident.TopicPartition) error {
 	return d.retire(f.dir, []removedLog{l})
 }
 
-// bringBack renames a stray log to its normal name. It lists the log in d.broken, among the logs
-// that are not open, so that the caller can reopen it. The partition's lock in Dirs.moving is held.
+// bringBack renames a stray log to its normal name. It adds the log to d.broken, which lists the
+// logs that are not open, so that the caller can reopen it. The caller holds the partition's lock
+// in Dirs.moving.
 //
 // The log's offsets are checkpointed before the rename. Otherwise a crash could lose the log start
 // offset, and the log would serve deleted records.

@@ -10,9 +10,9 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// LateSync wraps the file system of one log directory. Between Begin and End, it skips all fsyncs,
-// and End replaces them with one sync of the whole disk. It is used while logs are closed or
-// recovered, where ten thousand logs would need fifty thousand fsyncs, or about half a minute.
+// LateSync wraps the file system of one log directory. Between Begin and End it skips all fsyncs,
+// and End then syncs the whole disk once. This speeds up closing and recovering logs: ten thousand
+// logs would need fifty thousand fsyncs, which take about half a minute.
 type LateSync struct {
 	vfs.FS
 	disk vfs.Disk
@@ -62,9 +62,8 @@ func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 // Begin syncs the disk, and then starts deferring fsyncs. It defers nothing if the disk has had an
 // error or does not report errors reliably. l may be nil.
 //
-// Nobody may append to a log between Begin and End. Logs write producer snapshots in that time, and
-// recovery takes a snapshot as proof that all earlier records are durable. That holds only for
-// records that were appended before Begin.
+// Nothing may be appended to a log between Begin and End. A producer snapshot could then reach the
+// disk before the new records, and recovery assumes that all records before a snapshot are durable.
 func (l *LateSync) Begin() {
 	if l != nil && l.syncDisk() == nil {
 		l.late.Store(l.disk.Reliable())
@@ -154,6 +153,6 @@ func (f *lateSyncFile) Sync() error {
 	return f.File.Sync()
 }
 
-// TrySync syncs the whole disk if the disk reports errors reliably, and reports whether all files
-// are now durable. l may be nil.
+// TrySync syncs the whole disk, and reports whether that succeeded. It returns false without
+// syncing if l is nil, or if such a sync might not report write errors.
 func (l *LateSync) TrySync() bool { return l != nil && l.disk.Reliable() && l.syncDisk() == nil }

@@ -67,9 +67,9 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
 		case version == "" && answerOf(err).Code == "AccessDenied":
-			// The test write above required a version of an object that does not exist yet. Some
-			// servers answer that with AccessDenied. A server that ignored conditions would have
-			// accepted the write, so assume that this server enforces them.
+			// Some servers return AccessDenied for If-Match on an object that does not exist. A
+			// server that ignored the condition would have accepted the write, so assume that this
+			// one enforces conditions.
 			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err
@@ -94,8 +94,9 @@ func (s *store) compare(ctx context.Context, key, version string) error {
 	return nil
 }
 
-// swapAtomically replaces an object with a write that is conditional on the object's version. If
-// the server turns out to refuse even a correct condition, it falls back to an unconditional write.
+// swapAtomically replaces an object if it still has the given version, using a conditional write.
+// If the server turns out not to support conditional writes, it falls back to a swap that is not
+// atomic.
 func (s *store) swapAtomically(ctx context.Context, key string, content []byte, version string) (err error) {
 	if version == "" {
 		err = s.putIf(ctx, key, content, version, false)
@@ -141,8 +142,9 @@ func (s *store) putIf(ctx context.Context, key string, content []byte, version s
 		options.SetMatchETag(version)
 	}
 	if bare {
-		// minio-go cannot send an unquoted ETag, and the header cannot be changed after signing.
-		// Header returns slices that alias the options, so overwrite the value through them.
+		// minio-go always quotes the ETag, and the header cannot be changed once the request is
+		// signed. But the result of options.Header() shares memory with options, so this assignment
+		// removes the quotes.
 		options.Header()["If-Match"][0] = version
 	}
 	put := s.putRequest(key, content, options)
@@ -157,8 +159,8 @@ func (s *store) putIf(ctx context.Context, key string, content []byte, version s
 	if tries == 1 || version == impossibleVersion {
 		return objstore.ErrChanged
 	}
-	// The condition may have failed because an earlier attempt of this call succeeded, and its
-	// response was lost.
+	// The write was retried. An earlier attempt may have changed the version, and only its response
+	// was lost. So check whether the object has the new content.
 	return s.confirm(ctx, key, content)
 }
 

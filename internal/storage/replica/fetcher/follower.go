@@ -68,15 +68,17 @@ type Position struct {
 	Start     int64      // Start is the log start offset.
 	Dir       ident.UUID // Dir is the id of the log directory.
 
-	// InHole is set if the follower is refilling a gap that removed segments have left in its log.
-	// Offset is then the first missing offset.
+	// InHole is set if segments are missing from the middle of the follower's log, and the follower
+	// is fetching their records again. Offset is then the first missing offset.
 	InHole bool
 }
 
-// TierStart identifies the remote segment after which a follower's log continues.
+// TierStart describes where a follower resumes fetching when it skips the records that are in the
+// remote store.
 type TierStart struct {
 	LogStart int64 // LogStart is the leader's log start offset.
-	// Offset is the first offset to fetch from the leader. The remote segment contains Offset-1.
+	// Offset is the first offset to fetch from the leader. The record before it is in the remote
+	// store.
 	Offset  int64
 	Epoch   int32 // Epoch is the leader epoch of the record at Offset-1.
 	Skipped int64 // Skipped is the number of offsets below Offset that the leader still has on disk.
@@ -90,7 +92,7 @@ const (
 	Other      ErrorClass = iota // The fetcher logs the error, and retries with backoff.
 	Transient                    // The fetcher retries with backoff, and logs the error only if it persists.
 	DiskFull                     // The fetcher retries with backoff, and does not log the error.
-	DiskHung                     // The fetcher retries after the longest pause, and counts no failure.
+	DiskHung                     // The fetcher silently retries after replica.fetch.backoff.ms.
 	DirOffline                   // The fetcher logs the error, and stops fetching the partition.
 	RoleEnded                    // The fetcher silently stops fetching the partition.
 )

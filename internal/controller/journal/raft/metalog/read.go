@@ -75,10 +75,9 @@ func (e *Entry) Decode(stored record.Batch) (b journal.Batch, err error) {
 	return b, nil
 }
 
-// Fetch answers a replica's fetch request. It returns batches, beginning at the replica's position
-// (the from argument) and ending at or before upTo. Only the first batch may exceed maxBytes. If
-// the replica needs a snapshot or has a diverging log, the result reports that instead. s is the
-// leader's current status.
+// Fetch answers a replica's fetch of the metadata log with the batches between from.Offset and
+// upTo. Only the first batch may exceed maxBytes. If the replica needs a snapshot or has a
+// diverging log, the result says so instead. s is the leader's current status.
 func (l *Log) Fetch(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error) {
 	r := journal.LogRead{HighWatermark: s.Committed, StartOffset: s.StartOffset}
 	l.mu.RLock()
