@@ -16,7 +16,7 @@ import (
 func (b *Broker) describeTransactions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeTransactionsRequest)
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
-	// A small request must not get the same large description many times.
+	// Remove duplicate ids, so that a small request cannot cause a huge response.
 	req.TransactionalIDs = lists.Distinct(req.TransactionalIDs)
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(req.TransactionalIDs))
 	var mu sync.Mutex

@@ -43,8 +43,8 @@ func (l *logins) read(v *config.Values) {
 	}
 	var wrong error
 	next := map[string]server.Login{}
-	// Keep the rules of removed listeners. Such a listener accepts connections until it is closed,
-	// and without rules it would admit them without a login.
+	// Keep the SASL settings of removed listeners. Such a listener accepts connections until it is
+	// closed, and would otherwise admit clients without a login.
 	maps.Copy(next, l.byListener)
 	for _, listener := range append(ls.Broker, ls.Controller...) {
 		if !strings.HasPrefix(listener.Protocol, "SASL_") {

@@ -120,7 +120,7 @@ func (p *producerIDs) allocated(start int64, n int32, err error) {
 	}
 }
 
-// allocateProducerIDs requests a block from the controller (KIP-730).
+// allocateProducerIDs requests a block of producer ids from the controller (KIP-730).
 func (b *Broker) allocateProducerIDs(ctx context.Context, done func(start int64, n int32, err error)) {
 	req := request.NewAllocateProducerIDs(b.nodeID, -1)
 	if self := b.image().Broker(b.nodeID); self != nil {

@@ -23,12 +23,12 @@ func cleanUpTime(c tool.Command) time.Duration {
 	return client.CloseTimeout + 1500*time.Millisecond
 }
 
-// run runs a command and returns its exit code. The code of a tool is tool.Interrupted if ctx ends
-// first, so that scripts do not mistake partial output for a complete result.
+// run runs a command and returns its exit code. If ctx ends while a tool is running, the exit code
+// is tool.Interrupted, so that scripts do not mistake partial output for a complete result.
 //
 // Tools normally return when their context ends. However, a context cannot interrupt a write to a
-// full pipe, or a read from a named pipe or a hanging disk. After cleanUpTime, run therefore
-// abandons the tool, and the caller must exit the process.
+// full pipe, or a read from a named pipe or a hanging disk. So run waits only for cleanUpTime, and
+// the caller must then exit the process.
 func run(ctx context.Context, c tool.Command, args []string, io tool.IO) int {
 	limit := cleanUpTime(c)
 	if limit == 0 {

@@ -97,7 +97,8 @@ func (c Cleanup) isUnlimited(name string) bool {
 	return isKnown && limit < 0
 }
 
-// Removal is the change of one topic setting that can remove records sooner.
+// Removal describes a change to a topic setting that can cause records to be deleted sooner, such
+// as a lower retention.ms.
 type Removal struct {
 	Key    string
 	Before string

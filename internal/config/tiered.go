@@ -18,16 +18,17 @@ const (
 	topicManager = "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"
 )
 
-// The default prefixes of the settings of the storage plugin and the metadata plugin. The table of
-// keys uses these prefixes, but a broker may configure others.
+// These are the default prefixes for the settings of Kafka's RemoteStorageManager and
+// RemoteLogMetadataManager plugins. A broker may configure other prefixes, but Lookup knows the
+// settings only under these.
 const (
 	storagePrefix  = "rsm.config."
 	metadataPrefix = "rlmm.config."
 )
 
 var (
-	// keyPairFile matches the settings for the files of encryption key pairs. Their names contain
-	// the id of the pair, so the table of keys cannot list them.
+	// keyPairFile matches the settings that name the files of encryption key pairs. A pattern is
+	// needed because each setting's name contains the id of its pair.
 	keyPairFile = regexp.MustCompile(`^rsm\.config\.encryption\.key\.pairs\..+\.(public|private)\.key\.file$`)
 	// metadataClient matches the settings of the clients with which Kafka reaches
 	// __remote_log_metadata.

@@ -105,7 +105,8 @@ func hasDoubtfulISR(p *metadata.Partition) bool {
 	return p.Leader == metadata.NoLeader && len(p.ISR) == 1 && p.RecoveryState == metadata.LeaderRecovering
 }
 
-// inRecovery reports whether no replica of a partition is known to be complete.
+// inRecovery reports whether a partition has no leader, and no replica that is known to have all
+// committed records.
 func inRecovery(p *metadata.Partition) bool {
 	return p.Leader == metadata.NoLeader && len(p.ISR)+len(p.ELR) == 0 || hasDoubtfulISR(p)
 }
@@ -144,8 +145,8 @@ func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	}
 }
 
-// trustedLastLeader returns the last leader of the partition, or none if that broker is no longer a
-// replica or this change disqualifies it.
+// trustedLastLeader returns the last leader of the partition. It returns the constant none if that
+// broker is no longer a replica, or is excluded by c.notLast because it may have lost records.
 func (c *partitionChange) trustedLastLeader() int32 {
 	last := lastLeader(c.old)
 	if last == c.notLast || !slices.Contains(c.replicas, last) {
@@ -241,8 +242,9 @@ func (c *partitionChange) coversMissingReplica(l replicaLog, missing int32) bool
 	return l.graceOver && l.reaches(c.departureOf(missing))
 }
 
-// electMostComplete elects the replica with the most complete log, when no log is known to have all
-// committed records. It returns none while a missing log may have more records.
+// electMostComplete chooses the replica with the most complete log, when no log is known to have
+// all committed records. It returns the constant none if an unavailable replica may have more
+// records.
 func (c *partitionChange) electMostComplete() int32 {
 	if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {
 		// The latest records exist only on missing disks. Wait, because those disks may merely be
@@ -266,9 +268,9 @@ func (c *partitionChange) electMostComplete() int32 {
 				return none
 			}
 		case logNeverReported:
-			// This broker runs Apache Kafka or an older release, and never reports where its log
-			// ends. The election can go ahead without it if the last leader is a candidate. The
-			// result is then at least as good as in Kafka, which elects the last leader.
+			// This broker runs Apache Kafka or an older gregor release, and never reports where its
+			// log ends. The election can go ahead without it if the last leader has reported its
+			// log. The result is then at least as good as in Kafka, which elects the last leader.
 			if c.logOf(c.trustedLastLeader()).state != logPresent && !bestLog.reaches(c.departureOf(id)) {
 				return none
 			}
@@ -381,7 +383,8 @@ func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) 
 	case !hasDir:
 		c.notLast = id
 	case len(c.replicas) == 1:
-		// With tiered storage, the remote tier acts as a second replica, and may have more records.
+		// The only replica stays in the ISR, because there is no better copy. The exception is a
+		// tiered topic, where the remote store may have more records.
 		c.staysInISR = !c.isTiered()
 	case !start.intact && !m.hasNonReportingReplica(c.old, id):
 		c.notLast = id

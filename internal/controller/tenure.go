@@ -46,7 +46,8 @@ func (ts *tenures) end() {
 	ts.ended++
 }
 
-// within calls write if the leadership t has not ended, and otherwise returns journal.ErrNotLeader.
+// within calls the write function if t is still this node's current period of leadership. Otherwise
+// it returns journal.ErrNotLeader.
 func (ts *tenures) within(t tenure, write func() error) error {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()

@@ -186,9 +186,9 @@ func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata
 	return &next
 }
 
-// keepRemoteName protects the topic setting that holds the name under which the topic's remote
-// segments are stored. It refuses a new value. If the new settings omit it, it copies the old
-// value, because some tools replace all settings at once.
+// keepRemoteName refuses a change to the topic setting remote.log.topic.name, which is needed to
+// find the topic's remote segments. If the new settings omit it, the old value is kept, because
+// some tools replace all settings at once.
 func keepRemoteName(old, next map[string]string) *apiError {
 	was := old[metadata.RemoteNameKey]
 	if name, has := next[metadata.RemoteNameKey]; has && name != was {

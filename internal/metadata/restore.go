@@ -44,9 +44,9 @@ type Restore struct {
 	// Starts contains explicit log start offsets by partition. For all other partitions, the remote
 	// segments determine the log start offset.
 	Starts map[int32]int64
-	// RefusesDone restricts how the restore can be ended. If it is true, the topic setting
-	// RestoreKey must be set to RestoreFinished, and the value "done" is refused. In the setting's
-	// text, the flag is a plus sign before the leader epoch, which older releases can still parse.
+	// RefusesDone is true if only the value RestoreFinished can end the restore, and RestoreDone is
+	// refused. It is encoded as a plus sign before the leader epoch, so that older releases can
+	// still parse the setting.
 	RefusesDone bool
 }
 
@@ -63,7 +63,7 @@ func (r Restore) String() string {
 	return fmt.Sprintf("%s:%s%d:%d:%s", r.TopicID, sign, r.LeaderEpoch, r.ProducerID, strings.Join(starts, ","))
 }
 
-// ParseRestore reads what [Restore.String] returns.
+// ParseRestore is the inverse of [Restore.String].
 func ParseRestore(text string) (Restore, error) {
 	fields := strings.Split(text, ":")
 	if len(fields) != 4 {

@@ -19,7 +19,8 @@ type TrashedTopic struct {
 	// retention.ms for a while. PauseLeftMs is how much of that time was left when the topic was
 	// deleted again.
 	PauseLeftMs int64
-	// EarlierNames lists the names that the topic had at earlier deletions.
+	// EarlierNames lists the names under which the topic was deleted before. They can differ from
+	// Name, because a topic can be restored under a new name.
 	EarlierNames []string
 	// Held keeps the topic in the trash until the operator purges it, even after it expires or when
 	// a disk is full. It is set after metadata records were lost, because one of them may have
@@ -136,7 +137,8 @@ func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 }
 
 func (p *Partition) nextComeback(topic string, departures []Departure) *PartitionComeback {
-	// The partition has had no leader since its previous deletion, so its logs are unchanged.
+	// The topic was restored from the trash, and is deleted again before this partition got a
+	// leader. Its logs are unchanged, so reuse the state from the previous deletion.
 	if p.IsComingBack() {
 		c := *p.Comeback
 		c.LossAccepted = false
@@ -144,10 +146,10 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 	}
 	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
-		// This topic was deleted, restored, and is now deleted again before its leader has finished
-		// recovering. old.TxnEnds has the commits and aborts that happened between the first
-		// deletion and the restore. The leader may not have written their markers yet, and c does
-		// not keep the list. So record that outcomes are lost.
+		// The topic was restored from the trash, and is deleted again before its leader has
+		// finished recovering. old.TxnEnds lists the transactions that ended while the topic was in
+		// the trash. The leader may not have written their markers yet, and the list is dropped
+		// here. So record that their outcomes are lost.
 		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0
 	}
 	for _, d := range departures {
@@ -163,8 +165,8 @@ func (d *Delta) storeTrashed(t *TrashedTopic) {
 	d.next.trash.set(d.owner, string(t.ID[:]), t)
 }
 
-// ownTrashed returns a topic in the trash that the caller may modify, and copies it first if a
-// finished image shares it. It returns nil for an unknown id.
+// ownTrashed returns a modifiable version of a topic in the trash, or nil for an unknown id. It
+// copies the topic unless d already has its own copy.
 func (d *Delta) ownTrashed(id UUID) *TrashedTopic {
 	t := d.next.Trashed(id)
 	if t == nil || t.owner == d.owner {

@@ -15,8 +15,8 @@ import (
 // Options configures how the doctor connects to a cluster, and how long it observes.
 type Options struct {
 	Seeds []string
-	// Connect returns a client of one address, with the user's login. It must not connect before
-	// the first request.
+	// Connect returns a client for the given address, with the user's credentials. The client must
+	// not dial until its first request.
 	Connect func(address string, options ...kgo.Opt) (*kgo.Client, error)
 	// TLS returns the TLS settings for connections to HTTPS listeners, and for CheckCertificates.
 	TLS func() (*tls.Client, error)

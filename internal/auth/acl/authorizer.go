@@ -54,7 +54,7 @@ type Reason struct {
 	loading   bool
 }
 
-// String describes the reason for a log line.
+// String returns the cause of the decision, in a form suitable for logging.
 func (r Reason) String() string {
 	switch {
 	case r.superUser:

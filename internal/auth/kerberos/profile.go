@@ -72,8 +72,10 @@ type profileParser struct {
 	root    *section
 	include func(path string, isDirectory bool) error
 
-	open  []*section // the current section, followed by its open brace blocks
-	inUse bool       // this package uses the current section's settings
+	open []*section // the current section, followed by its open brace blocks
+	// inUse is true inside [libdefaults], [realms] and [domain_realm], the sections that this
+	// package reads.
+	inUse bool
 	// valueless is the name on the previous line, if that line had no value. A "{" on the current
 	// line then opens a block with that name.
 	valueless string

@@ -34,7 +34,7 @@ func NewChecker(s Settings, options map[string]string) (*Checker, error) {
 	return c, nil
 }
 
-// Unsecured reports whether tokens need no signature, so that everybody can make one.
+// Unsecured reports whether the checker accepts unsigned tokens, which anyone can forge.
 func (c *Checker) Unsecured() bool { return c.signed == nil }
 
 // keys returns the checker's key source, or nil if c is nil or accepts unsigned tokens.
@@ -45,9 +45,9 @@ func (c *Checker) keys() *keys {
 	return c.signed.keys
 }
 
-// Open prepares the checker's keys without contacting the provider. It takes over the keys of old,
-// the previous checker, if they come from the same address. A new JWKS file is read immediately,
-// and must contain a usable key. old may be nil, and is not modified.
+// Open prepares the keys for verifying tokens, without contacting the identity provider. If the
+// previous checker has keys from the same address, Open reuses them. A new JWKS file is read
+// immediately, and must contain a usable key. The previous checker may be nil, and is not modified.
 func (c *Checker) Open(old *Checker, log *slog.Logger) error {
 	own, before := c.keys(), old.keys()
 	switch {

@@ -54,9 +54,8 @@ func newHTTP(s Settings, options map[string]string) (client *http.Client, warnin
 }
 
 // tlsSettings returns the TLS settings for connections to the identity provider. As in Kafka, the
-// ssl.* settings come from the JAAS options, and not from the listeners, which talk to other peers.
-// Java properties such as https.protocols apply to the whole process, so a JAAS option cannot allow
-// what they forbid.
+// ssl.* settings come from the JAAS options, and not from the listeners. The Java properties
+// https.protocols and https.cipherSuites apply too, and a JAAS option can only narrow them.
 func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
 	own := map[string]string{}
 	maps.Copy(own, options)

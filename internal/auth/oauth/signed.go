@@ -17,8 +17,7 @@ type signed struct {
 	sub      string // name of the claim that contains the user
 }
 
-// algorithms lists all accepted signature algorithms. Each key is further restricted to
-// key.algorithms.
+// algorithms lists all accepted signature algorithms. Each key accepts only some of them.
 var algorithms = []string{
 	"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "HS256", "HS384", "HS512",
 }

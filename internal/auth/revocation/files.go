@@ -27,10 +27,11 @@ type files struct {
 	byIssuer  atomic.Pointer[map[string][]*list]
 	faults    atomic.Pointer[[]string] // problems that the last scan found
 
-	mu       sync.Mutex // held while files are read; guards what follows
-	scanned  time.Time
-	paths    map[string][]string // the files of each location
-	read     map[string]*file    // by path
+	mu      sync.Mutex // held while files are read; guards what follows
+	scanned time.Time
+	// paths maps each entry of ssl.crl.location to the files found there.
+	paths    map[string][]string
+	read     map[string]*file // by path
 	inUse    []*list
 	reported map[string]bool // warnings of the last scan, which are not logged again
 }

@@ -9,16 +9,18 @@ import (
 	"time"
 )
 
-// finding accumulates the results of the revocation sources for one certificate.
+// finding accumulates what CRLs and OCSP responses say about one certificate.
 type finding struct {
 	revoked *RevokedError
-	covered reasons // the revocation reasons that have been ruled out
+	// covered holds the revocation reasons, such as keyCompromise, that have been ruled out. A CRL
+	// may cover only some reasons, and the certificate is good once all are covered.
+	covered reasons
 	// causes explains why CRLs or OCSP responders could not tell whether the certificate is
 	// revoked.
 	causes []string
-	// coveredBefore holds the revocation reasons that are ruled out by cached CRLs and OCSP
-	// responses that could not be refreshed. It is a fallback for the covered field, used only
-	// after all other sources have been asked.
+	// coveredBefore is like the covered field, but is based on cached CRLs and OCSP responses that
+	// could not be refreshed. It counts only after the remaining CRL servers and OCSP responders
+	// have been asked.
 	coveredBefore reasons
 }
 
@@ -133,8 +135,9 @@ func (l *list) replaces(other *list, now time.Time) bool {
 	return byTime > 0 || byTime == 0 && byNumber > 0
 }
 
-// rolledBack returns those CRLs in use for which only an older version has just been read. The
-// caller keeps the returned CRLs, so that an old file cannot undo a revocation.
+// rolledBack compares the CRLs in use with those just read. It returns each CRL that would be
+// replaced by an older version. The caller keeps using these, so that an old file cannot undo a
+// revocation.
 func rolledBack(inUse, read []*list, now time.Time) (kept []*list) {
 	for _, old := range inUse {
 		earlier, later := false, false

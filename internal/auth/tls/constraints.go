@@ -69,9 +69,9 @@ func (c subjectConstraints) allow(subject []byte) bool {
 
 const outsideConstraints = "its certificate has a name that its authority may not certify (name constraints)"
 
-// checkNameConstraints applies the name constraints of each CA in a chain to the subjects below
-// that CA. Java ignores the constraints of the trust anchor; here the anchor's subject constraints
-// apply if the extension is critical.
+// checkNameConstraints checks the subject of each certificate in a chain against the name
+// constraints of the CAs above it. The trust anchor's constraints apply only if they are marked
+// critical. Java always ignores them.
 func checkNameConstraints(chain []*x509.Certificate) error {
 	leaf := chain[0]
 	for i := 1; i < len(chain); i++ {

@@ -39,7 +39,8 @@ var current = sync.OnceValue(func() build {
 // Git information that `go build` has embedded, giving for example 1.2.0+g1a2b3c4.dirty. The info
 // argument may be nil.
 func recorded(number string, info *debug.BuildInfo) build {
-	// In a program that imports gregor, info describes the repository of that program.
+	// Ignore info if gregor is imported as a library. It then describes the Git repository of the
+	// importing program.
 	settings := map[string]string{}
 	if info != nil && info.Main.Path == "gregor" {
 		for _, s := range info.Settings {

@@ -50,8 +50,8 @@ func (d *osDisk) Sync() error {
 
 func (d *osDisk) Reliable() bool { return d.reliable }
 
-// syncfsReportsErrors is true from Linux 5.8 on, where syncfs reports the write errors since its
-// descriptor was opened.
+// syncfsReportsErrors reports whether the kernel is Linux 5.8 or later. On these kernels, syncfs
+// fails if a write has failed since its file descriptor was opened.
 func syncfsReportsErrors() bool {
 	var u unix.Utsname
 	if err := unix.Uname(&u); err != nil {

@@ -124,7 +124,8 @@ func OnTransactional(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Resp
 }
 
 // All returns a rule that applies several rules in order, and stops at the first refusal. Only the
-// last rule may return an amend function.
+// last rule may deny just a part of the request, because the amend functions of the others are
+// discarded.
 func All(rules ...Rule) Rule {
 	return func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response)) {
 		for _, r := range rules {
@@ -154,7 +155,7 @@ func OnProducer(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)
 	return nil, nil
 }
 
-// OnMarkers requires Alter or ClusterAction on the cluster.
+// OnMarkers authorizes WriteTxnMarkers. It requires Alter or ClusterAction on the cluster.
 func OnMarkers(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if c.SeesCluster(toAlter) {
 		return nil, nil

@@ -60,9 +60,13 @@ type sessionPartition struct {
 	turn    int64
 
 	position
-	positions int32 // counts the client's position updates, to detect stale answers
+	// positions counts how often the client has sent a fetch position. If the count changes during
+	// a read, the result of that read is stale.
+	positions int32
 
-	offsetsSent    bool // the last answer delivered the two offsets below, without an error or a diverging epoch
+	// offsetsSent is true if the client has received highWatermark and logStartOffset. It is false
+	// after a response with an error or a diverging epoch, in which clients ignore them.
+	offsetsSent    bool
 	highWatermark  int64
 	logStartOffset int64
 
@@ -254,7 +258,8 @@ func (p *sessionPartition) hasChanges(answer *wire.FetchPartition) bool {
 		answer.PreferredReadReplica >= 0
 }
 
-// noteAnswer records an answer as sent, and reports whether it differs from the previous answer.
+// noteAnswer remembers the offsets that a response sends for this partition. It reports whether the
+// answer has anything new for the client.
 func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
 	isNews = p.hasChanges(answer)
 	// If a response has an error or a diverging epoch, the client ignores its high watermark and

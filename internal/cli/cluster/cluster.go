@@ -123,9 +123,7 @@ func listEndpoints(ctx context.Context, c *client.Cluster, fenced, asJSON bool) 
 }
 
 // printEndpoints prints the table with Kafka's column widths. The host and rack columns fit their
-// longest value, and the rack column is 10 wide if no node has a rack.
-// withState is false for controllers,
-// which have no state column.
+// longest value. The withState argument is false for controllers, which have no STATE column.
 func printEndpoints(io tool.IO, found []endpoint, withState bool) {
 	host, rack := 0, 0
 	for _, e := range found {
@@ -188,7 +186,9 @@ func unregister(ctx context.Context, c *client.Cluster, id int32) error {
 // broker. It returns "" if no topic visible to the user has a replica on that broker.
 func replicasWarning(ctx context.Context, c *client.Cluster, id int32) string {
 	advice := fmt.Sprintf("gregor decommission --bootstrap-server HOST:PORT --id %d --execute", id)
-	if c.Direct { // controllers do not describe topics
+	// With --bootstrap-controller the replicas cannot be listed, because controllers do not
+	// describe topics.
+	if c.Direct {
 		return fmt.Sprintf("WARN Any replicas of broker %d stay assigned to it. To move them to other brokers, run: %s\n", id, advice)
 	}
 	topics, err := client.AllTopics(ctx, c)

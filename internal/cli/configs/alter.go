@@ -55,7 +55,7 @@ func (f *options) change(io tool.IO) (configChange, error) {
 	return c, f.checkPasswords(c.add)
 }
 
-// checkPasswords rejects SCRAM passwords that are unresolved placeholders. Other errors in a
+// checkPasswords rejects SCRAM passwords with an unresolved ${...} placeholder. Other errors in a
 // credential are reported later, when the request is built.
 func (f *options) checkPasswords(values []configValue) error {
 	for _, v := range values {

@@ -25,7 +25,8 @@ import (
 // record header.
 type encoder func(text []byte) (data, header []byte, err error)
 
-// encodingReader encodes the keys and values of a lineReader.
+// encodingReader reads records from lines of text, and serializes their keys and values with
+// schemas from the registry.
 type encodingReader struct {
 	lines      *lineReader
 	key, value encoder

@@ -14,8 +14,8 @@ const registryKey = "schema.registry.listener"
 // onlyOpensHTTP reports whether the properties do nothing but enable the schema registry or the
 // console. The container then gets the same single-node defaults as one without any properties.
 //
-// For compatibility, the result is false if only web.listener is set. Deployed containers with just
-// that setting run without the single-node defaults, which would change their data directory.
+// For compatibility, the result is false if only web.listener is set. Existing containers use that
+// configuration, and the single-node defaults would give them a different data directory.
 func (s *Settings) onlyOpensHTTP() bool {
 	for key := range s.Properties {
 		if !strings.HasPrefix(key, "schema.registry.") && !strings.HasPrefix(key, "web.") {
@@ -25,9 +25,10 @@ func (s *Settings) onlyOpensHTTP() bool {
 	return s.Properties[registryKey] != "" || s.Properties["web.console"] == "insecure"
 }
 
-// refuseRegistryImage rejects the security variables of Confluent's Schema Registry image if this
-// node runs a registry, because gregor does not apply them. It allows SCHEMA_REGISTRY_KAFKASTORE_*,
-// which configures a connection to Kafka that the built-in registry does not need.
+// refuseRegistryImage rejects the environment variables that secure Confluent's Schema Registry
+// image, if this node runs a registry. gregor does not apply them, so they would protect nothing.
+// SCHEMA_REGISTRY_KAFKASTORE_* is allowed: it configures a connection to Kafka, which the built-in
+// registry does not need.
 func (s *Settings) refuseRegistryImage(env map[string]string) error {
 	if s.Properties[registryKey] == "" {
 		return nil

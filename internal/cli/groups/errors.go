@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// failure prints an error and chooses the exit code. As in Kafka's tools, an error that a broker
-// returned gives exit code 0. With --output json or k.refusalFails it gives 1. An unreachable
-// cluster always gives 1.
+// failure prints an error and chooses the exit code. As in Kafka's tools, the code is 0 if a broker
+// returned the error, unless --output json or k.refusalFails is set. It is always 1 if the cluster
+// is unreachable.
 func (k kind) failure(io tool.IO, err error) error {
 	prefix := "Executing " + k.name + " group command failed due to "
 	var usage *tool.UsageError

@@ -6,7 +6,8 @@ import "os"
 // reports that it is ready.
 const readyEnv = "GREGOR_READY_FD"
 
-// notifyParent notifies the parent's StartDaemon, if any, that this server is ready.
+// notifyParent tells the parent process that this server is ready. It does nothing unless
+// StartDaemon started the server.
 func notifyParent() {
 	if os.Getenv(readyEnv) != "3" {
 		return

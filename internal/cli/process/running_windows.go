@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// List lists the processes of this machine that have called [AcceptStop]. It opens no other
-// process.
+// List returns the gregor servers on this machine, which are the processes that have called
+// [AcceptStop]. It does not open handles to unrelated processes.
 func List() ([]Running, error) {
 	snapshot, err := windows.CreateToolhelp32Snapshot(windows.TH32CS_SNAPPROCESS, 0)
 	if err != nil {

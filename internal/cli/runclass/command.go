@@ -70,7 +70,8 @@ func isNamed(word string, c tool.Command) bool {
 
 // call is a parsed command line.
 type call struct {
-	command string // as in `gregor topics`
+	// command is the name of the gregor subcommand, such as "topics".
+	command string
 	args    []string
 	daemon  bool
 	name    string

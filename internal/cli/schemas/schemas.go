@@ -88,7 +88,7 @@ func (o *options) check() error {
 	return nil
 }
 
-// say prints one line for people. With --output json it prints nothing.
+// say prints one line of text output. With --output json it prints nothing.
 func (s *session) say(format string, args ...any) {
 	if !s.JSONOnly {
 		printLine(s.Out, format, args...)

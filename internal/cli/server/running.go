@@ -21,8 +21,9 @@ type runningServer struct {
 	process.Running
 	file string   // its properties file; "" if it has none
 	data []string // its data directories; nil if its file cannot be read
-	id   string   // a broker's node id, a ZooKeeper server's port; "" if it is not known
-	role string   // process.roles; "" if its file does not set it
+	// id is the node id of a broker, or the port of a ZooKeeper server. It is "" if unknown.
+	id   string
+	role string // process.roles; "" if its file does not set it
 }
 
 // String describes the server in the messages of the stop commands.

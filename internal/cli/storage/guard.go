@@ -17,8 +17,8 @@ import (
 
 // use is the evidence that a node has already used a directory.
 type use struct {
-	// The what field describes the first sign found that a node has used the directory, for error
-	// messages. It is empty for an unused directory.
+	// The what field describes the evidence, for error messages. It is empty for an unused
+	// directory.
 	what      string
 	nodeState *membership.NodeState
 }

@@ -11,8 +11,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// initialVoters returns the voters to write to a new metadata log. It returns none for a static
-// quorum (controller.quorum.voters), and for a single node without process.roles.
+// initialVoters returns the voters to write to a new metadata log, as given by
+// --initial-controllers or --standalone. It returns nil without these options, as for a static
+// quorum. It ignores --standalone on a node without process.roles.
 func initialVoters(v *config.Values, f options) ([]format.InitialVoter, error) {
 	q, err := v.Quorum()
 	if err != nil {

@@ -116,7 +116,7 @@ func (p partitionDescription) replicationFactor() int {
 	return len(p.Replicas)
 }
 
-// describedTopics returns the names that --topic-id or --topic choose.
+// describedTopics returns the names of the topics selected by --topic-id or --topic.
 func (f *options) describedTopics(ctx context.Context, c topicsClient) ([]string, error) {
 	if f.topicID.Seen() {
 		id, err := client.ParseTopicID(f.topicID.Value())

@@ -88,7 +88,7 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	return nil
 }
 
-// wanted describes the topic that the command line names.
+// wanted returns the topic name and id from the command line, formatted for a message.
 func (o *options) wanted() string {
 	text := "topic"
 	if len(o.flags.Rest) > 0 {

@@ -44,8 +44,8 @@ func (t *tutorial) steps() []tutorialStep {
 	}
 }
 
-// missing returns the error for an unexpected outcome. The first argument lists the terminals whose
-// output may explain it.
+// missing returns the error for a tutorial step whose expected result did not appear. The first
+// argument lists the terminals whose output may show why.
 func missing(look []*terminal, format string, args ...any) error {
 	look = slices.DeleteFunc(slices.Clone(look), func(n *terminal) bool { return n == nil })
 	return &finding{wrong: fmt.Sprintf(format, args...), look: look}
@@ -133,7 +133,7 @@ func (t *tutorial) startServers(ctx context.Context) error {
 	return t.awaitBrokers(ctx)
 }
 
-// awaitInSync waits until all replicas of some topics are in sync.
+// awaitInSync waits until all replicas of the given topics are in sync.
 func (t *tutorial) awaitInSync(ctx context.Context, topics ...string) error {
 	for _, topic := range topics {
 		if err := t.awaitFacts(ctx, topic, "", clusterFacts.inSync); err != nil {
@@ -404,7 +404,7 @@ func (t *tutorial) awaitFacts(ctx context.Context, topic, group string, hold fun
 	})
 }
 
-// draw shows the cluster as it stands.
+// draw prints a diagram of the cluster's current state.
 func (t *tutorial) draw(ctx context.Context, group string) error {
 	var f clusterFacts
 	err := t.until(ctx, func(ctx context.Context) (err error) {

@@ -8,8 +8,8 @@ import (
 // webPortOffset is subtracted from a broker's client port to get its preferred HTTP port.
 const webPortOffset = 1000
 
-// webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free
-// ports.
+// webURL chooses the URL of a broker's HTTP listener, based on the broker's Kafka port. If
+// clientPort is 0, any free port is used.
 func webURL(planned *plannedPorts, clientPort int) string {
 	return localURL(planned.take(clientPort - webPortOffset))
 }

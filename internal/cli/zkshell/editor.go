@@ -18,9 +18,11 @@ import (
 // lineEditor reads lines of a terminal, with editing, history and completion.
 type lineEditor struct{ terminal *term.Terminal }
 
-// newLineEditor puts the shell's terminal into raw mode until restore is called. It returns nil if
-// there is no terminal. The shell's output then goes through the editor, so that it does not garble
-// the line being typed. Ctrl-C calls interrupt.
+// newLineEditor returns a line editor for the shell's terminal, or nil if there is no terminal.
+//
+// Until the restore function is called, the terminal is in raw mode, and Ctrl-C calls the interrupt
+// function. The shell's output goes through the editor, so that it does not garble the line being
+// typed.
 func newLineEditor(s *shell, interrupt func()) (e *lineEditor, restore func()) {
 	in, ok := s.io.In.(*os.File)
 	if !ok || !tool.IsTerminal(s.io.In) || !tool.IsTerminal(s.io.Out) {
@@ -53,7 +55,8 @@ func newLineEditor(s *shell, interrupt func()) (e *lineEditor, restore func()) {
 	}
 }
 
-// read reads a line. Ctrl-C and Ctrl-D on an empty line are io.EOF.
+// read prints the prompt and reads a line. It returns io.EOF if the user presses Ctrl-C, or presses
+// Ctrl-D on an empty line.
 func (e *lineEditor) read(prompt string) (string, error) {
 	e.terminal.SetPrompt(prompt)
 	return e.terminal.ReadLine()

@@ -67,7 +67,7 @@ func Command() tool.Command {
 	}
 }
 
-// options is the command line before the shell's command.
+// options is the parsed command line of zookeeper-shell.
 type options struct {
 	server  string
 	tlsFile string
@@ -255,7 +255,7 @@ func (s *shell) leave() {
 	s.zk.Close()
 }
 
-// commandError is an error of a command, with the exit code that it gives.
+// commandError is the error message and exit code of a failed shell command.
 type commandError struct {
 	text string
 	code int
@@ -267,7 +267,7 @@ func errorf(format string, args ...any) error {
 	return &commandError{text: fmt.Sprintf(format, args...), code: exitFailed}
 }
 
-// execute runs one command and prints what goes wrong.
+// execute runs one command, prints its error if it fails, and records its exit code.
 func (s *shell) execute(ctx context.Context, words []string) {
 	err := s.run(ctx, words)
 	switch {

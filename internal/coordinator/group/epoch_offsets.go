@@ -115,7 +115,8 @@ func (m *Machine) mayFetch(req *kmsg.OffsetFetchRequestGroup) *kerr.Error {
 	return nil
 }
 
-// reads returns a function that reports whether members of a group, of any type, may read a topic.
+// reads returns a function that reports whether the group may be subscribed to a topic. It works
+// for all group types.
 func (m *Machine) reads(g *group) func(topic string) bool {
 	e := m.epochGroups[g.id]
 	if e == nil {

@@ -30,10 +30,10 @@ func isEpochRecord(r records.Record) bool {
 // replaceClassicGroup is called before a record of a consumer, share or streams group is loaded. It
 // discards the state of a classic group with the same id.
 //
-// If the record is the group's tombstone, it also removes the group's entry in m.groups. That map
-// holds not only classic groups, but any group with committed offsets. Kafka writes no separate
-// tombstone for the entry, so the deleted group would otherwise reappear. This is needed even if
-// compaction has removed the group's other records.
+// Committed offsets give a group of any type an entry in m.groups. If the record is the group's
+// tombstone, that entry is removed too, even if compaction has left no other record of the group.
+// Otherwise the deleted group would reappear, because Kafka writes no separate tombstone for the
+// entry.
 func (m *Machine) replaceClassicGroup(r records.Record, deleted bool) {
 	classic := m.groups[r.GroupID()]
 	switch {
@@ -41,7 +41,8 @@ func (m *Machine) replaceClassicGroup(r records.Record, deleted bool) {
 	case !deleted:
 		classic.stored = nil
 	case isEpochRecord(r) && classic.stored == nil:
-		m.applyGroup(classic.id, nil) // the entry stays if it still has committed offsets
+		// Remove the group from m.groups, unless it still has committed offsets.
+		m.applyGroup(classic.id, nil)
 	}
 }
 

@@ -9,10 +9,13 @@ import (
 // of __consumer_offsets. A limit is needed because clients can create any number of groups.
 const maxOversized = 10
 
-// oversizedKey names a part of a group that does not fit into a record.
+// oversizedKey identifies a part of a group's state that is too large for a record in
+// __consumer_offsets.
 type oversizedKey struct {
 	group string
-	part  string // "member ID", "regex EXPRESSION", "ledger" or "metadata"
+	// part is "member ID", "regex EXPRESSION", "metadata", or "ledger" for the list of a share
+	// group's partitions.
+	part string
 }
 
 type oversized struct {
@@ -33,9 +36,9 @@ func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() 
 	m.oversized[key] = oversized{detail, matters}
 }
 
-// noteFits records that a part of the group's state is small enough to store. If the part was
-// reported as too large, noteFits clears that health problem. The part is identified by kind+name.
-// The two strings are passed separately to avoid concatenating them when there are no problems.
+// noteFits clears the health problem, if any, that reported a part of a group's state as too large
+// to store. The part is identified by kind+name. The strings are passed separately to save an
+// allocation in the usual case.
 func (m *Machine) noteFits(group, kind, name string) {
 	if len(m.oversized) > 0 {
 		delete(m.oversized, oversizedKey{group, kind + name})

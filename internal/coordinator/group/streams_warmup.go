@@ -12,21 +12,23 @@ import (
 )
 
 // progress contains the changelog offsets that a member of a streams group has reported for its
-// local state. A client reports only changes, so parts may be missing after a failover. The maps
-// are replaced and never modified, so a background job may read a copy of the struct.
+// local state. A client reports only changes, so offsets may be missing after a coordinator
+// failover. The maps are replaced and never modified, so a background job may read a copy of the
+// struct.
 //
-// Kafka Streams 4.4 reports an offset for each task whose state is in the member's process, except
-// for the tasks that the member is running. It reports an end offset for each task that the member
-// restores or keeps a copy of. An unknown end offset is reported as math.MaxInt64; see
-// [Measurement].
+// A Kafka Streams 4.4 member reports:
+//   - an offset for each task with state in its process, except for the tasks that it is running
+//   - an end offset for each task that it restores or keeps a copy of, or math.MaxInt64 if the end
+//     is unknown (see [Measurement])
 type progress struct {
 	offsets, ends map[assign.Task]int64 // for each task, the sums of its changelog offsets and end offsets
-	// warmups contains the progress of the member's warm-up tasks. In the keys, Task.Role is always
-	// set to Active.
+	// warmups contains the progress of the member's warm-up tasks. Its keys have Task.Role set to
+	// Active, so that they match the keys of the maps above.
 	warmups map[assign.Task]warmupProgress
 	reports bool // the client can report offsets, as Kafka Streams 4.4 and later do
-	// knowsEndpoints is set once this coordinator has sent the endpoint list to the member.
-	// Comparing epochs is not enough, because each coordinator counts the list's epochs from 0.
+	// knowsEndpoints is set once this coordinator has sent the group's Interactive Queries
+	// endpoints to the member. The member's endpoint epoch cannot show this, because that epoch
+	// restarts at 0 on each new coordinator.
 	knowsEndpoints bool
 }
 

@@ -6,8 +6,8 @@ import (
 )
 
 // history records whether a producer's earlier transactions committed or aborted. If a partition
-// has lost their markers, its leader can learn the outcomes from the coordinator (docs/decisions,
-// number 44). Which fields are used depends on the transaction version.
+// has lost the markers of these transactions, its leader can ask the coordinator for the outcomes
+// (docs/decisions/0044). Which fields are used depends on transaction.version (KIP-890).
 type history struct {
 	committed epochRange // transaction version 2: the latest consecutive epochs that committed
 	commits   positions  // transaction version 1: the last commit marker in each log

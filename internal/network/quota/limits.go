@@ -71,9 +71,9 @@ func limitOf(q *metadata.Quota, name string) (e Entity, limit float64, ok bool) 
 	return e, limit, ok && e != Entity{}
 }
 
-// find returns the limit of a client, from the first of Kafka's eight precedence levels that has a
-// quota. shares is the key under which usage is counted: clients with equal keys share the quota.
-// As in Kafka, only user quotas apply to a client without a client id.
+// find returns the quota limit of a client, following Kafka's eight precedence levels. It also
+// returns the key under which usage is counted: clients with equal keys share the quota. As in
+// Kafka, a client without a client id gets only user quotas.
 func (l Limits) find(c Client) (limit float64, shares Client, ok bool) {
 	user, id, all := Part{Name: c.User}, Part{Name: c.ID}, Part{Default: true}
 	levels := [...]struct {

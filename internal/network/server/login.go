@@ -23,7 +23,7 @@ type Login interface {
 	// Session returns how long a client may stay connected without re-authenticating, or 0 for no
 	// limit.
 	Session(mechanism string) time.Duration
-	// MaxRequestBytes is the size of the largest request before a client is logged in.
+	// MaxRequestBytes returns the size limit for requests from a client that has not logged in yet.
 	MaxRequestBytes() int
 }
 
@@ -89,7 +89,9 @@ func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err 
 	if l == nil || l.exchange != nil || l.done && now.Sub(l.began) < minReauthInterval {
 		return nil, ErrNoLogin
 	}
-	if rules := c.server.login(c.listener); rules != nil { // a password may have been changed since the last login
+	// Get the listener's current SASL settings, because a password may have changed since the last
+	// login.
+	if rules := c.server.login(c.listener); rules != nil {
 		l.rules = rules
 	}
 	mechanisms = l.rules.Mechanisms()
@@ -109,10 +111,10 @@ func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err 
 }
 
 // ContinueLogin processes one SASL message from the client, and returns the answer. Once the login
-// is complete, session is the time until the client must re-authenticate, or 0 for no limit.
+// is complete, it also returns the time until the client must re-authenticate, or 0 for no limit.
 //
-// Only the SaslAuthenticate handler may call ContinueLogin, and only before the handler returns.
-// After an error, the handler must call [Request.ReplyRefused].
+// Only the SaslAuthenticate handler may call ContinueLogin, and only before the handler returns. If
+// ContinueLogin fails, the handler must call [Request.ReplyRefused].
 func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Duration, err error) {
 	l := c.login
 	if l == nil || l.exchange == nil {

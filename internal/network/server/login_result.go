@@ -12,7 +12,8 @@ type LoginResult struct {
 	Claimed  string
 	ClientID string // client id of the latest request; "" for a TLS handshake
 	Again    bool   // the connection had logged in before (KIP-368)
-	Err      error  // nil on success, when [Conn.Principal] is the authenticated user
+	// Err is nil if the login succeeded. [Conn.Principal] then returns the authenticated user.
+	Err error
 }
 
 // TokenID returns the id of the delegation token with which the client has logged in, or "".

@@ -7,9 +7,9 @@ import (
 	"unsafe"
 )
 
-// Reads and writes use RawSyscall, because the sockets are non-blocking. With a normal system call,
-// Go's scheduler would hand the processor to another thread whenever the call is slow, which costs
-// a tenth of the time of small requests.
+// readSocket and writeSocket use RawSyscall, which is safe because the sockets are non-blocking.
+// During a slow ordinary system call, Go's scheduler hands the processor to another thread. That
+// would cost about 10% of the time spent on small requests.
 
 func readSocket(fd uintptr, b []byte) (int, error)  { return direct(syscall.SYS_READ, fd, b) }
 func writeSocket(fd uintptr, b []byte) (int, error) { return direct(syscall.SYS_WRITE, fd, b) }

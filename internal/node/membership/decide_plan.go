@@ -30,10 +30,11 @@ type Plan struct {
 	// DirectoryIDs maps the path of each directory that has lost its meta.properties to its
 	// previous id.
 	DirectoryIDs map[string][16]byte
-	// Unclean is true if the broker may have lost records, so that the last stop counts as unclean
-	// despite any clean shutdown marker.
+	// Unclean is true if the broker may have lost records. Its last shutdown then counts as
+	// unclean, even if there is a clean shutdown marker.
 	Unclean bool
-	// DirMissing is true if a log directory of the last registration is empty, unreadable or gone.
+	// DirMissing is true if a log directory that the broker last registered with the controller is
+	// now empty, unreadable or gone.
 	DirMissing bool
 	// ForgetHistory is true if the node accepts older metadata than it has seen before, and so must
 	// reset [NodeState.Seen].

@@ -22,7 +22,7 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// prepareQuorum plans a new metadata log on this controller, which is then the only voter.
+// prepareQuorum plans how to rebuild the metadata log, with this controller as the only voter.
 func (r *recovery) prepareQuorum(ctx context.Context) error {
 	dir := filepath.Clean(r.Config.MetadataDir())
 	logDir := filepath.Join(dir, metalog.TopicDir)
@@ -62,7 +62,9 @@ func (r *recovery) prepareQuorum(ctx context.Context) error {
 func (r *recovery) firstRecords(dir string) ([]metadata.Versioned, error) {
 	values, err := metalog.FirstRecords(r.FS, dir)
 	if err != nil || len(values) == 0 {
-		return controller.BootstrapRecords(), nil // Reading the metadata log reports any damage.
+		// Ignore the error. If the metadata log is damaged, that is reported when the recovery
+		// reads the whole log.
+		return controller.BootstrapRecords(), nil
 	}
 	return controller.BootstrapFrom(values)
 }

@@ -132,7 +132,8 @@ func contentOf(a aside) string {
 	return fmt.Sprintf("%s-%d, offsets %d to %d", a.Topic, a.Partition, a.StartOffset, a.EndOffset-1)
 }
 
-// whyNeeded returns the reason why a set-aside directory must be kept, or "" if it may be removed.
+// whyNeeded checks an old log directory that the node no longer serves. It returns the reason why
+// the directory must be kept, or "" if it may be deleted.
 func (r *removal) whyNeeded(a aside) string {
 	const giveUp = "; to give it up, delete the directory by hand"
 	const byHand = "to serve it again, see --with-stray-logs of gregor recover" + giveUp
@@ -193,9 +194,9 @@ func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)
 }
 
-// isForgotten reports whether a topic has vanished from the metadata without a record of its
-// deletion. The first argument is an earlier metadata log that the node has kept. The topic must
-// exist in that log, and be listed neither as existing nor as deleted in the current metadata.
+// isForgotten reports whether a topic has vanished from the metadata without being deleted. That is
+// the case if the given old metadata log has the topic, but the current metadata lists it neither
+// as existing nor as deleted.
 func (r *removal) isForgotten(old aside, id metadata.UUID) bool {
 	return old.copy != nil && old.copy.Image.TopicByID(id) != nil &&
 		r.current.Image.TopicByID(id) == nil && !slices.Contains(r.current.Deleted, id)

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// otherOwner returns the owner of a file, and whether that is another user than this process runs
-// as.
+// otherOwner returns the user id of a file's owner, and whether it differs from the effective user
+// id of this process.
 func otherOwner(info fs.FileInfo) (uid int, isOther bool) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
@@ -20,5 +20,5 @@ func otherOwner(info fs.FileInfo) (uid int, isOther bool) {
 	return int(stat.Uid), int(stat.Uid) != os.Geteuid()
 }
 
-// checkWritable returns why this user cannot create a file in a directory.
+// checkWritable returns an error if the current user cannot create files in dir.
 func checkWritable(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }

@@ -5,8 +5,9 @@ import (
 	"math/bits"
 )
 
-// repairLZ4Header corrects the header checksum of an LZ4 frame. In format 0, Kafka's clients
-// included the magic of the frame in the checksum (KAFKA-3160), which the reader refuses.
+// repairLZ4Header corrects the header checksum of an LZ4 frame. With message format v0, Kafka's
+// clients wrongly included the frame's magic number in the checksum (KAFKA-3160). The LZ4 library
+// rejects such frames.
 func repairLZ4Header(frame []byte) []byte {
 	const flagsAt, contentSize = 4, 0x08
 	descriptor := 2

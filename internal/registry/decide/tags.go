@@ -54,7 +54,7 @@ func (d Decider) rulesAfter(r Retagging) (*subjects.RuleSet, error) {
 	return rules.Merge(r.RulesToMerge).Without(r.RulesToRemove), checkRules(r.RulesToMerge)
 }
 
-// Tags returns the tags in the text of a version.
+// Tags returns the tags that are embedded in the schema text of v.
 func (d Decider) Tags(v *subjects.Version) (tags []schema.Tagged, err error) {
 	how := asStored
 	if v.Type == schema.Avro {

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// A schema.Meter measures the size of a parsed schema in units called parts. Each JSON value and
-// each node costs one part. These constants define additional costs.
+// The size of a parsed schema is limited, and is measured in units called parts (see schema.Meter).
+// Each JSON value and each node costs one part. These constants give the extra cost of a table of
+// properties or enum values, and of the JSON text of each enum value.
 const (
 	partsPerTable         = 2
 	canonicalBytesPerPart = 16
@@ -20,8 +21,10 @@ const (
 // the invalid keyword were absent.
 type compiler struct {
 	index
-	stored   bool
-	budget   *schema.Budget // limits the work on patterns and URIs, which is not linear in the text
+	stored bool
+	// budget limits the work of parsing patterns and URIs, which can be large even for a short
+	// schema.
+	budget   *schema.Budget
 	meter    *schema.Meter
 	nodes    map[*jsontree.Value]*node
 	patterns map[string]*pattern
@@ -51,8 +54,8 @@ func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
 	if err := c.meter.Err(); err != nil {
 		return nil, err
 	}
-	// A schema that is already registered is accepted even if it exceeds the work budget. The
-	// patterns and URIs that were not parsed by then are unusable.
+	// Reject a new schema that takes too much work to compile. Accept one that is already
+	// registered, although some of its patterns and URIs then stay unparsed and cannot be used.
 	if c.budget.Err() != nil && !c.stored {
 		return nil, fmt.Errorf("%w: its patterns and addresses cost too much to read; use fewer or shorter ones", schema.ErrTooLarge)
 	}

@@ -26,8 +26,8 @@ func follow(v *jsontree.Value, pointer string) *jsontree.Value {
 	return v
 }
 
-// pathTo returns the path from root to the value wanted. Paths are needed only for errors, so they
-// are searched for instead of being stored with every value.
+// pathTo searches the tree below root for a value, and returns its path. Values do not store their
+// paths, because only error messages need them.
 func pathTo(wanted, root *jsontree.Value) (path []string, found bool) {
 	for i, item := range root.Items {
 		if below, ok := pathTo(wanted, item); ok {

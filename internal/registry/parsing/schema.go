@@ -15,8 +15,8 @@ type Schema struct {
 	source     schema.Source
 	digest     digest
 	sizeBytes  int
-	// parsed is kept here as well as in the cache, because two large schemas that are compared
-	// could evict each other.
+	// parsed holds the parsed schema, even after the cache has evicted it. Otherwise two large
+	// schemas could keep evicting each other while they are compared.
 	parsed withCost[schema.Parsed]
 }
 
@@ -100,8 +100,8 @@ func (s *Schema) print(form string, printer func(schema.Parsed) (string, error))
 	return text, err
 }
 
-// Incompatibilities returns the reasons why s cannot read all data written with writer. It sets
-// how.Budget to the job's budget.
+// Incompatibilities returns the reasons why a reader with schema s cannot read all data of the
+// writer schema. It ignores how.Budget, and uses the work limit of the schema's Job instead.
 func (s *Schema) Incompatibilities(writer *Schema, how schema.Comparison) ([]string, error) {
 	how.Budget = s.job.budget
 	key := comparisonKey{s.digest, writer.digest, how}

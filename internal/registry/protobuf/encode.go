@@ -101,8 +101,8 @@ func (e *encoder) members(m *message, members []jsontree.Member) []byte {
 	return out
 }
 
-// match maps the members of a JSON object to the fields of m. It omits members whose null value
-// leaves the field unset.
+// match maps the members of a JSON object to the fields of m. It skips a null member, unless the
+// field's type can hold null, as google.protobuf.Value can.
 func (e *encoder) match(m *message, members []jsontree.Member) map[*slot]*jsontree.Value {
 	values := map[*slot]*jsontree.Value{}
 	chosen := map[*oneof]*slot{}

@@ -18,13 +18,13 @@ const (
 	// MaxBodyBytes limits a request body, both before and after decompression. It leaves room for
 	// the JSON escapes in the largest allowed schema.
 	MaxBodyBytes = 4 << 20
-	// MaxBesidesSchemaBytes limits a request body without its "schema" field. The limit is lower
-	// because decoded lists use many times more memory than their JSON.
+	// MaxBesidesSchemaBytes limits the size of a request body, not counting its "schema" field. It
+	// is lower than MaxBodyBytes because JSON arrays take many times more memory once decoded.
 	MaxBesidesSchemaBytes = 256 << 10
 
-	// A body counts as large if it decompresses to smallBodyBytes or more. At most maxInflated
-	// large bodies may be in memory at a time. The limits of package service do not ensure that,
-	// because they count the bytes before decompression.
+	// At most maxInflated large request bodies may be in memory at a time. A body is large if it
+	// decompresses to smallBodyBytes or more. The HTTP server's own limits are not enough, because
+	// they count compressed bytes.
 	smallBodyBytes = 32 << 10
 	maxInflated    = 8
 )

@@ -27,21 +27,22 @@ const (
 	// outageTimeout is how long reading the topic may fail or hang before Recent stops waiting, and
 	// returns the last known state.
 	outageTimeout = time.Second
-	// firstLoadTimeout is how long Store.Recent waits for the topic to be loaded after startup.
-	// Because of this timeout, callers need not create a timer for every request.
+	// firstLoadTimeout is how long Store.Recent waits for the schemas topic to be loaded after
+	// startup. Callers therefore need no timeout of their own.
 	firstLoadTimeout = 5 * time.Second
 )
 
 var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
 
-// Options are the settings of a Store, and the parts of a broker that it needs. Only Problems may
-// be nil.
+// Options holds the settings and dependencies of a Store. Only Problems may be nil.
 type Options struct {
 	NodeID            int32
 	Topic             string
-	ReplicationFactor int16    // used only if the store creates the topic
-	Group             string   // the group in which other registry products elect their writer
-	UnrelatedGroups   []string // the groups of registries that use other topics
+	ReplicationFactor int16 // used only if the store creates the topic
+	// Group is the consumer group in which other schema registries, such as Confluent's, elect
+	// their leader.
+	Group           string
+	UnrelatedGroups []string // the groups of registries that use other topics
 
 	Image func() *metadata.Image
 	// AwaitMetadata returns when the controller has confirmed that Image is current.
@@ -67,15 +68,14 @@ type Store struct {
 	wanted chan struct{} // signals that a caller is waiting for a new read of the topic
 	rounds atomic.Uint64 // the number of rounds (reads up to the topic's end) started so far
 	view   atomic.Pointer[view]
-	// pending describes the read of the topic that is running or keeps failing. It is nil once the
-	// read has succeeded.
+	// pending describes the current attempt to read the schemas topic, including its retries. It is
+	// nil once the read has succeeded.
 	pending atomic.Pointer[pendingRound]
 	// lastRound is when the last read of the topic started. Only the reading goroutine uses it.
 	lastRound time.Time
 
-	// writing serializes this broker's writes to the schemas topic. Each write needs a permission
-	// from the topic's leader. The lock is held both while waiting for that permission and while
-	// using it.
+	// writing serializes this broker's writes to the schemas topic. The topic's leader lets brokers
+	// write in turn. The lock is held while waiting for this broker's turn, and during the write.
 	writing turn.Mutex
 	saved   atomic.Pointer[savedIDs]
 }
@@ -94,7 +94,7 @@ type view struct {
 	replaced       chan struct{} // closed when there is a newer view
 }
 
-// pendingRound describes a read of the topic that is still running or being retried.
+// pendingRound describes a read of the schemas topic that has not succeeded yet.
 type pendingRound struct {
 	since time.Time
 	cause error // the error of the last attempt; nil during the first attempt
@@ -124,8 +124,8 @@ func (s *Store) Close() {
 	s.running.Wait()
 }
 
-// Known returns the last state that was read, or nil before the first. It starts the store, and
-// never waits.
+// Known returns the registry's state as last read from the schemas topic, or nil if the topic has
+// not been read yet. It calls Start, and never blocks.
 func (s *Store) Known() *subjects.State {
 	s.Start()
 	return s.view.Load().state

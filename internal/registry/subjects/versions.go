@@ -95,8 +95,8 @@ func (s *State) Version(subject string, number int32, f Filter) *Version {
 	return v
 }
 
-// Versions yields the versions of a subject, oldest first. It looks up each version separately, so
-// a Machine may modify the state during the iteration.
+// Versions yields the versions of a subject, oldest first. The loop body may modify the state,
+// because each version is looked up separately.
 func (s *State) Versions(subject string, f Filter) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		v := s.ceiling(place{subject, 0}, f)
@@ -119,8 +119,8 @@ func (s *State) NewestFirst(subject string, f Filter) iter.Seq[*Version] {
 	}
 }
 
-// liveNewestFirst is the fast path of NewestFirst, which every registration uses. It walks the tree
-// once instead of looking up each version.
+// liveNewestFirst implements NewestFirst for the versions that are not deleted. Every schema
+// registration calls it, so for speed it walks the tree once instead of looking up each version.
 func (s *State) liveNewestFirst(subject string) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for p, v := range s.live.descend(place{subject, math.MaxInt32}) {
@@ -167,8 +167,9 @@ func (s *State) expand(prefix string) []string {
 	return starts
 }
 
-// VersionsInScope yields the versions that are affected when scope changes to IMPORT mode. For the
-// default and the global context, it yields the versions of all contexts.
+// VersionsInScope yields the versions that are affected when a subject or context is switched to
+// IMPORT mode. The scope argument names that subject or context. The default and the global context
+// include the versions of all contexts.
 func (s *State) VersionsInScope(scope string, f Filter) iter.Seq[*Version] {
 	if !IsContext(scope) {
 		return s.Versions(scope, f)

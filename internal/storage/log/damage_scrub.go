@@ -24,7 +24,8 @@ func (l Maintenance) Scrub(from int64, run func(base int64, read func() error) e
 	return nil
 }
 
-// RecheckSuspects verifies, at full speed, the segments in which an earlier process found damage.
+// RecheckSuspects verifies the segments in which damage was found before the broker restarted. Its
+// reads are not throttled.
 func (l Maintenance) RecheckSuspects(ctx context.Context) error {
 	err := l.scrubSegments(l.suspectSegments(), func(int) error { return ctx.Err() })
 	if err == nil {

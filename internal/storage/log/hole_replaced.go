@@ -48,7 +48,8 @@ func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err e
 	return r, l.widenHole(r.aside, from, to)
 }
 
-// copiesAmong returns the base offset of each segment in others whose offsets are all present in l.
+// copiesAmong finds out which of the given segments are redundant, because l has all their offsets.
+// It returns the base offsets of those segments.
 func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	type run struct{ from, to int64 }
 	var runs []run
@@ -85,9 +86,9 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 // records from the leader can replace them. The segments are those at the indexes [from, to) of the
 // segment list. Their files are moved into the given directory.
 func (l *Log) widenHole(aside asideDir, from, to int) error {
-	// Hold mu throughout, to block the background cleanup of -stray directories, which waits for mu
-	// in AwaitTruncation. The segments are moved into a new -stray directory, and the cleanup could
-	// remove it while it is still empty.
+	// The segments are moved into a new -stray directory. The background cleanup could delete that
+	// directory while it is still empty. Holding mu throughout prevents that, because the cleanup
+	// waits for mu in AwaitTruncation.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := *l.segments.Load()
@@ -109,7 +110,8 @@ func (l *Log) widenHole(aside asideDir, from, to int) error {
 	}
 	l.setSegments(slices.Concat(list[:from], list[to:]))
 	err := l.removeSnapshots(func(at int64) bool { return first.From < at && at < first.To })
-	// Move and sync one segment at a time, so that a power failure leaves a single missing range.
+	// Move and sync the segments one at a time, in order. After a power failure, the log then has
+	// one wider gap instead of several gaps.
 	for i := from; i < to && err == nil; i++ {
 		err = aside.take(list[i : i+1])
 		if err == nil {

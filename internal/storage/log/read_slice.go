@@ -32,8 +32,8 @@ func (s Slice) Len() int { return s.n }
 // asked for.
 func (s Slice) StartOffset() int64 { return s.start }
 
-// InOldSegment reports whether the slice comes from a sealed segment that lies entirely below the
-// read's limit. If so, waiting for more records would not enlarge the slice.
+// InOldSegment reports whether the slice comes from a rolled segment that the reader may read to
+// its end. A slice never spans segments, so waiting for more records would not enlarge it.
 func (s Slice) InOldSegment() bool { return s.old && s.n > 0 }
 
 // Close releases the file. It must be called once for a slice that is not empty; Bytes and WriteTo
@@ -45,8 +45,8 @@ func (s *Slice) Close() {
 	}
 }
 
-// whole returns how many bytes of the slice are still valid: all, unless the file was truncated
-// meanwhile.
+// whole returns how many bytes of the slice are still valid. That is all of them, unless the file
+// was truncated after the slice was created.
 func (s Slice) whole() int64 {
 	if s.file.cuts.Load() == s.cuts {
 		return int64(s.n)
@@ -159,8 +159,8 @@ func (f *memoryFile) Close() error {
 	return nil
 }
 
-// InMemory reports whether the slice comes from SliceOf, so that it holds memory until it is
-// closed.
+// InMemory reports whether the slice is backed by memory (see SliceOf) instead of a segment file.
+// The memory is held until Close.
 func (s Slice) InMemory() bool {
 	if s.file == nil {
 		return false

@@ -18,8 +18,8 @@ import (
 // flipped bit in an offset has the same symptom, so further proof is needed to move segments out of
 // the log. Without such proof the segments stay, and a read reports the overlap as damage.
 
-// setAsideReplaced sets aside the segments that a merged segment has replaced, and returns the
-// remaining segments.
+// setAsideReplaced finds the segments that compaction has already merged into another segment, and
+// moves them to a -stray directory. It returns the remaining segments.
 func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	var kept, replaced []*segment
 	for i := 0; i < len(list); i++ {
@@ -57,8 +57,9 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 // mayReplace reports whether a compaction might have merged the next segment into s. It is only a
 // cheap first check, because reading every segment would make Open too slow.
 //
-// Without other evidence, it compares file times. A segment is normally older than the next one,
-// but a compacted file is at least as new as the files that it replaces.
+// If the list of segments from the last clean shutdown is not available, it compares file times. A
+// segment is normally older than the next one, but a compacted file is at least as new as the files
+// that it replaces.
 func (l *Log) mayReplace(s, next *segment) bool {
 	if suspects := l.damage.suspects.Load(); suspects != nil && slices.Contains(*suspects, s.base) {
 		return true
@@ -81,9 +82,9 @@ func (l *Log) countReplaced(s *segment, later []*segment) int {
 		return 0
 	}
 	beyond, compacted, intact := s.surveyOverlap(later[0].base, later[n].base)
-	// s might overlap the next segment only because an offset is corrupt. That is ruled out if at
-	// least two batches of s overlap, since one corrupt offset affects only one batch. If just one
-	// batch overlaps, the time index must confirm that batch's offset.
+	// The overlap with the next segment could come from a corrupt offset instead of a compaction. A
+	// corrupt offset affects only one batch, so two overlapping batches rule that out. If just one
+	// batch overlaps, the time index must confirm its offset.
 	if !intact || beyond < 2 && !s.timeIndexEndsAt(last.LastOffset()) {
 		return 0
 	}

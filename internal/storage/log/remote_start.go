@@ -99,8 +99,9 @@ func (l *Log) suspectRemotePart(base int64) {
 	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
-	// The checkpointed log start offset can be below the first local segment for only two reasons:
-	// tiered storage, or a crash.
+	// The checkpointed log start offset can be below the first local segment for two reasons:
+	// tiered storage, or a crash. If this broker has no tiered storage, assume a crash, unless the
+	// shutdown was clean or the directory comes from Apache Kafka.
 	checkpointed := l.o.StartCheckpointed && l.o.LogStartOffset < base
 	if !l.o.Tiered && !(checkpointed && (l.o.CleanShutdown || l.o.Foreign)) {
 		return
@@ -110,9 +111,9 @@ func (l *Log) suspectRemotePart(base int64) {
 	l.start.Store(start)
 }
 
-// trySaveSuspicion creates the file gregor-remote-part, which says that some records are only in
-// tiered storage. It is needed if Open had to infer this fact from Kafka's checkpoint files. The
-// broker will overwrite those checkpoints, so the next Open would have no evidence left.
+// trySaveSuspicion creates the file gregor-remote-part if Kafka's checkpoint files suggest that
+// some records are only in tiered storage. The broker will overwrite those checkpoints, so without
+// the file the next Open would not know of these records.
 func (l *Log) trySaveSuspicion() error {
 	if !l.lacksRemoteNote() {
 		return nil
@@ -192,12 +193,10 @@ func (l *Log) trySaveRemoteNote() error {
 	return err
 }
 
-// refreshRemoteNote rewrites the file gregor-remote-part if it is outdated: if it has a lower value
-// for the log start offset, or for [Log.OverruledStart], than the log. That can happen if the disk
-// was full, or if Apache Kafka has run on this directory.
-//
-// The next Open trusts this file more than Kafka's checkpoints, so without the rewrite it would go
-// back to the lower start offset.
+// refreshRemoteNote rewrites the file gregor-remote-part if the offsets in it are too low. That can
+// happen if the disk was full, or if Apache Kafka has run on this directory. Open trusts this file
+// more than Kafka's checkpoints, so an outdated file would lower the log start offset after a
+// restart.
 //
 // mu or Log.structure is held, or the log is being opened.
 func (l *Log) refreshRemoteNote() error {
@@ -292,7 +291,8 @@ func (l *Log) followTiering(cfg *Config) error {
 	return l.giveUpRemotePart()
 }
 
-// confirmRemotePart notes that the topic has tiered storage. mu is held.
+// confirmRemotePart records that the topic's settings enable tiered storage, so that older records
+// may exist only in the remote store. mu is held.
 func (l *Log) confirmRemotePart() error {
 	suspected := l.remote.possible.Swap(true)
 	if l.remote.confirmed.Swap(true) || !suspected {

@@ -53,9 +53,9 @@ func alignFuture(l, f *log.Log) error {
 	return nil
 }
 
-// resetFuture empties the future log f, and positions it at the first local record of l. Remote
-// records are not copied, but f must keep the log start offset of l: after the switch, a higher
-// start offset would cause the remote records to be deleted.
+// resetFuture empties the future log f, and positions it at the first local record of the current
+// log l. Records in tiered storage are not copied, but f must keep the log start offset of l.
+// Otherwise these records would be deleted once f replaces l.
 func resetFuture(l, f *log.Log) error {
 	start := l.StartOffset()
 	if !l.HasRemotePart() {
@@ -72,7 +72,8 @@ func resetFuture(l, f *log.Log) error {
 func copyOnce(l, f *log.Log) (int, error) {
 	from := f.EndOffset()
 	s, err := l.Read(from, l.EndOffset(), moveBytes, true)
-	// Local retention has deleted the next records. The next step restarts the copy.
+	// Local retention has deleted the records that were to be copied next. The next call of
+	// alignFuture restarts the copy at the first local record of l.
 	if errors.Is(err, log.ErrNotLocal) {
 		return 0, nil
 	}

@@ -8,7 +8,8 @@ import (
 // quota measures a rate over the samples of a sliding window, as Kafka's quotas do, and compares it
 // with a limit. The caller passes the time. The zero quota has no limit.
 type quota struct {
-	limit   float64 // limit is in bytes per second, and applies only if set is true.
+	// limit is in bytes per second. It applies only if quota.set is true.
+	limit   float64
 	set     bool
 	width   time.Duration // width is the duration of one sample.
 	samples []quotaSample // samples is a ring buffer that covers the window.

@@ -7,9 +7,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// repairFromTier overwrites a damaged range with the same records from the remote tier. They were
-// verified when they were uploaded, and are the only other copy if the partition has a single
-// replica.
+// repairFromTier overwrites a damaged range of the local log with the same records from tiered
+// storage. The remote records were verified during their upload. For a partition with one replica,
+// they are the only other copy.
 func (m *Manager) repairFromTier(ctx context.Context, p *Partition, l *log.Log, d log.Damage) error {
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()

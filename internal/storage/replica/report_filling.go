@@ -22,8 +22,8 @@ const (
 	refillRunning
 )
 
-// awaitsLeader reports whether l is an empty replacement for a lost log that still waits for its
-// first fetch response from a leader. It also updates p.refill. The caller holds lockReplica.
+// awaitsLeader reports whether this replica has lost its log, and no leader has answered a fetch
+// for the new, empty log l yet. It also updates p.refill. The caller holds lockReplica.
 func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition) bool {
 	replaces := l.EndOffset() == 0 && !isOriginal(p, mp, l) && (metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp))
 	switch {

@@ -23,8 +23,8 @@ type stalls struct {
 	sampled time.Time         // sampled is the time of the last sample. Only Tick accesses it.
 }
 
-// sampleInterval is how often the lags are measured. It is well below the delay after which
-// [health.MoveStalled] is shown.
+// sampleInterval is how often the lag of reassigned replicas is measured. It is much shorter than
+// the time after which a reassignment is reported as stalled ([health.MoveStalled]).
 const sampleInterval = 10 * time.Second
 
 // target tracks a broker that is copying reassigned partitions from this leader. It holds the lag
@@ -110,8 +110,8 @@ func (s *stalls) update(lags map[int32][]copyLag, now time.Time) {
 	s.targets = targets
 }
 
-// ReportMoves reports every replica that a reassignment waits for, with the time of its last
-// progress. Package health shows the problem only if that time is too long ago.
+// ReportMoves reports each replica that is still catching up for a reassignment, with the time of
+// its last progress. The operator sees it as a stalled move only if that time is long ago.
 func (m *Manager) ReportMoves(report health.Report) {
 	s := &m.stalls
 	s.mu.Lock()

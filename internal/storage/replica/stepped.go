@@ -18,8 +18,8 @@ import (
 // Remotes lists the brokers that this one fetches from, or has fetched from.
 func (m *Manager) Remotes() []int32 { return m.fetchers.Leaders() }
 
-// NextFetch returns the next request to a broker, or nil if there is none now. The answers must
-// come in the order of the requests.
+// NextFetch returns this follower's next request to the given broker, or nil if it has nothing to
+// send. The caller must pass the responses to TakeFetched in the order of the requests.
 func (m *Manager) NextFetch(broker int32) kmsg.Request {
 	machine := m.fetchers.Machine(broker)
 	if machine == nil || !machine.HasWork() {
@@ -38,15 +38,15 @@ func (m *Manager) TakeFetched(broker int32, resp kmsg.Response) error {
 	return machine.Received(resp, m.now())
 }
 
-// FetchBroken ends the connection to a broker: open requests get no answer.
+// FetchBroken simulates the loss of the connection to a broker. Requests in flight get no response.
 func (m *Manager) FetchBroken(broker int32) {
 	if machine := m.fetchers.Machine(broker); machine != nil {
 		machine.ConnectionLost()
 	}
 }
 
-// Serve answers the requests of followers: Fetch, without sessions and long polls, ListOffsets and
-// OffsetForLeaderEpoch. It copies the records.
+// Serve answers a follower's Fetch, ListOffsets or OffsetForLeaderEpoch request in a simulation. It
+// supports neither fetch sessions nor long polls. Fetched records are copied into the response.
 func (m *Manager) Serve(req kmsg.Request) kmsg.Response {
 	switch r := req.(type) {
 	case *kmsg.FetchRequest:
@@ -62,7 +62,8 @@ func (m *Manager) Serve(req kmsg.Request) kmsg.Response {
 	return nil
 }
 
-// serveFetch answers a Fetch. take receives the records of each partition, and closes them.
+// serveFetch answers a Fetch request. The take function converts each partition's log.Slice to
+// bytes, and must close the slice.
 func (m *Manager) serveFetch(req *kmsg.FetchRequest, take func(log.Slice) ([]byte, error)) *kmsg.FetchResponse {
 	resp := req.ResponseKind().(*kmsg.FetchResponse)
 	left := int(req.MaxBytes)

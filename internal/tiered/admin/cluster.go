@@ -147,8 +147,8 @@ func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(l
 	})
 }
 
-// Offsets sends ListOffsets to the leaders of partitions. It retries transient errors until no
-// further partition has been answered for the given timeout. On an error it also returns the
+// Offsets sends ListOffsets to the leaders of the partitions. It retries transient errors, and
+// gives up when it has made no progress for the given timeout. If it fails, it still returns the
 // offsets received so far.
 func (c Client) Offsets(
 	ctx context.Context, partitions []tiered.Partition, timestamp int64, timeout time.Duration,

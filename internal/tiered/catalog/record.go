@@ -36,8 +36,10 @@ const (
 // Record is the decoded value of a record in __remote_log_metadata.
 type Record struct {
 	Kind Kind
-	// Segment is complete in an AddSegment. An UpdateSegment has Partition, ID, State, Custom,
-	// Broker and EventMs. A DeletePartition has Partition, Broker and EventMs.
+	// Segment is filled in according to Kind:
+	//   - AddSegment: all fields
+	//   - UpdateSegment: Partition, ID, State, Custom, Broker and EventMs
+	//   - DeletePartition: Partition, Broker and EventMs
 	Segment  tiered.Segment
 	Deletion Deletion // set only if Kind is DeletePartition
 }
@@ -144,7 +146,8 @@ func writeCustom(e *codec.Encoder, custom []byte) {
 	e.Bytes(custom)
 }
 
-// Decode reads the value of a record. The result does not refer to value.
+// Decode parses the value of a record in __remote_log_metadata. The result shares no memory with
+// the input.
 func Decode(value []byte) (Record, error) {
 	d := &codec.Decoder{B: value}
 	frame := d.Uvarint()

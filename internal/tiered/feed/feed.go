@@ -23,7 +23,8 @@ import (
 )
 
 var (
-	// ErrNotLoaded reports that this broker has not yet read the catalog records of a partition.
+	// ErrNotLoaded means that this broker does not know a partition's remote segments yet, because
+	// it is still reading __remote_log_metadata.
 	ErrNotLoaded = errors.New("this broker has not yet read " + ident.RemoteLogTopic)
 	// ErrClosed is returned by calls that Close has interrupted.
 	ErrClosed = errors.New("the broker no longer follows " + ident.RemoteLogTopic)
@@ -35,7 +36,7 @@ const DefaultTimeout = 2 * time.Minute
 // Client returns a requestor for any broker, including the local broker.
 type Client = func(broker int32) kmsg.Requestor
 
-// Options are the parts of a broker that a Feed needs.
+// Options holds the settings and dependencies of a Feed.
 type Options struct {
 	NodeID int32
 	Image  func() *metadata.Image
@@ -50,18 +51,18 @@ type Options struct {
 	ReplicationFactor int16
 	MinISR            int
 
-	// Timeout limits a write or a Sync, together with its retries and the wait for the records to
-	// be applied.
+	// Timeout limits each write to __remote_log_metadata, and each call of Sync. It includes
+	// retries, and the time until the feed has read the records.
 	Timeout time.Duration
 
 	FS vfs.FS
-	// Dirs returns the online log directories, one of which stores the snapshot. If Dirs is nil, no
-	// snapshot is used.
+	// Dirs returns the online log directories. The feed saves a snapshot of its state in one of
+	// them, to start faster. If Dirs is nil, no snapshot is used.
 	Dirs func() []string
 
-	// Changed is called when the view of a partition has changed. Loaded is called when View has
-	// stopped returning ErrNotLoaded for some partitions. Both may be nil. They are called without
-	// a lock, on several goroutines, and must not block.
+	// Changed is called when the remote segments of a partition have changed. Loaded is called when
+	// the feed has first caught up with a partition of __remote_log_metadata. Both may be nil. They
+	// are called without a lock, on several goroutines, and must not block.
 	Changed func(tiered.Partition)
 	Loaded  func()
 
@@ -83,9 +84,9 @@ type Feed struct {
 	saveDue      chan struct{}
 	problems     health.Board
 	stopWatching func()
-	// tokenHome selects the partition of __remote_log_metadata for the next catalog.Token, a no-op
-	// record that serves to detect clones of the cluster. The value is taken modulo the partition
-	// count, and is incremented when a write fails.
+	// tokenHome, modulo the partition count, is the partition of __remote_log_metadata that gets
+	// the next catalog.Token. A token is a no-op record for detecting clones of the cluster. After
+	// a failed write, tokenHome moves on to the next partition.
 	tokenHome atomic.Int32
 
 	// mu guards the fields below and the shards. No other lock is acquired while it is held.
@@ -119,8 +120,8 @@ func New(o Options) *Feed {
 	return f
 }
 
-// Close interrupts all waiting calls, and writes a snapshot if enough records were read since the
-// last snapshot. It waits for no other broker.
+// Close stops the feed and interrupts all waiting calls. It saves the feed's state to disk if
+// enough records were read since the last save. It does not wait for other brokers.
 func (f *Feed) Close() {
 	f.closing.Do(func() {
 		f.cancel()
@@ -169,8 +170,8 @@ func (f *Feed) shardOf(p tiered.Partition) *shard {
 	return f.shards[catalog.PartitionFor(p, int32(len(f.shards)))]
 }
 
-// Partitions returns the tiered partitions whose catalog records are loaded, in no particular
-// order. Some may have no segments left.
+// Partitions returns the tiered partitions that the feed has loaded from __remote_log_metadata, in
+// no particular order. Some may have no remote segments left.
 func (f *Feed) Partitions() []tiered.Partition {
 	f.mu.Lock()
 	defer f.mu.Unlock()

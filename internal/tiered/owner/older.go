@@ -22,29 +22,31 @@ import (
 // file looks for other signs of life in the store: new segments and new backups.
 
 const (
-	// listedSegments limits the cost of finding a partition's newest segment in the store. If the
-	// partition has more segments than this, only the keys for the next expected offset are listed.
+	// listedSegments limits the cost of searching the remote store for unknown segments. If a
+	// partition has more segments than this, the search looks only for a segment that starts right
+	// after the last known one.
 	listedSegments = 1000
 	// longestBackupWait limits how long to watch the store for a new backup, which would show that
 	// a cluster with an older release still runs.
 	longestBackupWait = 2 * time.Minute
-	// fencingTime is how long a controller takes to fence a silent broker, with the default session
-	// timeout. It matters for a cluster that is started from copies of another cluster's
-	// directories. For this long, the copied metadata still lists the other cluster's brokers as
-	// running.
+	// fencingTime is how long a controller takes to fence a dead broker, with the default session
+	// timeout. After a clone of a cluster starts, its metadata lists the original's brokers as
+	// running for this long.
 	fencingTime = 10 * time.Second
 )
 
-// olderWatch collects the signs that an older release is using the store. It is reset whenever the
-// store's ownership object changes.
+// olderWatch collects the signs that an older gregor release is using the remote store. It is reset
+// whenever the store's owner.json changes.
 type olderWatch struct {
 	version string
-	// wasUsed is set if an older release may have written to the remote store since the last update
-	// of the object that names the store's owner.
-	wasUsed  bool
-	compared bool // the store was found to have no newer segments than the catalog
-	// behind caches ErrBehind if the store has segments that this cluster does not know. The error
-	// lasts until a tool rewrites the store's ownership object.
+	// wasUsed is set if an older release may have written to the remote store since owner.json last
+	// changed.
+	wasUsed bool
+	// compared is true once a check has found no segments in the remote store that are newer than
+	// those in __remote_log_metadata.
+	compared bool
+	// behind caches ErrBehind if the remote store has segments that this cluster does not know. The
+	// error lasts until a tool rewrites the store's owner.json.
 	behind error
 
 	backups map[int32]time.Time // modification time of each broker's backup at the last listing
@@ -60,8 +62,7 @@ func (e *Evidence) watchOf(version string) *olderWatch {
 }
 
 // compareOnce returns ErrBehind if the remote store has newer segments than this cluster knows of.
-// The version argument is the version of the object that names the store's owner. A result of nil
-// or ErrBehind is cached until that version changes.
+// A result of nil or ErrBehind is cached for the given version of the store's owner.json.
 func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	w := e.watchOf(version)
 	if w.compared || w.behind != nil {
@@ -84,8 +85,9 @@ func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	return err
 }
 
-// checkOlderRelease returns an error if another cluster that runs an older release has uploaded
-// newer segments, or may still be writing backups.
+// checkOlderRelease returns an error if a cluster that runs an older gregor release may be using
+// the remote store. The signs are segments that this cluster does not know, and recently written
+// backups.
 func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedReadings int) error {
 	w := e.watchOf(claim.Version)
 	if w.behind != nil {
@@ -111,9 +113,8 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedRea
 	return e.checkAgeOfFiles(ctx, last.Modified)
 }
 
-// mayHaveUsedStore reports whether an older release may have written to the remote store, as
-// happens after a downgrade. An older release writes to the store without updating the object that
-// names the store's owner.
+// mayHaveUsedStore reports whether an older gregor release may have written to the remote store, as
+// happens after a downgrade. Older releases do not record their activity in the store's owner.json.
 func (e *Evidence) mayHaveUsedStore(ctx context.Context, claim Claim, lastBackup objstore.Object) (bool, error) {
 	if claim.Token.IsZero() || e.hasRolledBackWriter(claim) {
 		return true, nil
@@ -128,19 +129,20 @@ func (e *Evidence) hasRolledBackWriter(claim Claim) bool {
 	return slices.ContainsFunc(claim.writers, func(w Process) bool { return e.runsOlderRelease(w.Broker) })
 }
 
-// runsOlderRelease reports whether the given id belongs to another running broker of this cluster
-// that has an older release. Such a broker writes backups to the store, although the store's
-// ownership object does not list it.
+// runsOlderRelease reports whether the given broker is another live broker of this cluster, and
+// runs an older gregor release. Such a broker writes backups to the remote store without being
+// listed in owner.json.
 func (e *Evidence) runsOlderRelease(broker int32) bool {
 	b := e.Image().Broker(broker)
 	return broker != e.Self.Broker && b != nil && !b.Fenced && !b.HonoursProtection()
 }
 
-// watchBackups records which backups have changed since the previous call, and returns the newest
-// backup. It lists the backups of all brokers, because some brokers of the original cluster may be
-// down.
+// watchBackups lists the brokers' backups in the remote store, records which have changed since the
+// previous call, and returns the newest. A changed backup suggests that another cluster is using
+// the store. All brokers are checked, because some brokers of that cluster may be down.
 func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Cluster) (last objstore.Object, err error) {
-	// Also count the time for reading the store's ownership object, which may be slow.
+	// Measure how slow the store is, because a slow store requires a longer wait for new backups.
+	// Start at the end of the previous listing, to include the read of owner.json since then.
 	began := cmp.Or(w.silence.lastRead, time.Now())
 	prefix := cluster.Key(e.Bucket.Prefix(), "broker-")
 	backups := map[int32]time.Time{}
@@ -248,8 +250,8 @@ func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []cat
 	return nil
 }
 
-// newestSegment returns the segment whose manifest was written last below a prefix, or the zero
-// value.
+// newestSegment returns the most recently uploaded segment under a key prefix, or the zero value if
+// there is none. It compares the modification times of the segments' manifests.
 func newestSegment(ctx context.Context, bucket *layout.Bucket, prefix string) (newest tiered.Segment, err error) {
 	var written time.Time
 	for object, err := range objstore.List(ctx, bucket.Store(), prefix) {

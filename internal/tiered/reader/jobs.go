@@ -22,7 +22,9 @@ const (
 	wantedFor = unreadLease / 2
 )
 
-// job opens a segment, or downloads pages of it. It is the log.Pending of the reads that need it.
+// job is a download from the remote store. It either opens a segment, by fetching its manifest and
+// indexes, or fetches some of its records. It implements log.Pending, so that reads can wait for
+// it.
 type job struct {
 	segment *segment
 	done    context.Context // ends when the job has ended or was dropped
@@ -35,10 +37,10 @@ type job struct {
 	// run field is its preferred total size in bytes.
 	from, upTo, run int64
 	isAhead         bool // true for a prefetch that no read has requested
-	// then is an optional callback that runs with mu held after the segment has been opened.
+	// The then callback, if set, runs with Reader.mu held after the segment has been opened.
 	then func(now time.Time)
-	// keeps lists other segments whose reads wait for this job. These segments are not evicted
-	// until the job ends.
+	// keeps lists other segments that the waiting reads also need. They stay in the cache until the
+	// job ends.
 	keeps []*segment
 }
 
@@ -99,9 +101,10 @@ func (d delay) Notify(ready func()) (stop func() bool) {
 // Read-ahead jobs start immediately or not at all.
 type jobs struct {
 	opens, downloads     queue
-	opening, downloading int         // numbers of running jobs
-	openingBytes         int64       // the memory that running opens are expected to take
-	timer                *time.Timer // schedules the next dispatch; nil if no job waits for memory
+	opening, downloading int // numbers of running jobs
+	// openingBytes estimates the memory needed by the segments that are being opened.
+	openingBytes int64
+	timer        *time.Timer // schedules the next dispatch; nil if no job waits for memory
 }
 
 // needOpen schedules the opening of the remote segment s, and returns a Pending to wait on. The

@@ -18,7 +18,9 @@ import (
 
 // copier is the state that one partition keeps between its segment uploads.
 type copier struct {
-	checkedRole Role            // the leader's role at its last catch-up with the catalog
+	// checkedRole is the replica's role and leader epoch when checkLeadership last refreshed the
+	// list of remote segments.
+	checkedRole Role
 	refusal     error           // blocks uploads until the replica's role changes
 	uploaded    *tiered.Segment // a complete upload whose CopyFinished record is not yet confirmed
 	renewal     *renewal        // nil unless segments that the store has lost are being uploaded again
@@ -228,7 +230,8 @@ func (t *Tasks) upload(ctx context.Context, s tiered.Segment, source *log.Segmen
 	return custom, err
 }
 
-// uploadedRecords wraps the records of an upload, to limit the rate and to check ownership.
+// uploadedRecords reads the records of a segment for an upload. It limits the rate, and checks that
+// this broker may still write to the remote store.
 type uploadedRecords struct {
 	io.ReadCloser
 	ctx   context.Context
@@ -237,9 +240,9 @@ type uploadedRecords struct {
 	left  int64
 }
 
-// Read returns the next bytes to upload. Before the last bytes, it checks again that this broker
-// may still write to the remote store, because that permission can expire during a long upload. The
-// check is early enough: no object of the upload is visible before those bytes are sent.
+// Read returns the next bytes to upload. This broker's right to write to the remote store can
+// expire during a long upload, so Read checks it again before returning the last bytes. Nothing
+// becomes visible in the store until those bytes are sent.
 func (r *uploadedRecords) Read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), r.pace.most())]
 	n, err := r.ReadCloser.Read(p)

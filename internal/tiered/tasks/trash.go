@@ -10,8 +10,9 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// TopicPurged is like TopicsDeleted, but handles a topic that was removed from the trash. deletedMs
-// is when the topic entered the trash.
+// TopicPurged schedules the deletion of a topic's remote segments, after the topic was removed from
+// the trash for good. deletedMs is when the topic entered the trash. The rules of
+// [Tasks.TopicsDeleted] apply.
 func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 	s := &t.sweeper
 	s.mu.Lock()

@@ -56,7 +56,7 @@ func (d *Decoder) Bool() bool {
 	return b != nil && b[0] != 0
 }
 
-// Int32 decodes an int.
+// Int32 decodes a big-endian 32-bit integer.
 func (d *Decoder) Int32() int32 {
 	b := d.take(4, "int")
 	if b == nil {
@@ -88,7 +88,7 @@ func (d *Decoder) Buffer() []byte {
 	return d.take(int(n), "buffer")
 }
 
-// String decodes a string. It returns "" for null; see Path.
+// String decodes a string. It returns "" for null, whereas [Decoder.Path] rejects null.
 func (d *Decoder) String() string {
 	n := d.Int32()
 	if d.err != nil || n == -1 {

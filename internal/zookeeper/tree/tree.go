@@ -13,23 +13,25 @@ type Options struct {
 	// SuperDigest is the superuser, as user:base64(SHA-1(user:password))
 	// (zookeeper.DigestAuthenticationProvider.superDigest). If it is empty there is none.
 	SuperDigest string
-	// SkipACL allows everything to everybody (skipACL).
+	// SkipACL disables ACL checks, like ZooKeeper's skipACL setting.
 	SkipACL bool
-	// TTLNodes allows createTTL, which otherwise gets Unimplemented (extendedTypesEnabled).
-	// Existing nodes with a TTL expire in any case.
+	// TTLNodes allows clients to create nodes with a TTL, like ZooKeeper's extendedTypesEnabled.
+	// Without it, such requests fail with Unimplemented. Existing TTL nodes expire either way.
 	TTLNodes bool
-	// ReconfigEnabled only affects the error of a reconfig, because a standalone server has nothing
-	// to reconfigure.
+	// ReconfigEnabled selects which error a reconfig request gets. The request always fails,
+	// because a standalone server has nothing to reconfigure.
 	ReconfigEnabled bool
-	// SASL and X509 allow ACLs with these schemes (authProvider.*).
+	// SASL and X509 enable the ACL schemes "sasl" and "x509", like ZooKeeper's authProvider.*
+	// settings.
 	SASL, X509 bool
-	// SuperUsers are the users of SASL that may do everything (superUser, superUser.*).
+	// SuperUsers lists the SASL users that bypass all ACLs, like ZooKeeper's superUser and
+	// superUser.* settings.
 	SuperUsers []string
 	// SuperSubject is the subject of a certificate whose owner may do everything
 	// (X509AuthenticationProvider.superUser).
 	SuperSubject string
-	// AnySASLUser names a SASL user. Whatever an ACL allows this user, it also allows every other
-	// SASL user (letAnySaslUserDoX).
+	// AnySASLUser is a user name that acts as a wildcard in ACLs: it matches every SASL user. It is
+	// ZooKeeper's letAnySaslUserDoX setting.
 	AnySASLUser string
 }
 
@@ -44,7 +46,8 @@ type Tree struct {
 	acls     aclTable
 	sessions map[int64]int32 // the timeout in milliseconds of each open session
 
-	// Indexes of nodes by owner. ephemerals includes nodes of unknown sessions, see Orphans.
+	// ephemerals holds the ephemeral nodes by session id. It may include sessions that are not
+	// open; see Orphans.
 	ephemerals     map[int64]map[*node]struct{}
 	ephemeralCount int
 	containers     map[*node]struct{}
@@ -53,10 +56,12 @@ type Tree struct {
 	dataBytes int64  // size of all paths and data
 	scratch   []byte // buffer for digestOf
 	events    []Event
-	quiet     bool // replaying transactions, no events needed
+	// quiet suppresses watch events while the transaction log is replayed.
+	quiet bool
 }
 
-// New returns the tree of a new server: /zookeeper, /zookeeper/config and /zookeeper/quota.
+// New returns the initial tree of a server. It contains the nodes /zookeeper, /zookeeper/config and
+// /zookeeper/quota.
 func New(opts Options) *Tree {
 	t := empty(opts)
 	t.root = &node{acl: t.acls.open()}
@@ -90,7 +95,7 @@ func empty(opts Options) *Tree {
 func (t *Tree) Zxid() int64 { return t.zxid }
 
 // Digest returns the checksum of the whole tree, as version 2 of ZooKeeper's DigestCalculator
-// computes it. It belongs in the log entry of the last applied transaction.
+// computes it. The transaction log stores it with the transaction that was just applied.
 func (t *Tree) Digest() *proto.TxnDigest {
 	return &proto.TxnDigest{Version: digestVersion, Tree: t.digest}
 }
@@ -148,7 +153,7 @@ func sortedPaths(nodes map[*node]struct{}) []string {
 	return paths
 }
 
-// find returns the node at a path, or nil. The root is "/" and, as in ZooKeeper, "".
+// find returns the node at a path, or nil. As in ZooKeeper, both "/" and "" name the root.
 func (t *Tree) find(path string) *node {
 	if path == "" || path == "/" {
 		return t.root

@@ -10,17 +10,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// abandonedIntervals determines when a balancing run counts as abandoned. A run stores its state in
-// dynamic settings. It is abandoned if these have not changed for abandonedIntervals *
-// balance.auto.interval.ms. With default settings, a live run does not wait that long for a broker.
+// abandonedIntervals determines when a balancing run counts as abandoned: its state in the dynamic
+// settings has not changed for abandonedIntervals * balance.auto.interval.ms. By default, that is
+// longer than a live run would wait for an unavailable broker.
 //
 // Mistaking a live run for an abandoned one is harmless, because the cleanup then fails with
 // run.ErrBusy.
 const abandonedIntervals = 10
 
-// watchMarks checks whether image contains the dynamic settings in which a balancing run stores its
-// state. If so, it starts a goroutine that cleans up if the run is abandoned. So the throttles of
-// an interrupted command are removed even while automatic balancing is off. The caller holds b.mu.
+// watchMarks starts a goroutine that cleans up after an abandoned balancing run, if the dynamic
+// settings in image hold the state of a run. This removes the throttles of an interrupted command,
+// even while automatic balancing is off. The caller holds b.mu.
 func (b *Balancer) watchMarks(image *metadata.Image) {
 	b.marked = nil
 	if b.ctx.Err() != nil || leftovers(image) == nil {
@@ -33,9 +33,9 @@ func (b *Balancer) watchMarks(image *metadata.Image) {
 	}
 }
 
-// markedImage returns the newest metadata image if its dynamic settings contain the state of a
-// balancing run. Otherwise it returns nil, and clears b.watching. The awaitAbandoned goroutine,
-// which calls it, must then exit.
+// markedImage returns the newest metadata image if a balancing run has left its state in the
+// dynamic settings. Otherwise there is nothing to clean up: it returns nil, and the calling
+// goroutine must exit.
 func (b *Balancer) markedImage() *metadata.Image {
 	b.mu.Lock()
 	defer b.mu.Unlock()

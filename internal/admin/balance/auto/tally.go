@@ -10,8 +10,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// tally counts replicas and reassignments. It is updated from deltas, so only newTally reads all
-// partitions.
+// tally counts the cluster's replicas and reassignments. It scans all partitions once, and is then
+// updated from metadata deltas.
 type tally struct {
 	// replicas counts the replicas that each broker will have once the running reassignments
 	// complete. Brokers without replicas have no entry.
@@ -99,7 +99,8 @@ func (t *tally) observe(image *metadata.Image) policy.Observation {
 			ID:    b.ID,
 			Epoch: b.Epoch,
 			Down:  !b.IsActive(),
-			// Check the setting too, because b.CordonedDirs changes only with the next heartbeat.
+			// Check cordoned.log.dirs too, because the broker's registration reflects that setting
+			// only after its next heartbeat.
 			Cordoned: settings[config.CordonKey] == "*" || b.IsCordoned(),
 			Replicas: t.replicas[b.ID],
 			Lost:     t.lost[b.ID],

@@ -2,8 +2,8 @@ package plan
 
 import "math"
 
-// findRacks numbers the racks. As in Kafka, the running brokers without a rack are one rack
-// together.
+// findRacks assigns a number to each rack. As in Kafka, all running brokers without broker.rack
+// count as one rack.
 func (m *model) findRacks() {
 	hasRacks := false
 	for _, b := range m.cluster.Brokers {

@@ -47,7 +47,8 @@ func (s *score) add(other *score) {
 	s.extraBytes += other.extraBytes
 }
 
-// compare orders scores by the first rule in which they differ, and then by price.
+// compare orders scores by the most important balancing rule in which they differ. The cost of
+// copying breaks ties.
 func (s *score) compare(other *score) int {
 	return cmp.Or(slices.Compare(s.broken[:], other.broken[:]), cmp.Compare(s.price, other.price))
 }
@@ -69,8 +70,8 @@ func (s *score) isGain() bool {
 	return rule < rules && s.broken[rule] < 0
 }
 
-// gauge is a replica count or a size, with its ideal value (share) and its acceptable range (the
-// band, from low to high).
+// gauge is a quantity to balance, such as a broker's replica count or size. The share field is its
+// ideal value, and [low, high] is its acceptable range, also called the band.
 type gauge struct {
 	value     float64
 	start     float64 // the value when this iteration of the search began

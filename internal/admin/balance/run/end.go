@@ -14,13 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// detachTimeout limits each of the two steps that follow the end of a run's context: removing
-// throttles, and unlocking the cluster.
+// detachTimeout limits the cleanup after a run's context is cancelled. It applies separately to
+// removing the throttles and to releasing the run's lock on the cluster.
 const detachTimeout = 2 * time.Second
 
-// Cancel cancels the moves that Execute has started in any process, and removes their throttles. A
-// live run ends with ErrCancelled. Completed moves and the moves of other tools are not affected.
-// say may be nil.
+// Cancel cancels the replica moves that Execute has started, in this or another process, and
+// removes their throttles. If Execute is still running, it returns ErrCancelled. Completed moves
+// and the moves of other tools are not affected. The say function receives progress messages, and
+// may be nil.
 func Cancel(ctx context.Context, client Client, say func(string)) (Result, error) {
 	r := newRunner(client, plan.Goal{}, Options{Say: say}, cancelling)
 	err := r.cancel(ctx)
@@ -53,8 +54,9 @@ func (r *runner) cancel(ctx context.Context) error {
 	return r.end(ctx, err)
 }
 
-// end cancels the remaining moves and cleans up, unless ctx has ended or another run has taken
-// over. cause is the error that r.work returned. end returns the run's final error.
+// end finishes a rebalancing run, and returns its final error. It cancels the remaining moves and
+// removes the throttles, unless ctx has ended or another run has taken over. The cause argument is
+// the error that stopped the run, if any.
 func (r *runner) end(ctx context.Context, cause error) error {
 	r.queue = nil
 	r.awaited = nil
@@ -131,7 +133,9 @@ func (r *runner) settleAll(ctx context.Context) (*facts, error) {
 		return nil, err
 	}
 	r.up = f.up
-	_, _ = r.settle(f, time.Now()) // Elections and cancellations no longer matter.
+	// Drop the moves that have ended. The run is ending, so ignore which partitions need a leader
+	// election, and whether another user has cancelled a move.
+	_, _ = r.settle(f, time.Now())
 	return f, nil
 }
 
@@ -291,10 +295,9 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	return err
 }
 
-// forgetUnregistered cleans up after throttled brokers that have since been unregistered. A
-// rebalancing notes each throttle in an extra dynamic setting, so that it can be undone.
-// forgetUnregistered returns the edits that delete these notes. It keeps the notes for brokers that
-// are merely down, so that the next run can undo their throttles.
+// forgetUnregistered returns the config edits that delete the throttle marks of unregistered
+// brokers. A mark is a dynamic setting that saves a broker's original rate during a rebalancing.
+// Brokers that are merely down keep their marks, so that the next run can restore their rates.
 func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]request.ConfigEdit, error) {
 	if len(down) == 0 {
 		return nil, nil

@@ -25,15 +25,20 @@ type limiter struct {
 	interval time.Duration
 	throttle int64 // throttle is in bytes per second. 0 means unlimited.
 
-	kinds    map[rateKind]bool   // kinds is the set of throttle rates that moves have needed so far.
-	checked  map[int32]time.Time // checked is when each broker's rates were last verified.
-	inherits map[int32]bool      // whether each broker applies a cluster-wide rate
+	// kinds says which of Kafka's three throttles this run has needed so far: for leaders, for
+	// followers, or for moves between log directories.
+	kinds   map[rateKind]bool
+	checked map[int32]time.Time // checked is when each broker's rates were last verified.
+	// inherits says whether each broker obeys a cluster-wide throttle rate. Old versions of Apache
+	// Kafka ignore it.
+	inherits map[int32]bool
 	// lower contains, by broker, the rate limits that the operator has set below this run's
 	// throttle.
 	lower map[int32]int64
 
 	entriesChecked time.Time
-	// listsUnsure is set if the broker may not yet show the last edit of a throttled-replicas list.
+	// listsUnsure is set if DescribeConfigs may still return a throttled-replicas list without this
+	// run's last edit.
 	listsUnsure bool
 }
 
@@ -121,8 +126,8 @@ func (l *limiter) limitRates(ctx context.Context, moves []*move, up map[int32]bo
 	return nil
 }
 
-// setRates caps the rates of a broker, or of allBrokers, at throttle. A throttle of 0 restores the
-// operator's original rates.
+// setRates limits the replication rates of a broker to the given bytes per second. For allBrokers
+// it sets the cluster-wide defaults. A limit of 0 restores the operator's original rates.
 func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) error {
 	inherits, err := l.followsSharedRate(ctx, broker)
 	if err != nil {
@@ -156,8 +161,8 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if broker == allBrokers {
 		return l.marker.write(ctx, edits...)
 	}
-	// For each throttle rate that the balancer sets, it stores a mark in a cluster-wide setting.
-	// The mark shows who has set the rate, and saves the operator's original rate.
+	// For each throttle rate that it sets, the balancer also writes a mark: a cluster-wide setting
+	// that identifies the rate as the balancer's, and saves the operator's original rate.
 	//
 	// One request cannot change a mark and a per-broker rate atomically. So write the new marks,
 	// then change the rates, and then delete the old marks. After a crash at any point, the current
@@ -174,8 +179,8 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if err != nil {
 		return err
 	}
-	// Wait until this broker shows the change, so that the next call does not decide on stale
-	// rates.
+	// Wait until the change has reached the broker's metadata, so that the next call does not read
+	// stale rates.
 	return l.marker.await(ctx, broker, catchUpTimeout, func(m *marks) bool { return slices.Contains(m.stamps, l.marker.stamp) })
 }
 
@@ -234,11 +239,11 @@ func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, rea
 // editLists reads the throttled-replicas lists of the moves' topics, and passes them to the decide
 // callback. It applies the edits that the callback returns.
 //
-// editLists then waits until reading the lists shows the edits. Otherwise the next call could read
+// It then polls until DescribeConfigs returns the edited lists. Otherwise the next call could read
 // stale lists, and leave an entry behind or delete a list that is still needed.
 //
-// The edits may never show up, if the request failed or another tool changed the same list. The
-// next call then begins by waiting until the broker that it reads from has current metadata.
+// If the request fails or the polling times out, the next call first waits for the broker's
+// metadata to catch up. A timeout can happen if another tool changes the same list.
 func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[string]settings) request.ConfigEdits) error {
 	if len(moves) == 0 {
 		return nil

@@ -34,8 +34,8 @@ func (c Client) someTopics(ctx context.Context, names []string) (*kmsg.MetadataR
 	return existingTopics(request.Metadata(ctx, c.to(AnyBroker), names...))
 }
 
-// existingTopics removes the topics that do not exist from a response. Any other error of a topic
-// is returned.
+// existingTopics removes unknown and invalid topics from a Metadata response. It fails if a
+// remaining topic has an error.
 func existingTopics(resp *kmsg.MetadataResponse, err error) (*kmsg.MetadataResponse, error) {
 	if err != nil {
 		return nil, err
@@ -73,9 +73,10 @@ type disks struct {
 	futures map[ident.TopicPartition]storedLog // copies on their way to another directory
 }
 
-// storedLog is the log of a replica.
+// storedLog is the location and size of a replica's log.
 type storedLog struct {
-	dir   int16 // an index of dirs
+	// dir is an index into disks.dirs.
+	dir   int16
 	bytes int64
 }
 

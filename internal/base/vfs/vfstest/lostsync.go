@@ -5,7 +5,8 @@ import "slices"
 // span is a range of bytes.
 type span struct{ from, to int64 }
 
-// LoseSync marks all unsynced bytes as clean without making them durable; see vfs.LostSync.
+// LoseSync simulates a failed fsync on Linux: the unsynced bytes can still be read, but later syncs
+// do not write them. See vfs.LostSync.
 func (f *memFile) LoseSync() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()

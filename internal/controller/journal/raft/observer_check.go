@@ -32,7 +32,8 @@ type leaderCheck struct {
 	// withheld is true while the local log must not be applied, because it lacks a batch that this
 	// node once saw committed.
 	withheld bool
-	// leaderCommitted is the latest high watermark from a leader that has passed the check, or -1.
+	// leaderCommitted is the latest high watermark from a leader whose log matches the local log,
+	// or -1.
 	leaderCommitted int64
 
 	// probes lists the committed batches that must still be fetched from the current leader, to
@@ -46,13 +47,12 @@ type leaderCheck struct {
 	shared bool
 	passed bool
 
-	// round is incremented each time a leader's log is found to match the local log. The increment
-	// cancels the scheduled warnings about a missing leader. The fields below are reset at the same
-	// time.
+	// round counts how often a leader has been accepted. A scheduled warning about a missing leader
+	// is dropped if the count has changed. The fields below are reset with each increment.
 	round     int
 	reminding bool
-	// differs describes how the log of the last rejected leader differed, and differsIn is that
-	// leader's epoch.
+	// differs describes the mismatch between the local log and the log of the last rejected leader.
+	// differsIn is that leader's epoch.
 	differs          string
 	differsIn        int32
 	warnedOfSnapshot bool
@@ -72,8 +72,8 @@ const (
 	behindAnswers = 3
 )
 
-// ownCommitted returns the offset up to which every valid leader must have the same batches as the
-// local log.
+// ownCommitted returns the offset up to which the local log is known to be committed. A leader's
+// log must match it up to there.
 func (e *Observer) ownCommitted() int64 {
 	if e.takeover != nil {
 		return max(e.committedEnd(), e.takeover.proven)
@@ -81,7 +81,8 @@ func (e *Observer) ownCommitted() int64 {
 	return e.log.EndOffset()
 }
 
-// lowestEpoch returns the lowest leader epoch that is consistent with the batches this node knows.
+// lowestEpoch returns the lowest epoch that a valid leader can have: the epoch of the newest batch
+// that this node trusts.
 func (e *Observer) lowestEpoch() int32 {
 	if e.check.withheld {
 		return e.check.seen.Epoch
@@ -89,7 +90,8 @@ func (e *Observer) lowestEpoch() int32 {
 	return max(e.log.LastEpoch(), e.check.seen.Epoch)
 }
 
-// beginCheck selects the batches with which to probe the leader on a new connection.
+// beginCheck selects the committed batches to fetch from the leader on a new connection. They show
+// whether the leader's log matches the local log.
 func (e *Observer) beginCheck() {
 	c, end := &e.check, e.ownCommitted()
 	c.probes, c.hasSeen, c.shared = nil, false, false
@@ -121,7 +123,8 @@ func (e *Observer) probeRequest() *kmsg.FetchRequest {
 	return req
 }
 
-// handleProbe handles a leader's answer to probeRequest.
+// handleProbe checks whether the leader's Fetch response contains the committed batch that
+// probeRequest asked for.
 func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponseTopicPartition) error {
 	c := &e.check
 	probe := c.probes[0]
@@ -131,10 +134,9 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		return e.handleOtherHistory(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
 	case p.SnapshotID.EndOffset >= 0:
 		got = metalog.IDOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
-		// This observer wants to compare a local batch with the leader's, but the leader has
-		// replaced that batch by a snapshot. Reject the leader if its epoch is one in which this
-		// observer has already met a diverged log. The snapshot may have been made from that
-		// diverged log.
+		// The leader has replaced the requested batch with a snapshot, so the batch cannot be
+		// compared. Reject the leader if an earlier leader with the same epoch had a diverged log.
+		// The snapshot may have been made from that log.
 		if c.differs != "" && !c.hasSeen && got.End > probe.End && (e.epoch == c.differsIn || got.Epoch == c.differsIn) {
 			e.warnOfSnapshot()
 			e.rejectLeader(to)
@@ -220,8 +222,8 @@ func (e *Observer) acceptLeader(highWatermark int64) error {
 	return nil
 }
 
-// endCheck forgets that the leader's log was verified, and notifies the handler that no leader is
-// known.
+// endCheck forgets that the leader's log matched the local log. It tells the rest of this node that
+// no leader is known.
 func (e *Observer) endCheck() {
 	if e.check.passed {
 		e.check.passed = false
@@ -230,9 +232,11 @@ func (e *Observer) endCheck() {
 	}
 }
 
-// handleOtherHistory handles a leader whose metadata log contradicts this observer's log. Normally
-// it rejects the leader. But if only the leader has a batch that this node once saw committed, the
-// local log is the wrong one, and is replaced.
+// handleOtherHistory handles a leader whose metadata log contradicts the local log. Normally it
+// rejects the leader.
+//
+// But the local log may lack a batch that this node once saw committed. If the leader has that
+// batch, the local log is the wrong one, and is replaced.
 func (e *Observer) handleOtherHistory(to target, how string) error {
 	if e.check.withheld && e.check.hasSeen {
 		return e.startOver(to, how)
@@ -252,12 +256,12 @@ func (e *Observer) warnOfOtherLog(how string) {
 		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
-// warnOfSnapshot warns once that this observer has rejected a leader without proof that the
-// leader's log has diverged. The leader has only a snapshot in place of the batches to compare. It
-// is suspect because it has the same epoch as an earlier leader whose log did diverge.
+// warnOfSnapshot warns once that this observer has rejected a leader whose log it could not check.
+// The leader has replaced the batches in question with a snapshot. It was rejected because an
+// earlier leader with the same epoch had a diverged log.
 //
-// The suspicion may be wrong: two sets of controllers that continued from the same backup often
-// reach the same epoch. The operator can clear the rejection by restarting this node.
+// The rejection may be wrong: two sets of controllers that continued from the same backup often
+// reach the same epoch. The operator can undo it by restarting this node.
 func (e *Observer) warnOfSnapshot() {
 	if e.check.warnedOfSnapshot {
 		return
@@ -285,9 +289,9 @@ func (e *Observer) rejectLeader(to target) {
 	e.reconnect(to)
 }
 
-// retryInOlderEpoch is called if the leader that answers a fetch has a lower epoch than this
-// observer. If the local log does not rule out the lower epoch, the observer goes back to it,
-// starts to check the leader's log again, and returns true.
+// retryInOlderEpoch handles a response from a leader whose epoch is lower than this observer's. The
+// observer adopts the lower epoch and compares the logs again, unless it knows a batch of a later
+// epoch. The result reports whether it adopted the epoch.
 func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	if leader < 0 || to.id >= 0 && leader != to.id || epoch >= e.epoch {
 		return false
@@ -340,7 +344,7 @@ func (e *Observer) startOver(to target, how string) error {
 func (e *Observer) startReminding() {
 	if !e.check.reminding && !e.check.passed {
 		e.check.reminding = true
-		// Do not overwrite a more specific cause that logOnce has reported.
+		// Raise this general health problem only if no more specific cause has been reported.
 		if len(e.route.logged) == 0 {
 			e.problems.Set(health.NoMetadataLeader, "", "no controller has shown that it leads, and has the metadata log of this node")
 		}

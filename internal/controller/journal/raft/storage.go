@@ -14,9 +14,10 @@ import (
 
 // storage implements the Raft library's Storage interface on the metadata log.
 type storage struct {
-	log    *metalog.Log
-	hard   *pb.HardState
-	failed error // failed is the read error that made the library panic, if any.
+	log  *metalog.Log
+	hard *pb.HardState
+	// failed is the last error from reading the log. The Raft library panics on such an error.
+	failed error
 }
 
 // raftID converts a node id to an id for the Raft library, which reserves 0 for "no node".
@@ -126,7 +127,8 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	}, nil
 }
 
-// snapshotOf returns the file that a snapshot message names.
+// snapshotOf identifies the snapshot file to which a Raft snapshot message refers. It returns false
+// if the message is invalid.
 func snapshotOf(s *pb.Snapshot) (c metalog.Checkpoint, ok bool) {
 	m := s.GetMetadata()
 	if len(s.GetData()) != 8 || m.GetTerm() > metalog.MaxEpoch || m.GetIndex() == 0 || m.GetIndex() > 1<<62 {

@@ -78,14 +78,14 @@ func (s *links) takeBack(ctx context.Context) {
 	}
 }
 
-// missingVoter returns the text that identifies a health problem: gregor recover has left v out of
-// the quorum, and v has not been added back yet.
+// missingVoter returns the text of the health problem for a voter that `gregor recover` has removed
+// from the quorum. The problem lasts until the voter is added back.
 func missingVoter(v journal.Voter) string {
 	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
 }
 
-// addFormerVoter locates a voter that gregor recover has left out, and asks the leader to add it
-// again.
+// addFormerVoter asks the leader to add back a voter that `gregor recover` has removed from the
+// quorum. It first looks up the voter's current address.
 func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Voter) error {
 	e := s.e
 	v, err := e.findFormerVoter(ctx, v)

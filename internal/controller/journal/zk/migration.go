@@ -28,7 +28,8 @@ const (
 const migrationController = math.MaxInt32
 
 var (
-	// ErrMigrated is returned for a step that is possible only before the import.
+	// ErrMigrated is returned by operations such as Rollback once gregor has taken over the
+	// cluster.
 	ErrMigrated = errors.New("the cluster already belongs to gregor")
 	// ErrOvertaken is returned if the state in ZooKeeper has changed since the previous step of the
 	// migration.
@@ -50,8 +51,8 @@ func OpenMigration(ctx context.Context, o Options) (*Migration, error) {
 	return &Migration{c}, nil
 }
 
-// Close ends the session. If Freeze was called but Import was not, Apache Kafka then elects a
-// controller again.
+// Close ends the ZooKeeper session. If Freeze has fenced Apache Kafka's controller, and Import has
+// not taken over the cluster, Kafka then elects a new controller.
 func (m *Migration) Close() { m.c.Close() }
 
 // MigrationState is the state of a migration at one moment.
@@ -123,8 +124,8 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 			return st, err
 		}
 		if _, err = st.s.try(ctx, o); err == nil {
-			// The write has succeeded, and the next iteration verifies the result. If no iteration
-			// is left, the function fails with this error.
+			// The write has succeeded, and the next iteration verifies the result. This error is
+			// returned only if the loop runs out of attempts first.
 			err = ErrOvertaken
 		}
 	}
@@ -205,8 +206,8 @@ func (st MigrationState) thaw() ops {
 	return o
 }
 
-// Rollback removes everything that the migration has written. After the import the error is
-// ErrMigrated.
+// Rollback removes everything that the migration has written to ZooKeeper. It returns ErrMigrated
+// if gregor has already taken over the cluster.
 func (m *Migration) Rollback(ctx context.Context) error {
 	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
 		switch st.Phase {

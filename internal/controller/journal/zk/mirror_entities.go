@@ -39,7 +39,7 @@ type copiedEntities struct {
 	touched subtrees
 	spared  unannounced
 	erased  erasedCredentials
-	// appliedUntil is a time such that all change notifications created before it have been
+	// appliedUntil records progress: all change notifications created before this time have been
 	// applied.
 	appliedUntil time.Time
 
@@ -54,9 +54,10 @@ type copiedEntities struct {
 	// metadata yet. An ACL keeps the controller from reading these znodes, so their change
 	// notifications stay pending until they become readable.
 	newAndUnreadable subtrees
-	// corrected contains the config znodes that the controller has rewritten from the metadata,
-	// after an ACL had locked the controller out for a while. If a tool changes one of these
-	// znodes, the change is ignored until distrustAfterCorrection has passed.
+	// corrected contains the config znodes that the controller has overwritten because their values
+	// may have been forged. Changes to these znodes are ignored for a short time
+	// (distrustAfterCorrection), because kafka-configs may have read the forged values and may
+	// write them back.
 	corrected map[string]correction
 }
 
@@ -205,9 +206,9 @@ func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirror
 	if !actual.equal(wanted) {
 		return b.rewrite(w.s, wanted)
 	}
-	// The config znode needs no change. But b, in which the controller notes the values that it has
-	// seen there, may be outdated. Update b only if the config znode is still as it was read. A
-	// tool may have written the znode since then, and b may already reflect that write.
+	// The config znode needs no change, but b, the controller's record of its values, may be
+	// outdated. Make the update of b fail if a tool has written the config znode since it was read.
+	// Otherwise the update could overwrite newer values in b.
 	o := b.update(w.s, wanted)
 	switch {
 	case len(o.ops) == 0:

@@ -16,11 +16,12 @@ import (
 // listed there is still being reassigned.
 type reassignOrders struct {
 	*orders
-	// started lists the reassignments that were sent to the controller and are still in the znode.
+	// started lists the reassignments that were passed to the controller, and are still listed in
+	// /admin/reassign_partitions.
 	started []ordered
 }
 
-// key identifies a reassignment. Another target for the same partition is another reassignment.
+// key identifies a reassignment by its partition and its target replicas.
 func (p ordered) key() string { return fmt.Sprintf("%s-%d %v", p.Topic, p.Partition, p.Replicas) }
 
 func (o *reassignOrders) watch() (<-chan gozk.Event, error) { return o.watchList(reassignPath) }
@@ -50,7 +51,8 @@ func (o *reassignOrders) carryOut() error {
 		err = o.m.rewriteRequest(newRequest(o.f, reassignPath, n), data)
 	}
 	if err == nil {
-		// Forget the finished reassignments, because a later request may repeat them.
+		// Forget the finished reassignments, so that an identical request in the future is not
+		// mistaken for one that has already started.
 		o.started = left
 	}
 	return err

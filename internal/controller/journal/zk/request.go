@@ -111,8 +111,8 @@ func (m *Mirror) rewriteRequest(r requestZnode, data []byte) error {
 }
 
 // emptyRequest marks an admin request in ZooKeeper as finished. It overwrites the znode with the
-// second argument, which must encode a request that asks for nothing. If the ACL forbids that
-// write, the znode is deleted at once.
+// given text, such as an empty list of partitions. If the ACL forbids that write, it deletes the
+// znode instead.
 func (m *Mirror) emptyRequest(r requestZnode, empty string) error {
 	err := m.setRequest(r, []byte(empty))
 	if errors.Is(err, gozk.ErrNoAuth) {

@@ -8,10 +8,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// sweepUncommitted deletes the numbered znodes beyond the committed end of the metadata log. They
-// are chunks of a batch that an earlier leader did not finish. That leader is now fenced, so it can
-// never commit them. A new leader must call sweepUncommitted before its first write, which reuses
-// these numbers.
+// sweepUncommitted deletes the metadata log's znodes beyond its committed end. They are chunks of a
+// batch that an earlier leader did not finish. That leader is now fenced, so it can never commit
+// them. A new leader must call sweepUncommitted before its first write, which creates znodes with
+// the same names.
 func (e *Engine) sweepUncommitted(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
 	if stat == nil {
@@ -36,9 +36,9 @@ func (e *Engine) sweepUncommitted(f *fence) error {
 	return f.deleteAll(e.ctx, behind)
 }
 
-// sweepOld deletes the znodes of obsolete metadata log entries and snapshots. The head znode says
-// which are still needed. A follower that is still reading the old ones finds a znode missing, and
-// starts over by reading the head znode.
+// sweepOld deletes the znodes of obsolete metadata log entries and snapshots. The znode
+// /gregor/head says which are still needed. If a follower is still reading the old znodes, it finds
+// one missing, and starts over from /gregor/head.
 func (e *Engine) sweepOld(ctx context.Context, f *fence) error {
 	var h head
 	if err := e.perform(ctx, func(context.Context) error { h = e.head; return nil }); err != nil {

@@ -137,9 +137,9 @@ func (c *aclChange) walkUntilUnchanged() error {
 // deposeController fences the active controller and forces an election, so that a changed ACL of
 // /gregor takes effect.
 //
-// It raises the version of /controller_epoch, which every write of a controller checks. A candidate
-// reads that version first and the ACL second. So any controller that can still write has read the
-// new ACL, and creates its znodes with it.
+// It raises the znode version of /controller_epoch, which every write of a controller checks.
+// During an election, a controller reads that version before it reads the ACL. So any controller
+// that can still write has read the new ACL, and creates its znodes with it.
 func (s *session) deposeController(ctx context.Context) error {
 	for {
 		epoch, err := s.find(ctx, controllerEpochPath)

@@ -28,8 +28,8 @@ func (p *planner) sizeRepartitions() error {
 		}
 	}
 	n := len(p.subs)
-	// visits lists the pending visits to subtopologies, in ascending order. Each is encoded as
-	// pass*n + the index of the subtopology.
+	// visits is the sorted queue of subtopologies to process. Like Kafka, this function makes
+	// several passes over them. The entry for subtopology i in pass k is k*n + i.
 	var visits []int
 	hasVisit := make([]bool, n)
 	for i := range p.subs {

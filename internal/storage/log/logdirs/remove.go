@@ -15,9 +15,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Delete removes logs, and deletes their files after file.delete.delay.ms. It writes the
-// checkpoints once for all of them. It ignores names without a log. An error about one log does not
-// stop the others.
+// Delete removes the logs of the given partitions, and deletes their files after
+// file.delete.delay.ms. It rewrites the checkpoint files once, instead of once per log. It ignores
+// partitions without a log. If one deletion fails, it continues with the others.
 func (d *Dirs) Delete(logs ...ident.TopicPartition) error {
 	defer d.moving.lock(logs...)()
 	return d.delete(logs)
@@ -77,7 +77,8 @@ func (d *Dirs) takeOut(name ident.TopicPartition) {
 	delete(d.notOpen.copies, name)
 }
 
-// retireLater retries a failed rename after a second, unless the path is in use again by then.
+// retireLater is called if the directory of a removed log could not be renamed. It tries again
+// after a second, unless a new log uses the directory's path by then.
 func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 	d.background.removeAfter(dir, time.Second, func() {
 		defer d.moving.lock(l.TopicPartition)()
@@ -133,9 +134,9 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	return errors.Join(errs...)
 }
 
-// retired is called after a partition's directory has been renamed to take it out of service, and
-// tells the operator. If the partition was deleted, it schedules the deletion of the files. If the
-// partition may be restored later, it remembers the new path.
+// retired logs that a partition's directory has been renamed to end in -delete or -stray. If the
+// partition was deleted, it schedules the deletion of the files. If the partition may be restored
+// later, it remembers the new path.
 func (d *Dirs) retired(l removedLog) {
 	switch {
 	case l.note == nil:
@@ -203,7 +204,8 @@ func (d *Dirs) discardUnfinished(dir *logDir, key ident.TopicPartition, path str
 		return
 	}
 	retired := logfile.NewRetiredPath(dir.path, key, logfile.DeleteDirSuffix)
-	// If the rename fails too, clearLeftover removes the directory at the next creation.
+	// If the rename fails too, clearLeftover deals with the directory when this partition's log is
+	// next created.
 	if d.fs.Rename(path, retired) == nil {
 		d.removeDirAfter(dir, time.Second, retired)
 	}
@@ -239,8 +241,9 @@ func removeLargeSegments(fsys vfs.FS, dir string) {
 	if !slices.ContainsFunc(names, isLargeSegment) {
 		return
 	}
-	// If dir is a symbolic link, the files in its target must not be deleted. Remove tells the
-	// cases apart: it just deletes a link, but fails with "not empty" for a real directory.
+	// If dir is a symbolic link, the files in its target must not be deleted. So call fsys.Remove
+	// first. It deletes just the link, but fails with ErrExist for a real directory that contains
+	// files.
 	if err := fsys.Remove(dir); !errors.Is(err, fs.ErrExist) {
 		return
 	}

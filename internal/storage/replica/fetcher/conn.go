@@ -6,9 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Conn is a connection to another broker's inter-broker listener. Requests are sent in the order of
-// the calls, and responses come in that order. Each done is called exactly once, on any goroutine,
-// with an error when the connection is broken; it must return soon.
+// Conn is a connection to another broker's inter-broker listener. Requests are sent, and responses
+// arrive, in the order of the calls.
+//
+// Each request has a callback, which is called exactly once, on any goroutine, and must return
+// quickly. The callback gets an error if the connection breaks.
 type Conn interface {
 	// SendFetch sends a Fetch, and passes the result to done. After a success, the caller must call
 	// release exactly once, and must not use the records afterwards. After an error, release is
@@ -28,9 +30,9 @@ type peerConn struct{ *peer.Conn }
 
 func (c peerConn) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
 	if wait := IdleWait(req); wait > 0 && c.RenewsWithin(wait) {
-		// Do not let the leader hold this fetch beyond MaxWaitMillis, because the connection must
-		// soon reauthenticate. Reauthentication has to wait for this fetch's response, and would
-		// delay the next fetch.
+		// This fetch allows an idle leader to hold it for longer than MaxWaitMillis. Turn that off,
+		// because the connection must soon reauthenticate. Reauthentication has to wait for the
+		// response, and would delay the next fetch.
 		SetIdleWait(req, 0)
 	}
 	c.Conn.SendFetch(req, func(f *peer.Fetched, err error) {
