@@ -83,8 +83,8 @@ func (p *produceState) partitionWritten() {
 	if p.unwritten.Add(-1) > 0 {
 		return
 	}
-	// Waiting for a commit does not need the request's buffer. The topic names of the response
-	// point into that buffer, so they are cloned before it is released.
+	// Release the request's buffer while waiting for the commit. First clone the topic names in the
+	// response, which point into that buffer.
 	if p.uncommitted.Load() > 1 {
 		for i := range p.resp.Topics {
 			p.resp.Topics[i].Topic = strings.Clone(p.resp.Topics[i].Topic)
@@ -102,8 +102,8 @@ type commitWait struct {
 	cancel func() bool
 }
 
-// append writes the records of one partition, or passes them to [replica.Manager.Verify] if they
-// belong to a transaction.
+// append writes the batch of one partition. A transactional batch is queued instead, until
+// [replica.Manager.Verify] has confirmed that the partition is in the transaction.
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
@@ -124,9 +124,9 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
-		// p.fail records that this batch was refused, so that the producer's later batches cannot
-		// leave a gap in its sequence numbers. That must not affect earlier batches. So first write
-		// the batches that earlier requests have queued.
+		// Before refusing this batch, write the batches that earlier requests have queued. After
+		// p.fail, the producer's other batches may be refused too, to prevent a gap in its sequence
+		// numbers. That must not hit the earlier ones.
 		p.request.Conn.RunPostponed()
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():
@@ -187,8 +187,9 @@ func (w producedBatch) written(info replica.Appended, err error) {
 	}
 }
 
-// awaitPartition delays the response until the appended records are committed or flushed, depending
-// on await, which is one of the partition's Await methods. It does not block.
+// awaitPartition holds back the Produce response until the appended records are committed or
+// flushed. It does not block. The await argument is the partition's Await method for one of these
+// two events.
 func (p *produceState) awaitPartition(
 	await func(int64, int32, func(error)) func() bool, info replica.Appended,
 	out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic,
@@ -303,8 +304,8 @@ func checkProduced(version int16, records []byte, transactionalID *string) (reco
 	return batch, nil
 }
 
-// fail writes an error into the response, with the current leader if the request's version supports
-// it.
+// fail sets a partition's error in the Produce response. For NOT_LEADER_OR_FOLLOWER, it adds the
+// current leader if the request's version supports that.
 func (p *produceState) fail(
 	t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition, refusal error,
 ) {
@@ -383,8 +384,8 @@ func (p *produceState) startTimeout(timeout time.Duration) {
 	p.timer = time.AfterFunc(timeout, p.expire)
 }
 
-// expire fails the partitions that still wait for their commit. It reads p.waits without the lock,
-// because the timeout starts only after the last partition was written.
+// expire sets REQUEST_TIMED_OUT for the partitions whose records are not committed yet. It reads
+// p.waits without the lock, because the timeout starts only after the last partition was written.
 func (p *produceState) expire() {
 	for _, w := range p.waits {
 		// The commit, the timer and a disconnect race for each partition. cancel returns true at
@@ -416,8 +417,9 @@ func (p *produceState) done() {
 	p.reuse()
 }
 
-// drop ends a request with acks=0. After an error it closes the connection, so that the client
-// refreshes its metadata and finds the new leader.
+// drop ends a request with acks=0, which gets no response. If the write to any partition has
+// failed, it closes the connection, so that the client refreshes its metadata and finds the new
+// leader.
 func (p *produceState) drop() {
 	for _, t := range p.resp.Topics {
 		for _, part := range t.Partitions {

@@ -22,8 +22,9 @@ var metadataLogID = [16]byte{15: 1}
 const maxMetadataFetch = 8 << 20
 
 // Fetch on controller listeners: versions 4-18 (KIP-595, KIP-630 snapshots, KIP-853 directory ids).
-// Observers read the committed part of the metadata log from the active controller. gregor's voters
-// get the log through Raft.
+// Observers use it to read the committed part of the metadata log from the active controller.
+// Voters send it only if they run Apache Kafka; gregor's voters replicate with their own Raft
+// messages.
 func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Request) {
 	req := r.Park().(*kmsg.FetchRequest)
 	r.FreeWork() // requests of other nodes are exempt from the request quota
@@ -43,8 +44,8 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 		r.Reply(resp)
 		return
 	}
-	// Wait until the high watermark passes its current value, and not until it passes the fetch
-	// offset: an Apache Kafka broker may already have records beyond the high watermark.
+	// Wait for the high watermark to advance. Do not compare it with the fetch offset, because an
+	// Apache Kafka broker may already have records beyond the high watermark.
 	above := resp.Topics[0].Partitions[0].HighWatermark
 	if above < 0 {
 		above = l.quorum.Status().Committed
@@ -80,8 +81,8 @@ func (l *ControllerListener) checkMetadataFetch(req *kmsg.FetchRequest) int16 {
 	return 0
 }
 
-// readMetadata answers a fetch with the records that are available. wait reports that the reader is
-// up to date and can wait for more.
+// readMetadata builds the response to a Fetch of the metadata log. The wait result is true if the
+// response has nothing new for the sender, so that the request may wait for more records.
 func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener string) (resp *kmsg.FetchResponse, wait bool) {
 	topic := &req.Topics[0]
 	requested := &topic.Partitions[0]
@@ -148,13 +149,13 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		if read.Records != nil {
 			p.RecordBatches = read.Records
 		}
-		// A new high watermark is sent at once (KIP-1166).
+		// Do not wait if the high watermark has advanced, even without new records (KIP-1166).
 		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark
 	}
 	return resp, false
 }
 
-// voterEndpoint returns the endpoint of a voter, for a response on the given listener.
+// voterEndpoint returns the address of a voter for the given listener name.
 func (l *ControllerListener) voterEndpoint(id int32, listener string) (journal.Endpoint, bool) {
 	for _, v := range l.quorum.Voters() {
 		if v.ID == id {
@@ -164,8 +165,8 @@ func (l *ControllerListener) voterEndpoint(id int32, listener string) (journal.E
 	return journal.Endpoint{}, false
 }
 
-// addLeaderEndpoint adds the leader's address to a response. Apache Kafka stops if a response names
-// a leader without an endpoint, unless it knows that voter from its own log or settings.
+// addLeaderEndpoint adds the leader's address to a response. An Apache Kafka node shuts down if a
+// response names a leader whose address it does not know.
 func (l *ControllerListener) addLeaderEndpoint(resp *kmsg.FetchResponse, leader int32, listener string) {
 	if at, ok := l.voterEndpoint(leader, listener); ok {
 		n := kmsg.NewFetchResponseBroker()

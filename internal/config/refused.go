@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Effect says why a key does not work as in Kafka, or "" if it does.
+// Effect explains why the setting does not work as in Kafka. It returns "" for a supported setting.
 func (k *Key) Effect() string {
 	switch k.Status {
 	case Refused:

@@ -29,6 +29,6 @@ func (t *commitTimer) end(committed int64, epoch int32, now time.Time) {
 	}
 }
 
-// CommitTimes returns how long changes of the metadata took while this node was the active
-// controller.
+// CommitTimes returns a histogram of how long metadata changes took to commit while this node was
+// the active controller.
 func (c *Controller) CommitTimes() timing.Counts { return timing.Read(&c.commits.times) }

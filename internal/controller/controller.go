@@ -38,8 +38,7 @@ func NodeCaller(asBroker bool) Caller {
 	return Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: asBroker}
 }
 
-// Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, WallClock,
-// Random, Stepped, OnFail, OnActive and OnLeader are required.
+// Options are the settings of a Controller. NodeID, ClusterID, Journal and Config are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -61,10 +60,9 @@ type Options struct {
 	Stepped bool
 	// OnFail is called once if the metadata log has failed, because of the disk or of damaged data.
 	OnFail func(error)
-	// OnActive is called each time this node becomes the active controller, with the committed
-	// image. A new active controller does not know when each broker last sent a heartbeat. So the
-	// caller checks which brokers still run, and reports dead ones with Lost. OnActive must not
-	// block.
+	// OnActive is called with the committed image each time this node becomes the active
+	// controller. It must not block. The node uses it to start probing the brokers, because a new
+	// controller has seen no heartbeats yet. Dead brokers are then reported with [Controller.Lost].
 	OnActive func(*metadata.Image)
 	// OnLeader is called each time another node becomes the active controller. It must not block.
 	OnLeader func()
@@ -76,7 +74,7 @@ type Controller struct {
 	o      Options
 	clock  clock.Clock
 	loader *loader
-	wake   chan struct{} // wakes the goroutine; see wake.Up
+	wake   chan struct{} // wakes the event loop
 	done   chan struct{}
 	active chan struct{} // closed when this node first becomes the active controller
 	leader atomic.Int32
@@ -116,7 +114,7 @@ type event struct {
 	req  kmsg.Request
 	done func(kmsg.Response)
 	do   func()
-	// hosts are the host names in the request that can be resolved.
+	// hosts records which of the host names in req were found in DNS.
 	hosts map[string]bool
 }
 
@@ -203,10 +201,12 @@ func (c *Controller) whyEnded() error {
 	return journal.ErrClosed
 }
 
-// Do sends a request to the active controller. done is called exactly once, in any goroutine, when
-// the change is committed; see also AfterPublished. done must not block. If this node is not the
-// active controller, the answer is NOT_CONTROLLER. The caller must not change req until done was
-// called.
+// Do handles a request on this node's controller. If this node is not the active controller, the
+// response is NOT_CONTROLLER.
+//
+// The done callback receives the response exactly once, after any change is committed. It may run
+// in any goroutine, and must not block. The caller must not modify req before then. To wait until
+// the local broker has applied the change too, use [Controller.AfterPublished].
 func (c *Controller) Do(ctx context.Context, from Caller, req kmsg.Request, done func(kmsg.Response)) {
 	if c.handleQuorumRequest(ctx, req, done) {
 		return
@@ -254,9 +254,9 @@ func (c *Controller) submit(e event) {
 // Write returns journal.ErrNotLeader if this node is not the active controller, or loses that role
 // before the commit.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
-	// Wrap the change in a dummy request, so that the reply waits for the commit, as for any
-	// request. The variable named written is a sentinel: if the reply is this pointer, the change
-	// was committed. Any other reply means failure.
+	// Wrap the change in a dummy request, because the event loop answers a request once its records
+	// are committed. It replies with the response allocated here on success, and with anything else
+	// on failure.
 	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
 	replied := make(chan kmsg.Response, 1)
 	e := event{req: req, done: func(resp kmsg.Response) { replied <- resp }}
@@ -289,9 +289,10 @@ func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []m
 	}
 }
 
-// Lost reports that the process of a broker has ended: its port is closed. The broker is fenced at
-// once instead of after its session timeout, unless it has registered again. epoch is the broker
-// epoch of the dead process. Lost does nothing if this node is not the active controller.
+// Lost tells the controller that a broker's process has ended, as shown by its closed port. The
+// controller fences the broker at once, without waiting for the session timeout. Lost does nothing
+// if the broker has registered again since the given broker epoch, or if this node is not the
+// active controller.
 func (c *Controller) Lost(broker int32, epoch int64) {
 	c.enqueue(event{do: func() {
 		if c.machine != nil {
@@ -304,8 +305,8 @@ func (c *Controller) Lost(broker int32, epoch int64) {
 // already have taken over.
 func (c *Controller) Active() bool { return c.leader.Load() == c.o.NodeID }
 
-// Committed returns the newest committed image that this node knows. Its broker may not have that
-// image yet.
+// Committed returns the newest committed metadata image that this node knows. The broker on this
+// node may not have applied it yet.
 func (c *Controller) Committed() *metadata.Image { return c.loader.image.Load() }
 
 // AddControllerPublisher subscribes p to metadata changes. Unlike with AddPublisher, p keeps

@@ -19,8 +19,8 @@ type placer struct {
 	// hasBrokers is true if at least one broker can get new replicas.
 	hasBrokers bool
 
-	// withStores is the placer for tiered topics. It is nil unless some brokers lack remote
-	// storage, and so must be excluded.
+	// withStores is the placer for tiered topics, which uses only brokers that have a remote store.
+	// It is nil if no broker needs to be excluded.
 	withStores *placer
 	// storeless lists the brokers that this placer excludes because they have no remote store.
 	storeless []int32

@@ -20,11 +20,11 @@ type publishing struct {
 	now func() time.Time
 	// stepped makes enqueue call the publishers directly, without a goroutine.
 	stepped bool
-	wake    chan struct{} // wakes the goroutine; see wake.Up
+	wake    chan struct{} // wakes the goroutine that calls the publishers
 	done    chan struct{}
 
 	image atomic.Pointer[metadata.Image] // the newest image that all publishers have received
-	list  []metadata.Publisher           // used only by the goroutine
+	list  []metadata.Publisher           // used only by the goroutine that calls them
 
 	mu    sync.Mutex // guards what follows; not held while a publisher runs
 	queue []publication
@@ -92,7 +92,8 @@ func (p *publishing) run() {
 	}
 }
 
-// drain publishes until the queue is empty. It returns false after close.
+// drain passes all queued metadata changes to the publishers. It returns false if p has been
+// closed.
 func (p *publishing) drain() bool {
 	for {
 		offset := p.image.Load().Offset()
@@ -195,9 +196,9 @@ func (c *Controller) AddPublisher(ctx context.Context, p metadata.Publisher) err
 	}
 }
 
-// AfterPublished runs a callback once all publishers have received the currently committed
-// metadata, or when limit has passed, or at Close. The callback runs exactly once, in any
-// goroutine, and must not block.
+// AfterPublished runs a callback once this node's broker has applied the metadata that is committed
+// now. It runs the callback earlier if the time limit passes or the controller is closed. The
+// callback runs exactly once, in any goroutine, and must not block.
 func (c *Controller) AfterPublished(limit time.Duration, then func()) {
 	p := c.publishing
 	w := &publicationWaiter{offset: c.Committed().Offset(), then: then}
@@ -222,7 +223,8 @@ func (c *Controller) AwaitPublished(ctx context.Context) error {
 	return c.AwaitPublishedWithin(ctx, noLimit)
 }
 
-// AwaitPublishedWithin is like AwaitPublished, but returns nil after limit at the latest.
+// AwaitPublishedWithin is like [Controller.AwaitPublished], but stops waiting after limit. That is
+// not an error.
 func (c *Controller) AwaitPublishedWithin(ctx context.Context, limit time.Duration) error {
 	published := make(chan struct{})
 	c.AfterPublished(limit, func() { close(published) })

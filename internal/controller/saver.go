@@ -91,7 +91,8 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 	err := s.journal.Save(s.ctx, snapshotOf(image, timestampMs))
 	if errors.Is(err, journal.ErrNotLeader) {
 		s.failure.Store(nil)
-		// With ZooKeeper, all nodes share one snapshot, which only the leader writes.
+		// This is not a failure. With ZooKeeper, all nodes share one snapshot, which only the
+		// active controller writes.
 		return
 	}
 	if err != nil && s.ctx.Err() == nil {
@@ -105,7 +106,7 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 	}
 }
 
-// ReportProblems reports that the last snapshot of the metadata could not be written.
+// ReportProblems reports a health problem if the last attempt to write a metadata snapshot failed.
 func (c *Controller) ReportProblems(report health.Report) {
 	if err := c.loader.saver.failure.Load(); err != nil {
 		report(health.Problem{
@@ -131,7 +132,7 @@ func snapshotOf(image *metadata.Image, timestampMs int64) journal.Snapshot {
 	}
 }
 
-// wait cancels a snapshot that is being written, and waits for it.
+// wait cancels any snapshot in progress, and waits until its goroutine has ended.
 func (s *saver) wait() {
 	s.cancel()
 	s.writes.Wait()

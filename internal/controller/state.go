@@ -22,7 +22,7 @@ type hardState struct {
 	leaderless  partitionSet      // partitions without a leader
 	imbalanced  partitionSet      // partitions whose leader is not the preferred replica
 	reassigning partitionSet      // partitions that are being reassigned
-	colliding   map[string]string // metadata.CollisionKey -> topic that uses it
+	colliding   map[string]string // topic names, keyed by the name with '.' replaced by '_'
 	spellings   spellings
 	dirOwner    map[metadata.UUID]int32
 	acls        *acl.Index
@@ -57,7 +57,7 @@ func newHardState(image *metadata.Image) (*hardState, error) {
 	return h, nil
 }
 
-// apply applies records up to lastOffset.
+// apply updates the image and its indexes with records, the last of which is at lastOffset.
 func (h *hardState) apply(records []metadata.Record, lastOffset int64, epoch int32) error {
 	delta := metadata.NewDelta(h.image)
 	for _, r := range records {

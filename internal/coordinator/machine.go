@@ -85,12 +85,12 @@ type Reply[R any] struct {
 type Effects[R any] struct {
 	Records []Record
 	Replies []Reply[R]
-	// Outgoing lists messages for Options.Outbox. They are sent when all records that the machine
-	// has produced so far are committed. If the machine is discarded before that, they are lost, so
-	// its successor must send them again in its Elected method.
+	// Outgoing lists messages for [Options.Outbox]. They are sent when all records that the machine
+	// has produced so far are committed. They are lost if the partition is reloaded or changes its
+	// leader before then, so [Machine.Elected] must send them again.
 	Outgoing []R
-	// Guard is passed to Log.AppendTransactional if Records belong to a transaction. In that case
-	// all Records must be from the same producer.
+	// Guard is used if Records belong to a transaction. It proves to the log that the transaction
+	// was verified (KIP-890). All Records must then be from the same producer.
 	Guard uint64
 	// Divisible allows Records to be split over several batches, for example if they are many
 	// tombstones. A failure may then leave only a prefix of Records in the log.
@@ -107,7 +107,7 @@ func (e *Effects[R]) reset() {
 	*e = Effects[R]{Records: e.Records[:0], Replies: e.Replies[:0], Outgoing: e.Outgoing[:0], Jobs: e.Jobs[:0]}
 }
 
-// Start runs a job outside the event loop.
+// Start asks the shard to run job in the background, outside the event loop.
 func (e *Effects[R]) Start(job Job) { e.Jobs = append(e.Jobs, job) }
 
 // Send passes body to Options.Outbox as soon as all records that the machine has produced so far

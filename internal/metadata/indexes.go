@@ -29,8 +29,8 @@ func (i *Image) NumLeaderless() int { return i.partitions.leaderless }
 // including leaderless partitions.
 func (i *Image) NumNotPreferred() int { return i.partitions.notPreferred }
 
-// BrokerSupporting returns the first registered broker that supports a level above 0 of a feature,
-// or nil.
+// BrokerSupporting returns the first registered broker that supports the feature at level 1 or
+// higher, or nil if there is none.
 func (i *Image) BrokerSupporting(feature string) *Broker {
 	prefix := featureKey(feature)
 	for key, id := range i.supporters.from(prefix) {

@@ -9,14 +9,14 @@ import (
 
 // Record is a record of the metadata log.
 type Record interface {
-	// Type returns the API key of the record type.
+	// Type returns the number of the record type, which Kafka's record schemas call apiKey.
 	Type() int16
 	// TypeName returns the name of the type in Kafka's tools, such as "REGISTER_BROKER_RECORD".
 	TypeName() string
 	// MaxVersion returns the newest version of the type. Versions start at 0.
 	MaxVersion() int16
-	// AppendTo appends the record's body in a version. Fields that the version does not have are
-	// omitted.
+	// AppendTo appends the record's body to b, encoded in the given version. It omits fields that
+	// the version does not have.
 	AppendTo(b []byte, version int16) []byte
 	// ReadFrom decodes a body into the record. It returns ErrBadRecord for invalid data and does
 	// not keep b.
@@ -25,8 +25,7 @@ type Record interface {
 	appendJSON(w *jsonWriter, version int16)
 }
 
-// Versioned is a record with the version in which it is or was written, like Kafka's
-// ApiMessageAndVersion.
+// Versioned pairs a record with the version of its encoding, like Kafka's ApiMessageAndVersion.
 type Versioned struct {
 	Record  Record
 	Version int16
@@ -35,11 +34,12 @@ type Versioned struct {
 // ErrBadRecord is wrapped by all decoding errors.
 var ErrBadRecord = codec.ErrBadRecord
 
-// frameVersion is the only version of the frame around a record (KIP-631).
+// frameVersion is the version of the header that precedes each metadata record (KIP-631). No other
+// version is supported.
 const frameVersion = 1
 
-// Append appends a record with its frame: frame version, type and version as varints, then the
-// body. This is the value of a record in a batch.
+// Append appends the record to b, encoded as a value in the metadata log. The encoding is three
+// varints (frame version, record type and record version), followed by the body.
 func (v Versioned) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, frameVersion)
 	b = binary.AppendUvarint(b, uint64(v.Record.Type()))

@@ -15,7 +15,8 @@ import (
 // users contains the accounts that may log in with SASL (DIGEST-MD5).
 type users struct{ passwords map[string]string }
 
-// readUsers reads the login configuration. It returns nil if there is none.
+// readUsers reads the SASL users and passwords from the JAAS file. It returns nil if SASL is not
+// configured.
 func readUsers(s Secure) (*users, error) {
 	props := map[string]string{}
 	maps.Copy(props, s.Java)
@@ -23,7 +24,8 @@ func readUsers(s Secure) (*users, error) {
 		props[sasl.LoginConfigKey] = s.LoginConfig
 	}
 	passwords, err := secure.Users(props, s.section())
-	// The JAAS file may be meant only for brokers or clients.
+	// A missing JAAS section for the server is no error unless the settings ask for SASL. The JAAS
+	// file may be meant only for brokers or clients.
 	if secure.IsAbsent(err) && !s.SASLACL && (s.Section == "" || s.LoginConfig == "") {
 		return nil, nil
 	}
@@ -109,7 +111,8 @@ func (l *loop) authenticated(c *conn) bool {
 	return false
 }
 
-// refuseAnonymous answers a request of a client that should have authenticated before.
+// refuseAnonymous rejects a request and closes the connection, because the client has not
+// authenticated.
 func (l *loop) refuseAnonymous(c *conn, r request, h proto.RequestHeader) {
 	if l.s.refused.shouldLog(c.remote.Addr(), "anonymous", time.Now()) {
 		l.s.log.Warn("closing a connection: the client has not authenticated",

@@ -40,7 +40,7 @@ type Server struct {
 	refused      refusals
 	limiter      *requestLimiter
 	inbox        chan event
-	durable      atomic.Int64  // last transaction on disk
+	durable      atomic.Int64  // the zxid of the last transaction on disk
 	synced       chan struct{} // tells the event loop that more transactions are on disk
 	quit         chan struct{} // closed to stop the server
 	done         chan struct{} // closed when the server has stopped
@@ -56,7 +56,7 @@ type Server struct {
 	ending  bool               // the server is stopping: the channel quit is closed
 	clients map[netip.Addr]int // number of connections by address
 	open    map[*conn]struct{} // all connections
-	number  uint64             // number of the newest connection
+	number  uint64             // the id of the newest connection; ids count up from 1
 }
 
 // Start opens the data directory and the client port, and serves clients until Close. ctx limits

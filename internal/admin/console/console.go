@@ -23,11 +23,11 @@ type Options struct {
 	// Mechanisms lists the SASL mechanisms to try for a login, in order; see PasswordMechanisms. If
 	// it is empty, the console requires no login.
 	Mechanisms []string
-	// InsecureHost, if not nil, makes a console without login accessible from other machines. It
-	// reports whether a request's host name is allowed.
+	// InsecureHost, if not nil, lets other machines use the console even if it requires no login.
+	// The function reports whether the host name in a request is allowed.
 	InsecureHost func(*http.Request) bool
-	// Trust returns the TLS settings with which the doctor connects to HTTPS listeners. They must
-	// not include a client certificate.
+	// Trust returns the TLS settings that the checks of gregor doctor use for HTTPS listeners. The
+	// settings must not include a client certificate.
 	Trust    func() (*tls.Client, error)
 	Registry *Registry // Registry is nil if there is no schema registry.
 	HTTPS    bool
@@ -36,7 +36,7 @@ type Options struct {
 	Logger   *slog.Logger
 }
 
-// Console serves the pages.
+// Console is the HTTP handler of the web console.
 type Console struct {
 	o           Options
 	mux         *http.ServeMux

@@ -54,8 +54,8 @@ func embedded(r *http.Request) bool {
 	return (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document"
 }
 
-// admit sets deadlines, reads the form, and routes the request. It reads the form before a work
-// slot is taken, so that a slow browser cannot block other users.
+// admit sets deadlines, reads the form, and routes the request. Only a few handlers may run at
+// once, so the form is read first: a slow upload must not block other users.
 func (c *Console) admit(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()

@@ -20,8 +20,8 @@ type balance struct {
 	running [2][]run.Move
 }
 
-// lookTimeouts is the time limit for reading the cluster's state with run.Look, as a multiple of
-// --timeout-ms. It is longer than for the other checks, because run.Look retries failed requests.
+// lookTimeouts times --timeout-ms is the time limit for reading the cluster's state with run.Look.
+// The extra time lets run.Look retry failed requests.
 const lookTimeouts = 2
 
 // balance computes the same plan as gregor balance, so that the doctor never recommends a command

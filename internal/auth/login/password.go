@@ -63,8 +63,8 @@ type PasswordVersion struct {
 	token *metadata.DelegationTokenRecord
 }
 
-// PasswordVersion returns the current version of a name's credentials, without computing a hash.
-// The Listener must have been created with a metadata image.
+// PasswordVersion returns a value that changes whenever the named user's credentials do. It is
+// cheap, because it hashes no password. The Listener must have been created with a metadata image.
 func (l *Listener) PasswordVersion(name string) PasswordVersion {
 	version := PasswordVersion{plain: l.passwords[name]}
 	for mechanism, users := range l.scram {

@@ -132,7 +132,7 @@ func (p *policy) suite(name string) (uint16, error) {
 type group struct {
 	name  string
 	id    tls.CurveID
-	curve int // the size of NIST's curve, 0 for X25519
+	curve int // the size of the NIST curve, such as 256 for P-256; 0 for X25519
 }
 
 var groups = []group{

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// defaultLasts is the default of Recent.Lasts. It exceeds the retry interval of every loop that
-	// relies on it.
+	// defaultLasts is the default of [Recent.Lasts]. It is longer than the callers' retry
+	// intervals, so that a failure is not forgotten between two attempts.
 	defaultLasts = 2 * time.Minute
 	// maxRecent limits the number of subjects (such as topic or group names) that a Recent tracks
 	// for each kind of problem, because clients can invent such names. The limit applies to each

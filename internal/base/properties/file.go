@@ -11,7 +11,7 @@ import (
 // ErrNotRegular means that a path names a directory, a pipe or a device instead of a regular file.
 var ErrNotRegular = errors.New("not a regular file")
 
-// ReadFile reads a file of at most limit bytes, which may also be a pipe.
+// ReadFile reads a file or a pipe. It fails if there are more than limit bytes.
 func ReadFile(path string, limit int) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

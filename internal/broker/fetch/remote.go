@@ -19,11 +19,10 @@ import "time"
 const defaultRemoteWait = 500 * time.Millisecond
 
 // maxWaitingPerConnection is how many Fetch requests of a connection may wait for the remote store.
-// The limit bounds memory, because each of them loads at least one batch, even if the client reads
-// no responses.
+// Each of them holds at least one batch in memory, even if the client reads no responses.
 //
-// Further requests do not wait for the store. The client still cannot retry in a busy loop:
-// responses are sent in order, so they are held up by the waiting requests.
+// Further requests are answered without waiting. That causes no busy loop in the client, because
+// their responses queue behind those of the waiting requests.
 const maxWaitingPerConnection = 8
 
 // waitForTier starts a long poll for a request whose remote reads are pending or have failed, or

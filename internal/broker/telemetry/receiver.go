@@ -41,9 +41,8 @@ type Push struct {
 type instance struct {
 	Push
 	demand
-	// demandVersion records which version of the subscriptions this client was last matched
-	// against, so that a change is noticed. It stores Receiver.version+1, because 0 means never
-	// matched.
+	// demandVersion is Receiver.version+1 at the time when this client was last matched against the
+	// subscriptions. It is 0 before the first match.
 	demandVersion int
 	askedMs       int64 // the time of the last accepted GetTelemetrySubscriptions
 	lastSeenMs    int64

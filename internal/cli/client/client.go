@@ -71,8 +71,9 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 	}, nil
 }
 
-// maxResponseBytes leaves room for the metadata of a million partitions. The first bytes of a TLS
-// or HTTP reply, read as a frame size, exceed this limit, so a wrong port is still detected.
+// maxResponseBytes limits the size of a response. It is large enough for the metadata of a million
+// partitions. It is small enough to detect a TLS or HTTP port, whose first bytes decode to a larger
+// size.
 const maxResponseBytes = 256 << 20
 
 // defaultRetryTimeout is how long the client library repeats a request.
@@ -89,7 +90,7 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	warned := &warnings{to: io.Err}
 	io.Err = warned
 	opts := []kgo.Opt{kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes)}
-	limit, _ := apiTimeout(props) // New reports an invalid value
+	limit, _ := apiTimeout(props) // if the value is invalid, the call to New below fails
 	if 0 < limit && limit < defaultRetryTimeout {
 		opts = append(opts, kgo.RetryTimeout(limit))
 	}
@@ -106,9 +107,9 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	}, nil
 }
 
-// LimitEachWait adjusts props for a tool without an overall time limit, so that neither connecting
-// nor a request takes longer than default.api.timeout.ms. It leaves invalid values in place for New
-// to report.
+// LimitEachWait returns props with the request timeout and the connection setup timeout capped at
+// default.api.timeout.ms. It is for tools that have no overall time limit. It leaves invalid values
+// unchanged, so that [New] reports them.
 func LimitEachWait(props map[string]string) map[string]string {
 	limit, err := Duration(props, "default.api.timeout.ms", 0)
 	if err != nil || limit == 0 {

@@ -19,7 +19,7 @@ func (e *DryRunError) Error() string {
 	return fmt.Sprintf("This action has no dry run: its request %s would change the cluster. Nothing was changed.", e.Request)
 }
 
-// Complete marks the message as self-explanatory, so that tool.Explain adds no advice.
+// Complete is a marker method. It tells tool.Explain to add no advice to the error's message.
 func (e *DryRunError) Complete() {}
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -72,7 +72,7 @@ func onlyReads(key kmsg.Key, version int16, body []byte) bool {
 		req := kmsg.MetadataRequest{Version: version}
 		return decodes(&req, body) && (len(req.Topics) == 0 || version >= 4 && !req.AllowAutoTopicCreation)
 	case kmsg.UpdateFeatures:
-		// Version 0 lacks ValidateOnly, so an old broker would make the change.
+		// Allow only ValidateOnly requests. Version 0 has no such field, so it is always refused.
 		req := kmsg.UpdateFeaturesRequest{Version: version}
 		return decodes(&req, body) && req.ValidateOnly
 	}

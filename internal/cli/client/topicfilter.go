@@ -57,7 +57,8 @@ type Subscription struct {
 	every    time.Duration // how often to look for new topics
 }
 
-// Subscribe returns a subscription that honours metadata.max.age.ms and exclude.internal.topics.
+// Subscribe returns a subscription to the topics that match pattern. It reads metadata.max.age.ms
+// and exclude.internal.topics from props.
 func Subscribe(pattern *javaregex.Pattern, props map[string]string) (*Subscription, error) {
 	every, err := Duration(props, "metadata.max.age.ms", 5*time.Minute)
 	return &Subscription{&TopicFilter{Pattern: pattern}, props["exclude.internal.topics"] == "false", max(every, 50*time.Millisecond)}, err

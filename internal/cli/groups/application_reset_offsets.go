@@ -66,7 +66,8 @@ func (f *applicationReset) planOffsets(ctx context.Context, c *groupsClient, top
 	return p, nil
 }
 
-// findTopics returns the input and intermediate topics that exist, and reports the others.
+// findTopics returns the input and intermediate topics that exist. It lists the missing ones in the
+// tool's output.
 func (p *applicationOffsets) findTopics(input, intermediate, existing []string) (found []string) {
 	if len(input)+len(intermediate) == 0 {
 		p.addLine("No input or intermediate topics specified. Skipping seek.")
@@ -157,8 +158,8 @@ func (p *applicationOffsets) moveTo(offsets partitionOffsets, partitions []ident
 	}
 }
 
-// moveNear sets the planned offset of a partition, clamped to the log's range. Like Kafka's tool,
-// it prints a remark even if the offset equals the start or the end.
+// moveNear plans to reset a partition to offset. If offset is at or beyond the start or the end of
+// the log, it uses that bound and prints a remark, as Kafka's tool does.
 func (p *applicationOffsets) moveNear(offset int64, tp ident.TopicPartition) {
 	switch {
 	case offset >= p.ends[tp]:
@@ -171,7 +172,8 @@ func (p *applicationOffsets) moveNear(offset int64, tp ident.TopicPartition) {
 	p.planned[tp] = offset
 }
 
-// moveToCurrent plans the offsets at which a consumer of the group would begin.
+// moveToCurrent plans to keep the group's committed offsets. For a partition without one, it plans
+// the offset that auto.offset.reset selects.
 func (p *applicationOffsets) moveToCurrent(
 	ctx context.Context, c *groupsClient, autoOffsetReset string, partitions []ident.TopicPartition,
 ) error {

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// SchemaType returns the schema type named by the user, or else infers it from the file's
-// extension. It recognizes Avro records by their content, because users also save them as .json.
-// Simple schemas such as {"type":"string"} are valid as both Avro and JSON Schema.
+// SchemaType returns the schema type that the user has named, or else infers it from the file's
+// extension. An Avro record, enum or fixed is also recognized by its content, because users often
+// save Avro schemas as .json.
 func SchemaType(named, path, text string) (schema.Type, error) {
 	if named != "" {
 		t := schema.Type(strings.ToUpper(named))

@@ -65,7 +65,8 @@ type guide struct {
 	nodes    *nodes
 	io       tool.IO
 	interval time.Duration
-	// handled contains the brokers for which cordoning or uncordoning has succeeded or was refused.
+	// handled is true for a broker once the request to cordon or uncordon it needs no retry,
+	// because it has succeeded or was refused.
 	handled map[int32]bool
 	// moved is set once the replica moves have run to completion.
 	moved bool
@@ -111,8 +112,9 @@ func (g *guide) run(ctx context.Context) error {
 	}
 }
 
-// await polls the cluster until awaited returns "" twice in a row. One poll is not enough, because
-// a broker's metadata may lag behind the controller's.
+// await polls the cluster until a condition holds twice in a row. Once is not enough, because a
+// broker's metadata may lag behind the controller's. The callback returns "" if the condition
+// holds, and otherwise describes what is missing.
 func (g *guide) await(ctx context.Context, awaited func(*cluster) (string, error)) error {
 	for good := 0; ; {
 		c, err := g.nodes.look(ctx)

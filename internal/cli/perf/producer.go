@@ -31,8 +31,8 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	// Kafka's producer limits its buffer only in bytes, so lift franz-go's limit on the record
-	// count. franz-go has no default batch.size either: unless that is set, a batch may fill a
+	// Kafka's producer limits its buffer only in bytes, so lift franz-go's limit on the number of
+	// records. Limit the size of a batch only if batch.size is set; otherwise a batch may fill a
 	// whole request.
 	opts = append(opts, kgo.MaxBufferedRecords(1<<30))
 	if text, set := props["batch.size"]; set {
@@ -77,8 +77,8 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	return nil
 }
 
-// transaction returns the transactional id, or "" without transactions, and the duration of each
-// transaction.
+// transaction returns the transactional id and the duration of each transaction. The id is "" if
+// the test uses no transactions.
 func (f *producerPerfFlags) transaction(props map[string]string) (id string, duration time.Duration) {
 	id, duration = props["transactional.id"], 3*time.Second
 	if f.transactionalID.Seen() {

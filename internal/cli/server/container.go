@@ -37,7 +37,8 @@ func ContainerCommand(serve func()) tool.Command {
 	}
 }
 
-// containerBroker reads the settings, and formats empty directories.
+// containerBroker configures a broker from the container's environment, and formats its log
+// directories if they are empty.
 func containerBroker(ctx context.Context, io tool.IO) (*broker, error) {
 	s, err := container.Read(os.Environ(), "/")
 	if err != nil {

@@ -12,13 +12,10 @@ import (
 const BrokenOff = "The connection ended without an answer. The server has stopped or hangs, " +
 	"or its listener requires TLS or SASL: check security.protocol in the --command-config file."
 
-// IsBrokenOff reports whether a connection was lost during a request, with an error other than
-// io.EOF.
-//
-// Which error a request gets depends on timing. It gets io.EOF only if it was the oldest pending
-// request, and the server had read everything. If any data was unread, the server's kernel resets
-// the connection. Later pending requests get an unexported franz-go error that says the connection
-// has died. franz-go returns the same error when it gives up on an unresponsive server.
+// IsBrokenOff reports whether err means that the connection was lost during a request. It
+// recognizes a connection reset, and franz-go's unexported error for a dead or unresponsive
+// connection. Depending on timing, a lost connection can also yield io.EOF, which the caller must
+// check itself.
 func IsBrokenOff(err error) bool {
 	if _, onSocket := errors.AsType[*net.OpError](err); onSocket {
 		return neterr.IsReset(err)

@@ -52,8 +52,8 @@ func noDryRun(word string) string {
 	return name + " is not a recognized option. This tool has no dry run, so nothing was done."
 }
 
-// asksForDryRun reports whether a word is --dry-run in any spelling, such as -dry, --dryRun or
-// --dry_run=true.
+// asksForDryRun reports whether a command-line argument looks like --dry-run, even if misspelled as
+// -dry, --dryRun or --dry_run=true.
 func asksForDryRun(word string) bool {
 	if !strings.HasPrefix(word, "-") {
 		return false

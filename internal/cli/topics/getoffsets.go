@@ -58,10 +58,10 @@ func buildGetOffsets(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-// partitionRule chooses partitions: a topic pattern and a range of ids.
+// partitionRule selects partitions by a topic pattern, and by a list or range of partition numbers.
 type partitionRule struct {
 	topics *client.TopicFilter
-	ids    []int32 // If nil, the rule matches the range [low, high).
+	ids    []int32 // the partitions to match; nil means the range [low, high)
 	low    int
 	high   int // exclusive upper bound
 }

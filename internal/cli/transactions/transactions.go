@@ -63,7 +63,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	return c.run(ctx)
 }
 
-// listedTransaction is a transaction as list shows it.
+// listedTransaction is one row in the output of the list subcommand.
 type listedTransaction struct {
 	ID          string `json:"transactionalId"`
 	Coordinator int32  `json:"coordinator"`

@@ -48,8 +48,8 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	c.events.print(newEvent("startup_complete"))
 	cl.AddConsumeTopics(f.topic.Value())
 	err = c.consume(ctx, grace, cl)
-	// Print the events in the same order as Kafka's tool. After a signal, shutdown_requested comes
-	// before shutdown_complete. Without a signal, the order is reversed.
+	// Kafka's tool prints shutdown_requested before shutdown_complete if a signal stops it, and
+	// after shutdown_complete otherwise. Do the same.
 	interrupted := ctx.Err() != nil
 	if interrupted {
 		c.events.print(newEvent("shutdown_requested"))
@@ -153,7 +153,7 @@ func fatalError(fetches kgo.Fetches) error {
 	return nil
 }
 
-// report prints the records of a poll, and returns the offsets that follow them.
+// report prints the result of a poll, and returns the offset to commit for each partition.
 func (c *consumer) report(fetches kgo.Fetches) (next []partitionOffset) {
 	if fetches.Empty() {
 		return nil

@@ -62,8 +62,8 @@ func (m *Machine) consumerHeartbeat(
 	r.MemberID = &b.member
 	r.MemberEpoch = mb.epoch
 	r.HeartbeatIntervalMillis = m.nextHeartbeat(g, mb)
-	// A client sends all fields after an error. It may have missed a response, so send the
-	// assignment again.
+	// A client sends all optional fields again after a failed heartbeat. It may have missed a
+	// response then, so resend its assignment.
 	complete := req.RebalanceTimeoutMillis != -1 && req.Topics != nil &&
 		(req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil)
 	if moved || complete {

@@ -63,7 +63,7 @@ func (m *Machine) isEmpty(g *group) bool {
 	return g.live.state == Empty && (e == nil || len(e.members) == 0)
 }
 
-// eraseEmptyGroup deletes the records of a group without members and offsets.
+// eraseEmptyGroup writes the tombstones for a group that has neither members nor offsets.
 func (m *Machine) eraseEmptyGroup(id string) {
 	if e := m.epochGroups[id]; e != nil {
 		m.eraseGroup(e)

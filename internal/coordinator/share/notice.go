@@ -64,8 +64,8 @@ func isNotice(e sharestate.Event) bool {
 	return e.Op == sharestate.Summarize && e.LeaderEpoch == noticeEpoch
 }
 
-// revalidate makes a loaded share partition stop delivering records until it has verified that its
-// state still matches the share coordinator's.
+// revalidate compares the in-memory state of a share partition with the share coordinator's state,
+// in the background. The partition delivers no records until the comparison is done.
 func (m *Manager) revalidate(group string, tp ident.TopicIDPartition) {
 	m.mu.Lock()
 	p := m.partitions[group][tp]

@@ -38,8 +38,8 @@ func (s *Service) InitProducerID(id string, timeoutMs int32, expected *Producer,
 	})
 }
 
-// withID submits an event. If the machine replies with needsID, withID allocates a producer id, and
-// submits the event again.
+// withID submits an event for a transactional id to the coordinator's state machine. If the machine
+// needs a new producer id, withID allocates one, and submits the event again with it.
 func (s *Service) withID(id string, event func(newID int64) Event, done func(Reply, *kerr.Error)) {
 	partition := s.PartitionFor(id)
 	s.runtime.Submit(partition, event(noProducerID), func(r Reply, err error) {
@@ -53,7 +53,8 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 		}
 		s.producerID(func(newID int64, err error) {
 			if err != nil {
-				// retriable; idempotent producers get the same error if no id is available
+				// No producer id is available. Return a retriable error, as for an idempotent
+				// producer.
 				done(nil, kerr.CoordinatorLoadInProgress)
 				return
 			}
@@ -127,9 +128,10 @@ func (s *Service) VerifyPartitions(id string, p Producer, partitions []ident.Top
 		})
 }
 
-// EndTxn commits or aborts a producer's transaction. done receives the producer id and epoch for
-// the next transaction, which change only with transaction version 2. Error codes follow version 2
-// of the request.
+// EndTxn commits or aborts a producer's transaction. version is the transaction version (KIP-890).
+// The callback receives the producer id and epoch for the next transaction; they are unchanged
+// unless version is 2. For a request older than EndTxn v2, the caller must translate the error
+// code.
 func (s *Service) EndTxn(id string, p Producer, commit bool, version int16, done func(Producer, *kerr.Error)) {
 	none := Producer{noProducerID, noProducerEpoch}
 	if id == "" {
@@ -167,8 +169,9 @@ func (s *Service) Describe(id string, done func(*kmsg.DescribeTransactionsRespon
 	})
 }
 
-// List lists the transactional ids of this broker that match a request. It fails while a partition
-// is loading. It ignores the pattern: see [Service.ListMatching].
+// List answers ListTransactions for the transactional ids that this broker coordinates. It fails
+// while a partition of __transaction_state is loading. It ignores the request's
+// TransactionalIDPattern, which [Service.ListMatching] applies.
 func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTransactionsResponse)) {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	f := filter{anyState: len(req.StateFilters) == 0, durationMs: req.DurationFilterMillis}

@@ -218,7 +218,8 @@ func (f *field) guarded(p printer, cond, statement string) {
 	p("\tif %s {\n%s\n}\n", cond, statement)
 }
 
-// isSet returns the condition under which a tagged field is written: it differs from its default.
+// isSet returns a Go expression that is true if the tagged field differs from its default, and so
+// must be written. It returns "" if the field is always written.
 func (f *field) isSet() string {
 	name := "r." + goName(f.json)
 	switch {
@@ -318,7 +319,8 @@ func (f *field) arrayFunc(plain, null string) string {
 	return plain
 }
 
-// method returns the method name of the primitive type in encoder, decoder and jsonWriter.
+// method returns the name of the method that reads or writes the field's primitive type, such as
+// "nullString". The encoder, the decoder and jsonWriter all use this name.
 func (f *field) method() string {
 	if f.key && f.typ == "string" {
 		return "shortString"

@@ -18,7 +18,7 @@ type TimeQuota interface {
 	// IsOn reports whether any client has a request_percentage quota. If none has, the server need
 	// not measure how long requests take.
 	IsOn() bool
-	// Count counts the time that a request took, and returns how long the client must wait.
+	// Count charges the processing time of r to the client's quota, and returns the throttle time.
 	Count(r *Request, took time.Duration) time.Duration
 }
 
@@ -41,7 +41,7 @@ func (c *Conn) Mute(d time.Duration) {
 // waitMuted sleeps until the throttle time is over. It returns false if the connection is closed
 // first.
 func (c *Conn) waitMuted() bool {
-	c.flush() // while the reader sleeps, workers write the remaining responses
+	c.flush() // send the finished responses before sleeping
 	for {
 		until := c.mutedUntil.Load()
 		d := time.Duration(until) - time.Since(c.server.began)

@@ -22,8 +22,8 @@ import (
 //  3. When the doctor asks a broker, the broker fetches the controllers' own and cached problems.
 
 const (
-	// callerTTL is how long the content of another node's Hello is kept. A starting node repeats
-	// its Hello after at most maxHelloPause.
+	// callerTTL is how long the health problems in a starting node's Hello request are cached. The
+	// node repeats its Hello sooner than that.
 	callerTTL = 5 * time.Second
 	// relayTTL is how long the responses of the controllers are cached, so that clients cannot
 	// make a broker flood the controllers.
@@ -57,9 +57,9 @@ func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
 		// Set LostLeader only if this node once knew a leader of the metadata log, and now has
-		// none. The flag can make a controller shut down if it has just created a new cluster. That
-		// must not happen while this node's own cluster is healthy, and the Hello has merely gone
-		// to a wrong address.
+		// none. A controller that has just created a new cluster may take the flag as proof that it
+		// should have joined ours, and shut down. So a node of a healthy cluster must not send the
+		// flag: its Hello may simply have gone to a wrong address.
 		s := (*m.journal.Load()).Status()
 		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who
@@ -70,9 +70,9 @@ func (m *Member) helloWhileStarting() peer.Identity {
 	return who
 }
 
-// Answer returns the response to a Hello. The sender must be authorized to act as a node of the
-// cluster. If the sender asks for the problems, Answer may block for a second. That delays no other
-// request, because each Hello has its own connection.
+// Answer returns the response to a Hello request. The sender must be authorized to act as a node of
+// the cluster. If the sender asks for this node's health problems, collecting them may take a
+// second. That delays no other request, because each Hello has its own connection.
 func (m *Member) Answer(from peer.Identity) peer.Identity {
 	who := m.Hello()
 	if from.ClusterID == "" || who.ClusterID == "" || from.ClusterID == who.ClusterID {
@@ -101,7 +101,8 @@ func (r *relay) noteCaller(from, self peer.Identity) {
 	r.callers[from.Process] = callerProblems{nodes[0], time.Now()}
 }
 
-// forgetSilentCallers removes the callers that have been silent for callerTTL. mu must be held.
+// forgetSilentCallers forgets the health problems of starting nodes that have sent no Hello request
+// for callerTTL. The caller holds r.mu.
 func (r *relay) forgetSilentCallers() {
 	maps.DeleteFunc(r.callers, func(_ [16]byte, c callerProblems) bool { return time.Since(c.at) > callerTTL })
 }
@@ -120,9 +121,9 @@ func (m *Member) ownAndCallers() []health.Node {
 	return nodes
 }
 
-// AskNodes calls done with the problems of this node, of the controllers, and of the nodes that are
-// waiting for the controllers. A node may be listed several times. AskNodes does not block, and
-// done is called within helloTimeout. The metadata log must be open.
+// AskNodes collects the health problems of this node, of the controllers, and of nodes that are
+// still starting. It does not block, and passes the result to the callback within helloTimeout. A
+// node may be listed several times. The metadata log must be open.
 func (m *Member) AskNodes(image *metadata.Image, done func([]health.Node)) {
 	r := &m.relay
 	r.mu.Lock()

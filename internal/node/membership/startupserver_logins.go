@@ -23,8 +23,8 @@ func newStartupLogins(a *audit.Log, log *slog.Logger) *startupLogins {
 	return &startupLogins{audit: a, log: log, limit: logging.NewLogLimiter(log)}
 }
 
-// report records the result of a login on c. user is the authenticated principal after a success,
-// and the claimed name after an error.
+// report writes the result of a login to the audit log, and logs a warning if the login failed.
+// user is the authenticated principal or, if err is not nil, the name that the client sent.
 func (l *startupLogins) report(c net.Conn, listener, mechanism, user string, err error) {
 	e := audit.Event{Result: audit.Success, Client: audit.Client{Principal: user, Listener: listener}, Mechanism: audit.Clip(mechanism)}
 	if addr, ok := c.RemoteAddr().(*net.TCPAddr); ok {
@@ -42,9 +42,9 @@ func (l *startupLogins) report(c net.Conn, listener, mechanism, user string, err
 	}
 }
 
-// handshake performs the TLS handshake if c uses TLS, and records whether the client's certificate
-// was accepted. It returns the principal of an accepted certificate, or "". After an error the
-// caller must close the connection.
+// handshake performs the TLS handshake if c uses TLS, and audits a client certificate as a login.
+// It returns the principal of an accepted certificate, or "". If it returns an error, the caller
+// must close c.
 func (l *startupLogins) handshake(c net.Conn, listener string) (principal string, err error) {
 	secured, ok := c.(interface {
 		Authenticate(context.Context) (principal string, err error)

@@ -39,7 +39,7 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 		only = append(only, losses...)
 		tiered = append(tiered, logs...)
 	}
-	// If all partitions have other replicas, the broker starts without the operator's consent.
+	// If all partitions have other replicas, the broker starts normally and needs no recovery.
 	if len(only) == 0 {
 		return false
 	}
@@ -69,9 +69,9 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	return true
 }
 
-// onlyReplicas finds the partitions whose only replica is in the outdated directory d, and
-// describes which records each would lose. It also returns the log paths of those that use tiered
-// storage.
+// onlyReplicas finds the partitions whose only replica is in d, a log directory that was replaced
+// by an older copy. It returns a description of the records that each would lose, and the paths of
+// the logs that use tiered storage.
 func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (losses, tiered []string) {
 	for t := range current.Image.Topics() {
 		hasTopic := slices.ContainsFunc(d.Replicas, func(l rebuild.Replica) bool { return l.Topic == t.Name })

@@ -29,8 +29,8 @@ type Plan struct {
 	execute func(ctx context.Context, w io.Writer) error
 }
 
-// Print writes the findings, the steps and the losses. For a refused recovery it writes only the
-// findings.
+// Print writes what was found, what the recovery will do, and what would be lost. If the recovery
+// cannot be executed, it writes only what was found.
 func (p *Plan) Print(w io.Writer) {
 	printSection(w, "Found", p.Found)
 	if p.execute == nil {

@@ -29,7 +29,7 @@ type sources struct {
 	rebuild.Evidence
 	fs     vfs.FS
 	nodeID int32                // the id of this node, or noNodeID if it is unknown
-	own    []*rebuild.Directory // this node's directories, except for unused directories
+	own    []*rebuild.Directory // this node's directories, except empty or missing ones
 	read   map[string]bool      // the paths that have been read
 	notes  []string
 
@@ -48,7 +48,7 @@ func explainLock(dir string, err error) error {
 	return err
 }
 
-// readOwn reads the directories of a node that does not run.
+// readOwn reads the log and metadata directories of the stopped node that v configures.
 func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 	s := &sources{fs: fsys, nodeID: noNodeID, read: map[string]bool{}, internal: map[string]rebuild.InternalTopic{}}
 	s.authorizer = v.HasAuthorizer()
@@ -89,7 +89,7 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 		s.own = append(s.own, d)
 	}
 	if s.nodeID == noNodeID && v.IsAlone() {
-		s.nodeID = 1 // A single node starts with the same default.
+		s.nodeID = 1 // the default node.id of a single-node cluster
 		if q, _ := v.Quorum(); len(q.Voters) == 1 {
 			s.nodeID = q.Voters[0].ID
 		}
@@ -153,8 +153,8 @@ func isMetadataLog(path string, entries []fs.DirEntry) bool {
 	})
 }
 
-// around identifies the log directory that contains path. The result has no ids if the parent of
-// path is not a log directory.
+// around returns the cluster, node and directory ids of the log directory that contains path. They
+// are unset if the parent of path is not a log directory.
 func (s *sources) around(path string) *rebuild.Directory {
 	d, err := s.identify(filepath.Dir(path))
 	if err != nil {
@@ -333,9 +333,9 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 		return err
 	}
 	c.Directory = d.ID
-	// d.Seen, the last metadata batch that the node has applied, comes from gregor-node.json. Older
-	// releases do not write that file. Use the last batch of the node's metadata log instead: it is
-	// committed, and the node has applied it.
+	// d.Seen is the last metadata batch that the node has applied. It is unknown if an older
+	// release ran here, which wrote no gregor-node.json. If the node's metadata log holds only
+	// committed batches, use the last of them.
 	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog {
 		d.Seen = c.LastData()
 	}
@@ -368,7 +368,7 @@ func errNotUnderstood(path string, cause error) error {
 		path, cause)
 }
 
-// readSnapshot reads the local copy of the metadata that a broker on ZooKeeper keeps.
+// readSnapshot reads the metadata snapshot that a broker in ZooKeeper mode keeps on its own disk.
 func (s *sources) readSnapshot(path string, d *rebuild.Directory) {
 	s.read[path] = true
 	loader := rebuild.NewLoader(path, rebuild.SnapshotFile, d.ClusterID)

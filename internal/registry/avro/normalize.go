@@ -9,9 +9,9 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// comparable returns a copy of n for printing in the schema format "comparable". In the copy, the
-// aliases are sorted, and the Avro type "error" becomes "record". The properties are sorted later,
-// during printing.
+// comparable returns a copy of n without the differences that do not matter when comparing schemas:
+// it sorts the aliases, and turns the Avro type "error" into "record". The properties are sorted
+// later, during printing.
 func (n *node) comparable() *node {
 	same := *n
 	same.isError = false
@@ -122,8 +122,9 @@ func toLatin1(r rune) rune {
 	return r
 }
 
-// leadingProperties returns the properties that the normalized form prints before all others. They
-// are the properties of the logical type, if the Java library considers that type valid.
+// leadingProperties returns the names of the properties that come first in a normalized schema:
+// "logicalType" and its parameters. It returns nil unless n has a logical type that Avro's Java
+// library accepts.
 func (n *node) leadingProperties() []string {
 	logical := optionalString(n.properties, "logicalType")
 	if logical == nil || !n.allowsLogicalType(logical.Text) {

@@ -24,19 +24,17 @@ func SplitContext(subject string) (prefix, bare string) {
 	return "", subject
 }
 
-// InContextOf adds the context prefix of referrer to subject. Both arguments are subject names. If
-// subject already has a context prefix, it keeps that prefix.
+// InContextOf returns subject with the context prefix of the subject referrer, unless it has its
+// own prefix. For example, InContextOf(":.dev:a", "b") is ":.dev:b".
 func InContextOf(referrer, subject string) string {
 	inherited, _ := SplitContext(referrer)
 	own, bare := SplitContext(subject)
 	return cmp.Or(own, inherited) + bare
 }
 
-// CheckDeletable returns an error if subject is an alias, because Delete would delete the versions
-// of the alias's target.
-//
-// It recognizes an alias by the subject's config. The subject name in a fetched version is no
-// reliable sign: it also differs from the requested name if the registry's URL contains a context.
+// CheckDeletable returns an error if subject is an alias, because [Client.Delete] would delete the
+// versions of the alias's target. It looks for the alias in the subject's config, which works even
+// if the registry's URL contains a context.
 func (c *Client) CheckDeletable(ctx context.Context, subject string) error {
 	type config struct {
 		Alias string `json:"alias"`

@@ -49,9 +49,8 @@ type answer struct {
 	level   int32 // the nesting depth in the document at which the pair was compared
 }
 
-// questionSteps is the cost of comparing a new pair of subschemas. It counts against the work
-// limit, schema.MaxSteps. Each pair adds one memoized result, so this cost also limits the memoized
-// results to half a million.
+// questionSteps is how much of the work limit, schema.MaxSteps, each new pair of subschemas uses
+// up. It allows half a million pairs, which also bounds the memory for memoized results.
 const questionSteps = 20
 
 type comparer struct {
@@ -64,7 +63,7 @@ type comparer struct {
 	path      []string
 	messages  []string
 
-	anything, anyString *node // stand-ins for subschemas that a schema omits
+	anything, anyString *node // the defaults for omitted subschemas
 }
 
 func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) ([]string, error) {
@@ -172,8 +171,7 @@ func (k *check) coversExactly(r, w *node) bool {
 func (k *check) equivalent(a, b *node) bool { return k.coversExactly(a, b) && k.coversExactly(b, a) }
 
 // require fails the check unless the reader schema r accepts every document that the writer schema
-// w accepts. The at argument locates r and w within the schemas that k compares. It is used only in
-// messages.
+// w accepts. The remaining arguments are the relative path of these subschemas, for error messages.
 func (k *check) require(r, w *node, at ...string) bool {
 	if k.finished() {
 		return false
@@ -223,8 +221,9 @@ func (k *check) nodes(r, w *node) {
 	}
 }
 
-// isConnectBytes reports whether n has the connect.type "bytes". Kafka Connect uses that for
-// decimals, which its converter has written both as strings and as numbers.
+// isConnectBytes reports whether n has the connect.type "bytes", which Kafka Connect uses for
+// decimals. Connect writes these as strings or as numbers, so their JSON type may change between
+// versions of a schema.
 func isConnectBytes(n *node) bool { return textOf(n.source, "connect.type") == "bytes" }
 
 func (k *check) sameKind(r, w *node) {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	maxNumberLength   = 1000 // Jackson's limit
+	maxNumberLength   = 1000 // as in Jackson, the Java JSON parser
 	maxExponentDigits = 9    // the exponent of a BigDecimal has 32 bits
 	// maxLongExponents limits how many numbers in a text may have an exponent of three or more
 	// digits. strconv takes a thousand times longer than usual to parse a number such as 5e-324.

@@ -16,8 +16,8 @@ func (c *comparer) fields(at place, w *field) {
 	}
 }
 
-// fieldTypes returns Confluent's error constant if the types of two fields are incompatible, and
-// otherwise "".
+// fieldTypes returns "" if the types of two fields are compatible. Otherwise it returns Confluent's
+// name for the incompatibility, such as "FIELD_KIND_CHANGED".
 func (c *comparer) fieldTypes(at place, r, w *field) string {
 	switch {
 	case r.entry == nil && w.entry == nil:

@@ -74,7 +74,8 @@ func (d *decoder) fieldMask(found []datum) {
 	d.writeString(strings.Join(paths, ","))
 }
 
-// fieldMask turns "aB,c" into ["a_b","c"].
+// fieldMask converts the JSON form of a FieldMask to its paths. For example, "userName,id" becomes
+// ["user_name","id"].
 func (e *encoder) fieldMask(v *jsontree.Value) *jsontree.Value {
 	e.expect(jsontree.String, v)
 	var paths []byte

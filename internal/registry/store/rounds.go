@@ -84,8 +84,8 @@ func (s *Store) round(r *reader) error {
 	if err := s.catchUp(r, v.leadership); err != nil {
 		if s.view.Load().state == nil && r.state != nil {
 			// The first load has failed partway. Publish the schemas read so far, for callers that
-			// accept stale data. The view's sequence number (round) stays 0, so callers that need
-			// current data keep waiting.
+			// accept stale data. Leave view.round at 0, so that callers that need current data keep
+			// waiting.
 			s.publish(&view{state: r.state, replaced: v.replaced})
 		}
 		return err

@@ -9,7 +9,8 @@ import (
 )
 
 // Metadata contains the tags and properties that users attach to a schema. Its exported methods
-// accept a nil receiver. Nil and empty metadata give a schema different guids.
+// accept a nil receiver. The GUID of a schema depends on its metadata, and differs between nil and
+// empty metadata.
 type Metadata struct {
 	Tags       map[string][]string `json:"tags,omitempty"`
 	Properties map[string]string   `json:"properties,omitempty"`

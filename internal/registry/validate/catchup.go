@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// catchUpTimeout is how long a produce request waits for the leader of the schemas topic.
+	// catchUpTimeout is how long a produce request waits for this broker to read the schemas topic
+	// to its end.
 	catchUpTimeout = 5 * time.Second
 	// An unknown schema id makes the broker catch up with the schemas topic. These pauses between
 	// two catch-ups limit the load that producers with invalid ids can put on that topic's leader.
@@ -98,9 +99,9 @@ func (r *rounds) run() {
 	}
 }
 
-// begin starts the next catch-up with the schemas topic. It returns the object on which requests
-// wait for that catch-up, or nil for a retry that nobody waits for. If isNeeded is false, there is
-// nothing to do, and the calling goroutine must exit.
+// begin prepares the next read of the schemas topic. It returns the round that requests are waiting
+// for, or nil if the read only retries a failed one. If isNeeded is false, no read is due, and the
+// calling goroutine must exit.
 func (r *rounds) begin() (current *round, isNeeded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,7 +130,7 @@ func (r *round) finish(err error) {
 
 func (r *rounds) close() {
 	r.mu.Lock()
-	// Cancel under the lock, so that join cannot start a goroutine once Wait has begun.
+	// Cancel under the lock, so that r.join cannot start a goroutine during the Wait below.
 	r.cancel()
 	r.mu.Unlock()
 	r.running.Wait()

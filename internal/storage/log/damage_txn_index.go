@@ -46,10 +46,10 @@ func (s *segment) verifiedAborted(
 	return dst, done, nil
 }
 
-// verifyTxnsIfWorthwhile decides when to verify the transaction index of s. Until the index is
-// verified, readers must scan the segment for transaction markers, and searchedBytes is the size of
-// one scan. Once the scans add up to a quarter of the segment, the index is verified in the
-// background.
+// verifyTxnsIfWorthwhile starts to verify the transaction index of s in the background, once that
+// pays off. While the index is unverified, each read must scan part of the segment for transaction
+// markers, and passes the size of its scan as searchedBytes. Verification starts when the scans add
+// up to a quarter of the segment.
 func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
 	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.InTurn == nil || s.verifyQueued.Swap(true) {
 		return
@@ -82,7 +82,8 @@ func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	l.mu.Lock()
 	truncations, snapshots := l.truncations, slices.Clone(l.snapshots)
 	l.mu.Unlock()
-	end := l.end.Load() // Appends from now on add their own index entries.
+	// Verify only up to the current log end. Later appends write their own index entries.
+	end := l.end.Load()
 	if i+1 < len(list) {
 		end = min(end, list[i+1].base)
 	}
@@ -99,7 +100,7 @@ func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.truncations != truncations {
-		return errGone // the caller tries again
+		return errGone // the log was truncated meanwhile, so the caller tries again
 	}
 	if err := l.replaceTxns(s, txns, end); err != nil {
 		return err
@@ -156,9 +157,10 @@ func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots 
 	return txns, err
 }
 
-// walkChecked is like walkBatches, but reads to the end of the segment, and also validates the base
-// offsets, because a damaged offset could hide a marker. It records and returns any damage that it
-// finds. The caller must not hold mu.
+// walkChecked calls the callback for the batches of s, from near the given offset to the end of the
+// segment. It validates each batch and its base offset, because a damaged offset could hide a
+// transaction marker. It records and returns any damage that it finds. The caller must not hold
+// l.mu.
 func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	size := s.size.Load()
 	top, err := l.topOf(s)
@@ -200,10 +202,10 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 	return nil
 }
 
-// damageFrom is called after a read has found an invalid batch at the given position. It verifies
-// the whole segment, and returns the first damaged range that ends after the position. If there is
-// none, the read failed because an index entry was wrong or the log has changed. damageFrom then
-// returns the cause argument.
+// damageFrom returns the error for an invalid batch that a read has found at the given position. It
+// verifies the whole segment, and returns the first *Damage that ends after the position. If there
+// is none, an index entry was wrong or the log has changed, and it returns the read's own error,
+// cause.
 func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 	if err := l.scrubSegment(s, nil); err != nil {
 		return err
@@ -224,9 +226,9 @@ var errRemoteProducersLost = errors.New("no producer snapshot has the state afte
 // producersAtOrBefore loads the newest intact producer snapshot at or below offset. It returns the
 // producer state and the snapshot's offset.
 //
-// If it finds no snapshot, it returns an empty state, with the argument named first as the offset.
-// An empty state is wrong for a log that has older records in the remote store, so the error is
-// then errRemoteProducersLost.
+// If there is no such snapshot, it returns an empty state and the value of first. If the log has
+// older records in the remote store, an empty state lacks their producers, so it also returns
+// errRemoteProducersLost.
 func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producer.Table, int64, error) {
 	ps := new(producer.Table)
 	for _, at := range slices.Backward(snapshots) {
@@ -249,8 +251,9 @@ func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*prod
 	return ps, first, nil
 }
 
-// replaceTxns makes txns the entries of the transaction index below the offset end, and marks the
-// index as verified. It rewrites the file only if the entries differ. mu is held.
+// replaceTxns replaces the entries of the segment's transaction index with txns, and marks the
+// index as verified. It keeps the entries at or above the given end offset, and rewrites the file
+// only if something has changed. The caller holds l.mu.
 func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -264,9 +267,8 @@ func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) erro
 		return err
 	}
 	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
-	// The verification has covered the offsets below the end argument. Later index entries were
-	// appended while it ran, so keep them. But drop any entry whose offset lies beyond this
-	// segment, because it must be corrupt.
+	// Keep the index entries that were appended during the verification, which have offsets >= end.
+	// But drop any entry beyond this segment, because it must be corrupt.
 	segmentEnd := l.next
 	list := *l.segments.Load()
 	if i := floor(list, s.base); i+1 < len(list) {
@@ -286,8 +288,8 @@ func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) erro
 	return x.replace(l.fs, path)
 }
 
-// replace rewrites the whole index file. After a temporary error it returns nil, and leaves the
-// write to the next add or sync.
+// replace rewrites the whole index file. If the write fails with a retriable error, replace returns
+// nil, and the next x.add or x.sync tries again.
 func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	x.unwritten = 0
 	if len(x.list) == 0 {
@@ -301,8 +303,8 @@ func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	return err
 }
 
-// replayer returns a callback that replays one batch of segment s into the producer state ps. It
-// passes each aborted transaction to the aborted function.
+// replayer returns a function that applies one batch of segment s to the producer state ps. If the
+// batch aborts a transaction, the function passes that transaction to the given callback.
 func replayer(
 	ps *producer.Table, s *segment, aborted func(logfile.AbortedTxn) error,
 ) func(record.Batch, *record.Scanner, int64, int64) error {

@@ -16,8 +16,9 @@ const Plenty = math.MaxInt64
 // value is ready to use, and is safe for concurrent use.
 type Gauge struct{ from, to knownPosition }
 
-// knownPosition caches a relative offset in its upper 32 bits, and the position of that offset's
-// batch in its lower 32 bits. The zero value is valid, because every segment begins at position 0.
+// knownPosition caches the file position of one offset in a segment. The upper 32 bits hold the
+// offset relative to the segment's base, and the lower 32 bits the position. The zero value is
+// valid, because the base offset is at position 0.
 type knownPosition struct{ atomic.Int64 }
 
 // Measure returns the exact number of bytes that a fetch without a size limit could read between

@@ -241,13 +241,13 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	return list, nil
 }
 
-// lostBefore reports whether a power failure has lost records between the previous segment and s.
-// If so, the caller removes s and all later segments, so that the log remains a prefix of what was
-// written. The parameter named next is the end offset of the previous segment.
+// lostBefore reports whether a power failure has lost the records in [next, s.base), the gap
+// between the previous segment and s. If so, the caller removes s and all later segments, so that
+// the log remains a prefix of what was written.
 //
-// A gap in the offsets may be the only sign of a loss. But a follower of a compacted topic also has
-// gaps between segments. A producer snapshot at the base offset of s proves that nothing was lost,
-// because a snapshot appears only after all earlier records are durable.
+// Not every gap is a loss: a follower of a compacted topic has gaps too. A producer snapshot at
+// s.base proves that nothing was lost, because a snapshot appears only after all earlier records
+// are durable.
 func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 	if l.o.SameBoot || s.base <= max(next, l.o.RecoveryPoint, l.start.Load()) {
 		return false, nil
@@ -282,7 +282,7 @@ func (r *recovery) dropLater() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// recovery reads one segment after a crash.
+// recovery holds the state of recovering one segment after a crash.
 type recovery struct {
 	l     *Log
 	s     *segment
@@ -387,11 +387,11 @@ func (r *recovery) run() error {
 	return r.save(pos)
 }
 
-// follows checks that the base offset and the leader epoch of b are consistent with the previous
-// batch. The checksum does not cover these two fields.
+// follows returns a corruption error if the base offset or the leader epoch of b is inconsistent
+// with the previous batch. The checksum does not cover these two fields.
 //
-// A wrong value normally means corruption. It is a torn write only if a power failure has zeroed
-// the first bytes of the batch, which lostHead detects.
+// A power failure causes the same error if it zeroes the first bytes of the batch. lostHead
+// recognizes that case as a torn write.
 func (r *recovery) follows(b record.Batch, pos int64) error {
 	e := b.LeaderEpoch()
 	switch {
@@ -443,11 +443,11 @@ func (r *recovery) save(size int64) error {
 	return nil
 }
 
-// enterService makes the last segment the active one, and publishes the offsets.
+// enterService is the last step of opening a log. It makes the last segment the active one, and
+// sets the log's start offset, end offset and recovery point.
 func (l *Log) enterService(list []*segment, clean bool) error {
-	// Reading records does not make them durable: after a kill they may be only in the page cache.
-	// So recovery never raises the recovery point. Only a clean shutdown proves that all was
-	// synced.
+	// Raise the recovery point only after a clean shutdown, which syncs everything. After a kill,
+	// the records that recovery has read may exist only in the page cache.
 	point := min(l.o.RecoveryPoint, l.next)
 	if clean {
 		point = l.next
@@ -474,13 +474,14 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	}
 	l.segments.Store(&list)
 	l.highWatermark.Store(min(max(l.o.HighWatermark, l.LocalStartOffset()), l.next))
-	// After a crash the checkpointed high watermark may be stale, so any record may be committed.
+	// After a crash the checkpointed high watermark may be too low. Remember that any record up to
+	// the log end may have been committed.
 	if !clean || l.o.Unconfirmed {
 		l.unconfirmed.Store(l.next)
 	}
 	l.end.Store(l.next)
-	// The recovery point may be below the log start offset. Records can be deleted before they were
-	// ever flushed, and their deletion need not be flushed either.
+	// The recovery point may be below the log start offset, because records can be deleted before
+	// they were ever flushed.
 	l.flush.reset(point)
 	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex
 	l.flush.dirty.Store(!clean && !empty || point < l.next)
@@ -492,8 +493,8 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	return nil
 }
 
-// dropStraySnapshots removes the snapshots that are neither at a segment's base offset nor at the
-// log end.
+// dropStraySnapshots removes the producer snapshots that are neither at a segment's base offset nor
+// at the log end.
 func (l *Log) dropStraySnapshots(list []*segment) error {
 	return l.removeSnapshots(func(offset int64) bool {
 		i := sort.Search(len(list), func(i int) bool { return list[i].base >= offset })

@@ -16,8 +16,8 @@ type Tiering struct {
 
 	LocalRetentionMs    int64 // local.retention.ms, with -2 resolved to retention.ms; -1 is no limit
 	LocalRetentionBytes int64 // local.retention.bytes, with -2 resolved to retention.bytes; -1 is no limit
-	CopyLagMs           int64 // remote.copy.lag.ms, exactly as configured
-	CopyLagBytes        int64 // remote.copy.lag.bytes, exactly as configured
+	CopyLagMs           int64 // remote.copy.lag.ms; -1 means LocalRetentionMs
+	CopyLagBytes        int64 // remote.copy.lag.bytes; -1 means LocalRetentionBytes
 }
 
 // SealedSegment describes a segment that is no longer appended to.
@@ -25,7 +25,7 @@ type SealedSegment struct {
 	Base         int64
 	End          int64 // the base of the next segment
 	Size         int64
-	MaxTimestamp int64 // MaxTimestamp is the file's modification time if no record has a timestamp.
+	MaxTimestamp int64 // the largest record timestamp, or else the file's modification time
 }
 
 // SegmentIndexes holds the auxiliary files that are uploaded with a segment, each in Kafka's
@@ -38,7 +38,7 @@ type SegmentIndexes struct {
 	Epochs       []byte // leader-epoch-checkpoint, from the start of the log to the end of the segment
 }
 
-// SegmentCopy is a sealed segment that is open for copying.
+// SegmentCopy is a sealed segment that has been opened for upload to the remote store.
 type SegmentCopy struct {
 	SealedSegment
 	Indexes SegmentIndexes
@@ -50,8 +50,8 @@ type SegmentCopy struct {
 	Committed []int64
 	// LaterEpochs are the log's leader epochs that start after this segment, in ascending order.
 	LaterEpochs []int32
-	// Records yields the Size bytes of the segment. It verifies each batch, and fails if a batch is
-	// damaged or the log is truncated. The caller must close it.
+	// Records reads the content of the segment file. It fails if a batch is damaged, or if the log
+	// is truncated during the read. The caller must close it.
 	Records io.ReadCloser
 }
 
@@ -72,25 +72,26 @@ type RemoteState struct {
 	LacksBelow int64
 }
 
-// TierWait describes a leader that serves no requests until its log has been compared with the
-// remote tier.
+// TierWait describes a partition leader that is waiting for its local log to be compared with the
+// remote store. The leader serves no requests until then.
 type TierWait struct {
 	Epoch int32
 	Since time.Time
 	Sole  bool // the partition has no other replica
-	// Restore is set if the topic was restored from the remote tier, and this log has not adopted
-	// the remote records yet. The records begin at RestoreStart or later.
+	// Restore is set if the topic is being restored from the remote store, and the remote records
+	// are not yet part of this log. They begin at RestoreStart or later.
 	Restore      bool
 	RestoreStart int64
 }
 
-// Resumption describes how a leader continues after its log has been compared with the remote tier.
-// The zero value leaves the log unchanged.
+// Resumption tells a partition leader how to adjust its local log after the log has been compared
+// with the remote store. The zero value leaves the log unchanged.
 type Resumption struct {
-	// After is set if the log must drop its content, and continue after the remote records.
+	// After, if not nil, tells the leader to empty its local log, and to restart it at the end of
+	// the remote records.
 	After *RemoteState
-	// KeepFrom is used only if the After field is not nil. The local records from this offset on
-	// are then moved out of the log and kept on disk, instead of deleted.
+	// KeepFrom applies when the local log is emptied (After != nil). The records from this offset
+	// on are then saved outside the log instead of deleted.
 	KeepFrom int64
 
 	// The transactions that began below this offset have ended, even if the log lacks their
@@ -105,7 +106,7 @@ type Resumption struct {
 	Uncompared bool
 }
 
-// RemoteRead asks for records below the local start of a log.
+// RemoteRead is a request for records that are only in the remote store.
 type RemoteRead struct {
 	Offset     int64
 	Limit      int64 // Limit is the exclusive upper bound of the returned offsets.

@@ -51,9 +51,9 @@ func (l *Log) doubtLoadedStart() {
 	l.remote.doubted.Store(l.o.Tiered && !l.remote.confirmed.Load() && (hasNote || l.StartOffset() > 0))
 }
 
-// rememberKafkaStart saves the highest log start offset in Kafka's checkpoint files. The log may
-// use a lower offset, from its gregor-remote-part file. The saved offset is needed to decide later
-// which of the two is right.
+// rememberKafkaStart keeps in memory the log start offset according to Kafka's checkpoint files.
+// The file gregor-remote-part may override it with a lower offset, and a later check against the
+// remote store needs both to decide which is right.
 //
 // It reads the leader epochs, so it must run before applyRemoteNote changes them.
 func (l *Log) rememberKafkaStart(note logfile.RemoteNote) {
@@ -128,8 +128,8 @@ func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
 	return nil
 }
 
-// confirmStart records that the log start offset is known to be correct. It clears StartInDoubt and
-// OverruledStart, and saves that change to disk. mu is held.
+// confirmStart durably records that the log start offset is correct. Afterwards, [Log.StartInDoubt]
+// returns false and [Log.OverruledStart] returns 0. The caller holds l.mu.
 func (l *Log) confirmStart() error {
 	wasOverruled := l.remote.overruled.Swap(0) > l.StartOffset()
 	wasDoubted := l.remote.doubted.Swap(false)

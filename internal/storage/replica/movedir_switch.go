@@ -39,9 +39,9 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	// Tell the controller the replica's new directory. The exception is a replica that is being
-	// copied again after it has lost its log. The metadata must show that replica as lost until a
-	// leader answers one of its fetches. noteAnswer then reports the directory.
+	// Tell the controller the replica's new directory. Do not tell it yet if the replica has lost
+	// its log, and no leader has answered its fetches since. Until a leader answers, the metadata
+	// must show the replica as lost. noteAnswer reports the directory at that point.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
@@ -53,8 +53,8 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 // log is replacing the old log. It tells the controller that the replica is already on the hung
 // disk, so that the controller elects another leader.
 //
-// This is safe even if the broker crashes before the move is complete. The broker then restarts
-// with the old log, unless the move had already renamed the old log for deletion.
+// Reporting the new directory early is safe even if the broker then crashes. It restarts with the
+// old log, or with the new one if the old log was already renamed for deletion.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
@@ -66,7 +66,8 @@ func (m *Manager) reportStuckSwitch(p *Partition) {
 	}
 }
 
-// loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
+// loseLog takes the replica p offline because its log l is unusable. It does nothing if p has been
+// removed, or no longer uses l.
 func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
 	// Keep the replica from becoming a leader or a follower during this call. The code for a role
 	// change reads p.log several times, so the log must not disappear halfway through.
@@ -152,10 +153,10 @@ func (ld *leader) switchTo(moved *log.Log) {
 	ld.log.Store(moved)
 }
 
-// awaitSwitch reports whether err says that the log is closed, in which case the caller should
-// retry its request once. A move between log directories closes the log briefly, so awaitSwitch
-// first waits until the new log is in place. If the log was closed for another reason, the retry
-// just fails again.
+// awaitSwitch reports whether the caller should retry a request once after it has failed with err.
+// That is the case for log.ErrClosed, because a move between log directories closes the log
+// briefly. awaitSwitch then waits until the new log is open. If the log was closed for another
+// reason, the retry just fails again.
 func (p *Partition) awaitSwitch(err error) (repeat bool) {
 	if !errors.Is(err, log.ErrClosed) {
 		return false

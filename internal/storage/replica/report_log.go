@@ -19,8 +19,8 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	if mp.IsComingBack() {
 		m.trash.listTransactions(l, mp)
 		// The partition is being restored from the trash, and its leader election may be waiting
-		// for the outcome of a transaction. This metadata change may contain that outcome. So
-		// report the log again, which makes the controller retry the election.
+		// for the outcome of a transaction. This metadata change may contain that outcome. Forget
+		// the last report, so that it is sent again and the controller retries the election.
 		m.reports.forget(p)
 	}
 	needed := mp.Leader == metadata.NoLeader && (l == nil || mp.IsComingBack() || !m.leadsWhenUnfenced(mp))
@@ -33,9 +33,9 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// leadsWhenUnfenced reports whether the controller will elect this replica without being told where
-// its log ends. This spares a single-broker cluster from reporting its logs when it starts or
-// stops. All of these must hold:
+// leadsWhenUnfenced reports whether this replica is sure to become the leader once its broker is
+// unfenced. The controller then needs no report of where the log ends. This is the usual case when
+// a single-broker cluster starts or stops. All of these must hold:
 //   - This broker is fenced or shutting down.
 //   - The partition has no other replica.
 //   - The metadata lists the replica in the ISR, in the ELR, or as the last leader.
@@ -45,8 +45,8 @@ func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
 	return inactive && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
 }
 
-// isAhead reports whether a log knows a leader epoch that the metadata does not. Then the metadata
-// was restored from an older copy.
+// isAhead reports whether the log has a newer leader epoch than the metadata. That happens after
+// the metadata has been restored from an older copy.
 func isAhead(l *log.Log, mp *metadata.Partition) bool {
 	return l != nil && l.LatestEpoch() > mp.LeaderEpoch
 }
@@ -126,9 +126,9 @@ func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 	return next
 }
 
-// LocalEnd returns the end of this replica's log and the leader epoch of its last record, whatever
-// its role is. These are the numbers by which the controller compares replicas. The error is
-// ErrLogLost or ErrStorage.
+// LocalEnd returns the end offset of this replica's log and the leader epoch of its last record.
+// The controller compares these values in an election. LocalEnd works on leaders and followers
+// alike, and fails with ErrLogLost or ErrStorage.
 func (p *Partition) LocalEnd() (OffsetInfo, error) {
 	r := p.report(p.log.Load(), NoEpoch)
 	switch r.State {

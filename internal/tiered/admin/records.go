@@ -61,7 +61,7 @@ func (c Client) read(ctx context.Context, p tiered.Partition, next *int64, end i
 }
 
 func (c Client) fetch(ctx context.Context, leader int32, p tiered.Partition, from int64, visit func(record.Batch)) error {
-	// The deadline limits the time for which a quota can throttle the fetch.
+	// Set a timeout, because a quota could otherwise delay the fetch for a long time.
 	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
 	defer cancel()
 	wanted := request.FetchFrom(p.Index, request.NoEpoch, from, fetchBytes)

@@ -15,9 +15,9 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// NewToken appends a token, which is a record with a random id, to __remote_log_metadata, and waits
-// until it is committed. A clone of the cluster that was made earlier lacks the token, and so can
-// be told from the original.
+// NewToken appends a record with a random id to __remote_log_metadata, and waits until it is
+// committed. This record, the token, distinguishes the cluster from any clone that was made before
+// the call.
 func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	token := catalog.Token{ID: ident.NewUUID()}
 	home := c.partitions[token.Partition]
@@ -36,12 +36,12 @@ func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 }
 
 // CheckClaim verifies that this cluster owns its prefix in the remote store. The claim argument is
-// the content of the object gregor/owner.json, which contains a cluster id and the id of a record
-// in __remote_log_metadata. This cluster must have both the cluster id and the record.
+// the content of gregor/owner.json, which names a cluster id and a record in __remote_log_metadata.
+// The id must be this cluster's, and the record must exist here.
 //
-// A very recent clone of the owner has both too, and so passes the check. To exclude clones, first
-// call [owner.Challenge], after which gregor/owner.json refers to a new record. Use
-// [owner.IsRefusal] to tell "not the owner" from a failed request.
+// A clone that was made after that record was written passes the check too. To exclude it, first
+// call [owner.Challenge], which makes gregor/owner.json name a new record. [owner.IsRefusal]
+// reports whether an error means "not the owner" rather than a failed request.
 func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim owner.Claim) error {
 	switch {
 	case claim.Free():
@@ -69,9 +69,9 @@ func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket
 	})
 }
 
-// AreOlder reports whether all the given brokers run a release too old to write the records that
-// prove ownership of the remote store ([catalog.Token]). It finds out by asking them to list their
-// trash of deleted topics, because both features came in the same release.
+// AreOlder reports whether all the given brokers run a release that cannot write a [catalog.Token],
+// the record that proves ownership of the remote store. Such releases also lack the trash for
+// deleted topics, so AreOlder tests for that.
 func (c Client) AreOlder(ctx context.Context, brokers []int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -17,10 +17,9 @@ import (
 // name. These two cases are known only after a call of [Client.FindKept].
 func (c *Cluster) Keeps(p tiered.Partition) bool { return c.Has(p) || c.kept[p.TopicID] }
 
-// FindKept is given partitions that have segments in the remote store, and checks whether their
-// topics still exist in some form. A topic that the cluster does not have under the stored name is
-// looked up by id. It may be in the trash, or may have been restored under a new name. Afterwards,
-// [Cluster.Keeps] reports the result.
+// FindKept checks whether the cluster still has the topics of the given partitions from the remote
+// store. It also searches by topic id, because a deleted topic may be in the trash, or may have
+// been restored under a new name. Afterwards, [Cluster.Keeps] reports the result.
 func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tiered.Partition) error {
 	cluster.kept = map[metadata.UUID]bool{}
 	unknown := map[metadata.UUID]bool{}

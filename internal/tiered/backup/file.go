@@ -29,7 +29,7 @@ const (
 // format.
 var ErrUnreadable = errors.New("the backup cannot be read")
 
-// ID is the id of a topic or a segment, as text in JSON.
+// ID is the id of a topic or a segment. JSON encodes it as a string.
 type ID = metadata.TextUUID
 
 // File is the part of the backup that one broker writes.
@@ -56,8 +56,8 @@ type File struct {
 	// value of schema.registry.topic; the topic may not exist
 	SchemasTopic string       `json:"schemas_topic,omitempty"`
 	Schemas      *SchemasCopy `json:"schemas,omitempty"` // this broker's last copy of SchemasTopic
-	// SchemaIDs maps each schema context to the highest id that was assigned or skipped. A restore
-	// needs these ids even if the copy of the schemas is unreadable.
+	// SchemaIDs maps each schema registry context to its highest used or skipped schema id. With
+	// it, a restored cluster avoids reusing ids even if the backup of the schemas is unreadable.
 	SchemaIDs map[string]int32 `json:"schema_ids,omitempty"`
 	// NoRegistry is true if no broker served a schema registry, and the cluster had neither a
 	// schemas topic nor a schema id.
@@ -112,13 +112,13 @@ func (l *Log) HasSkipped(epoch int32) bool {
 	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
 }
 
-// HasGoneOnWithout reports whether the partition has discarded a record that is still in the remote
-// store, as after an unclean election or a restore. The record is the one at offset in the remote
-// segment s. The evidence is l, the partition's state in a backup.
+// HasGoneOnWithout reports whether the partition has discarded the record at offset in the remote
+// segment s, for example in an unclean election or a restore. It judges by l, the partition's state
+// in a backup.
 //
 // The result is true if the segment was uploaded before the backup was taken, and either:
-//   - l has a later leader epoch at that offset than the record, or
-//   - l has moved past the record's leader epoch, and has no record of that epoch.
+//   - at that offset, l has a later leader epoch than the segment, or
+//   - the leader epochs of l skip the record's epoch.
 func (l *Log) HasGoneOnWithout(s tiered.Segment, offset int64) bool {
 	epoch := catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)
 	next := slices.IndexFunc(l.Epochs, func(e int32) bool { return e > epoch })

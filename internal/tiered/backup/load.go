@@ -92,9 +92,9 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 	return clusters, nil
 }
 
-// addSeries adds to c what one broker has saved in the remote store besides its latest backup file:
-//   - its records of incidents in which the cluster lost data
-//   - if the latest backup file is damaged or missing, the newest readable older version
+// addSeries reads the data losses that one broker has recorded in the remote store, and adds them
+// to c. If the broker's latest backup file is damaged or missing, it also adds the newest readable
+// older one.
 func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
 	for _, g := range c.series[broker].losses {
 		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)
@@ -166,8 +166,8 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 	return nil
 }
 
-// read downloads and decodes one object, with retries. If the caller retried instead, it would read
-// the objects of all brokers again, and might never finish on an unreliable store.
+// read downloads and decodes one object, with retries. Each object is retried on its own, because
+// an unreliable store might never deliver all objects of a backup without an error.
 func read[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
 	var f *T
 	damaged := 0
@@ -212,8 +212,9 @@ func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, 
 	return Merge(clusters), clusters, nil
 }
 
-// ReadCluster is like Read, but returns only the objects of one cluster. The result is empty if
-// that cluster has saved nothing.
+// ReadCluster is like [Read], but returns only the backup of one cluster. The cluster is identified
+// by the topic id of its __remote_log_metadata. The result is empty if that cluster has saved
+// nothing.
 func ReadCluster(ctx context.Context, store objstore.Store, prefix string, metadataTopic metadata.UUID) (Cluster, error) {
 	_, clusters, err := Read(ctx, store, prefix)
 	if i := slices.IndexFunc(clusters, func(c *Cluster) bool { return c.MetadataTopic == metadataTopic }); i >= 0 {

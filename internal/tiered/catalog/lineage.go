@@ -34,8 +34,8 @@ func (l Lineage) EpochAt(offset int64) int32 {
 	return epoch
 }
 
-// Has reports whether all records of a segment, through its last record, belong to the lineage. It
-// is false for a segment that ends below Start. The segment's state is ignored.
+// Has reports whether the log that l describes includes the remote segment s up to its last record.
+// It returns false if s ends below l.Start. It ignores s.State.
 func (l Lineage) Has(s tiered.Segment) bool { return l.ValidEnd(s) > s.Last }
 
 // ValidEnd compares the remote segment s with the log that l describes. It returns the offset after

@@ -32,9 +32,9 @@ func (t Token) String() string {
 // No real topic can have this name, because of the colon.
 const tokenTopic = "gregor:owner"
 
-// TokenPartition invents a topic partition to put into a [Token] record. The topic partition in a
-// record determines which partition of __remote_log_metadata stores the record. TokenPartition
-// picks one that maps to partition number home, out of n partitions.
+// TokenPartition returns a made-up topic partition for a [Token] record. Records are spread over
+// the n partitions of __remote_log_metadata by a hash of the topic partition that they describe.
+// The result p satisfies PartitionFor(p, n) == home.
 func TokenPartition(home, n int32) tiered.Partition {
 	p := tiered.Partition{Topic: tokenTopic}
 	copy(p.TopicID[:], tokenTopic)
@@ -44,8 +44,8 @@ func TokenPartition(home, n int32) tiered.Partition {
 	return p
 }
 
-// EncodeToken encodes the no-op record of __remote_log_metadata for the [Token] with the given id.
-// p must come from [TokenPartition].
+// EncodeToken returns the value of a record that stores a [Token] in __remote_log_metadata. p must
+// come from [TokenPartition].
 func EncodeToken(p tiered.Partition, id metadata.UUID, broker int32, eventMs int64) ([]byte, error) {
 	return EncodeUpdate(tiered.Segment{Partition: p, ID: id, State: tiered.DeleteFinished, Broker: broker, EventMs: eventMs})
 }

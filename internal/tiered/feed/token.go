@@ -22,8 +22,8 @@ import (
 const tokenBatchBytes = 1 << 10
 
 // NewToken appends a token to __remote_log_metadata, and returns once it is committed. A token is a
-// record with which the cluster proves that it owns the remote store. Any partition of the topic
-// will do, so after a failure NewToken tries the next one.
+// record with which the cluster proves that it owns the remote store. If the write to one partition
+// fails, NewToken tries the others.
 func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	topic := f.topic()
 	if topic == nil {
@@ -45,9 +45,9 @@ func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	}
 }
 
-// CommitPending waits until View(p) reflects all records that were appended to
-// __remote_log_metadata before the call. Unlike [Feed.Sync], it includes records that are not
-// committed yet. To do so, it appends a record that has no effect, and waits until that is applied.
+// CommitPending waits until the Feed has applied all records about p that were appended to
+// __remote_log_metadata before the call. Unlike [Feed.Sync], it also waits for records that are not
+// committed yet. To do so, it appends a no-op record, and waits until that is applied.
 func (f *Feed) CommitPending(ctx context.Context, p tiered.Partition) error {
 	topic := f.topic()
 	if topic == nil {

@@ -48,10 +48,11 @@ func (g *Guard) storeBallast(ctx context.Context) error {
 	return g.Store.Put(ctx, g.Prefix+ballastName, incompressible, ballastBytes)
 }
 
-// dropBallast deletes the filler object to free space in a remote store that seems to be full.
-// Object stores have no common error code for being full. So the caller assumes a full store
-// whenever it can read gregor/owner.json, but cannot write it.
+// dropBallast deletes the filler object that reserves space in the remote store. It is called when
+// gregor/owner.json can be read but not written. That is taken as a sign of a full store, because
+// object stores have no common error code for this.
 func (g *Guard) dropBallast(ctx context.Context) {
-	_ = g.Store.Delete(ctx, g.Prefix+ballastName) // the caller reports the failed write
+	// Ignore the error. The caller already reports that the store cannot be written.
+	_ = g.Store.Delete(ctx, g.Prefix+ballastName)
 	g.hasBallast.Store(false)
 }

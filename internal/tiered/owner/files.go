@@ -23,12 +23,13 @@ import (
 // to grant access. Only the operator knows whether the files were copied to clone the cluster or to
 // move it.
 
-// AnyDirectoriesName is the key, relative to the prefix, of a marker object. If it exists, brokers
-// skip the check that their log directories are the originals and not copies.
+// AnyDirectoriesName is the name of a marker object in the remote store, below the cluster's key
+// prefix. If the object exists, brokers do not check whether their log directories are copies.
 const AnyDirectoriesName = Folder + "any-directories"
 
-// These errors mean that the broker may belong to a clone of the cluster that owns the store. They
-// also occur if the original cluster was moved to other disks or machines. Both match ErrBehind.
+// These errors mean that the broker may belong to a clone of the cluster that owns the remote
+// store. They also occur if the original cluster was moved to other disks or machines. For both,
+// errors.Is(err, ErrBehind) is true.
 var (
 	ErrCopiedFiles error = &specialError{
 		ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it",
@@ -38,8 +39,8 @@ var (
 	}
 )
 
-// Files identifies some files in a process's log directories by inode and creation time, encoded as
-// text.
+// Files holds the inode numbers and creation times of a few files in a broker's log directories, as
+// text. They distinguish the directories from copies of them.
 type Files string
 
 const originFormat = "%d.%d"
@@ -63,8 +64,8 @@ func (f Files) origins() (all []vfs.Origin) {
 	return all
 }
 
-// overlaps reports whether f and other have a file in common. One match is enough, because disks
-// are replaced one at a time.
+// overlaps reports whether f and other have a file in common. One shared file is enough to
+// recognize a broker, which may have had some of its disks replaced.
 func (f Files) overlaps(other Files) bool {
 	return slices.ContainsFunc(f.origins(), func(o vfs.Origin) bool { return slices.ContainsFunc(other.origins(), o.Same) })
 }
@@ -73,16 +74,16 @@ func (f Files) overlaps(other Files) bool {
 // gregor/owner.json (the claim argument) must list an earlier process with the same broker id and
 // the same files. That process must also have had the same address, or the same machine or mount.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// Skip the check for copied log directories if a broker with write access has been downgraded
-	// to an older release. Normally, a broker that fails the check can still be granted access by a
-	// running broker, but older releases cannot grant access. checkOlderRelease verifies that the
-	// downgraded broker is really running.
+	// Skip the check if a broker that may write to the remote store has been downgraded. A broker
+	// that fails the check needs a running broker to grant it access, and older releases cannot do
+	// that. checkOlderRelease verifies that the downgraded broker is really running.
 	if e.hasRolledBackWriter(claim) {
 		return nil
 	}
 	refusal := ErrCopiedFiles
 	for _, w := range claim.writers {
-		// w.Files is empty if all disks of that broker hung when it started.
+		// Look for this broker's entry with the same files. An entry has no files to compare if all
+		// of the broker's disks hung when it started.
 		if w.Broker != e.Self.Broker || w.Files != "" && !w.Files.overlaps(e.Self.Files) {
 			continue
 		}

@@ -8,9 +8,9 @@ import (
 )
 
 // planGroupSettings adds to the plan the group configs that are in the backup but not in the
-// cluster. A full restore includes the groups without committed offsets, because a group needs its
-// configs before its first read. A restore of selected topics includes only groups with committed
-// offsets.
+// cluster. A restore of selected topics includes only the groups that have committed offsets. A
+// full restore includes all groups, because configs also matter to a group that has not consumed
+// anything yet.
 func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*candidate) error {
 	saved := map[string]map[string]string{}
 	for _, c := range due {
@@ -42,8 +42,8 @@ func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*can
 	return nil
 }
 
-// lackingSettings returns the saved settings of a group that are not set in this cluster, and
-// validates them. Existing values are never overwritten.
+// lackingSettings returns the configs of a group that are in the backup but not set in this
+// cluster. It returns an error if the cluster would reject them.
 func (r *restorer) lackingSettings(ctx context.Context, plan *Plan, group string, saved map[string]string) (map[string]string, error) {
 	present, err := r.client.GroupSettings(ctx, group)
 	if err != nil {

@@ -172,9 +172,9 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 	return r.settle(ctx, plan, due, cluster)
 }
 
-// savedAt returns the time of the oldest backup entry of the given topics, or zero if none of them
-// was saved. The time of the newest backup file would be misleading, because that file may come
-// from the new cluster.
+// savedAt returns when the given topics were backed up, or zero if none was. If their times differ,
+// it returns the oldest. It ignores the time of the newest backup file, because the cluster that is
+// being restored into may have written that file.
 func savedAt(topics []*candidate) time.Time {
 	var times []time.Time
 	for _, c := range topics {
@@ -207,14 +207,14 @@ func (c *candidate) partition(index int32) tiered.Partition {
 	return tiered.Partition{Topic: c.name, TopicID: c.id, Index: index}
 }
 
-// inStore identifies a partition as the remote store knows it. The topic name in the object keys
-// may differ from the name of the restored topic.
+// inStore returns a partition under the topic name that its keys in the remote store contain. The
+// topic may be restored under a different name.
 func (c *candidate) inStore(index int32) tiered.Partition {
 	return tiered.Partition{Topic: cmp.Or(c.keyName, c.name), TopicID: c.id, Index: index}
 }
 
-// partitions returns the topic's partition count, including partitions that were added after the
-// last backup and have segments.
+// partitions returns the topic's partition count. Partitions that were added after the last backup
+// are counted if they have segments in the remote store.
 func (c *candidate) partitions() int32 {
 	n := int32(1)
 	if c.saved != nil {
@@ -257,8 +257,8 @@ func (r *restorer) readManifests(ctx context.Context, topics []*candidate) error
 }
 
 // sourceOf collects the inputs for planning the restore of a partition. The segments normally come
-// from a listing of the remote store. If the topic already exists (begun is true), they come from
-// __remote_log_metadata.
+// from a listing of the remote store. If an earlier attempt has already created the topic, the
+// caller sets begun, and they come from __remote_log_metadata.
 func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSource {
 	source := partitionSource{name: c.partition(index), recorded: r.catalog.View(c.inStore(index))}
 	if c.saved != nil {
@@ -332,7 +332,7 @@ func (r *restorer) addTopics(ctx context.Context, plan *Plan, due []*candidate, 
 	return err
 }
 
-// settle completes the planned topics with their settings and group offsets.
+// settle adds the configs and the groups' committed offsets to each topic in the restore plan.
 func (r *restorer) settle(ctx context.Context, plan *Plan, due []*candidate, cluster *admin.Cluster) error {
 	var unsaved []string
 	for i, c := range due {

@@ -19,12 +19,12 @@ import (
 // secrets. An empty string means unknown, and matches any value. A nil *Identity means that the
 // broker has no store.
 type Identity struct {
-	Place     string `json:"place,omitempty"`     // s3://BUCKET/PREFIX, or a directory with the prefix
+	Place     string `json:"place,omitempty"`     // s3://BUCKET/PREFIX or DIRECTORY/PREFIX
 	RealPlace string `json:"realPlace,omitempty"` // Place with symbolic links resolved
 	Server    string `json:"server,omitempty"`
 	Encrypts  string `json:"encrypts,omitempty"` // "true" or "false"
-	// Keys maps the id of each key pair to the fingerprint of its public key. It is nil if the ids
-	// are unknown.
+	// Keys maps the id of each encryption key pair to the fingerprint of its public key. It is nil
+	// if the ids are unknown.
 	Keys map[string]string `json:"keys"`
 
 	// The remaining fields describe what this broker last read in the remote store's ownership
@@ -38,8 +38,9 @@ type Identity struct {
 	MissedMs  int64  `json:"missedMs,omitempty"`
 }
 
-// claimingMs is the longest time that a cluster is expected to need for writing a new ownership
-// object to the remote store. It is measured from the timestamp inside the object.
+// claimingMs is how long the upload of gregor/owner.json to the remote store may take, counted from
+// the timestamp in that object. If a broker does not find the object after that time, it must be
+// using a different store.
 const claimingMs = 10_000
 
 // Lacks compares the remote stores of two brokers, id and other. It explains why the first broker
@@ -80,7 +81,8 @@ func (id *Identity) Lacks(other *Identity) string {
 
 func differ(a, b string) bool { return a != "" && b != "" && a != b }
 
-// Identify returns the identity of s. The arguments must match the arguments of FromValues.
+// Identify describes the remote store s, so that brokers can check that they use the same one. v
+// and getenv must be the values from which [FromValues] created s.
 func (s Storage) Identify(v *config.Values, getenv func(string) string) (*Identity, error) {
 	plugins, err := v.Plugins()
 	if err != nil {
@@ -112,9 +114,9 @@ func (d described) String(name string) string { return d[name] }
 
 var publicKeyFile = regexp.MustCompile(`encryption\.key\.pairs\.(.+)\.public\.key\.file$`)
 
-// IdentifyDescribed derives a store's identity from a broker's DescribeConfigs response, in which
-// hidden values are empty. Apache Kafka hides all values of its plugin, but the setting names still
-// reveal the ids of the key pairs.
+// IdentifyDescribed describes a broker's remote store, given the settings from its DescribeConfigs
+// response. Sensitive values are empty there. Apache Kafka hides all values of its tiered storage
+// plugin, but the names of the settings still reveal the ids of the encryption keys.
 func IdentifyDescribed(settings map[string]string) *Identity {
 	if settings[config.TieringKey] != "true" {
 		return nil
@@ -132,7 +134,7 @@ func IdentifyDescribed(settings map[string]string) *Identity {
 		}
 	}
 	if !namesPlace {
-		return &Identity{} // the broker hides even the names of the store's settings
+		return &Identity{} // the response lacks the store's settings, so the store is unknown
 	}
 	if len(id.Keys) == 0 {
 		id.Encrypts = "false"

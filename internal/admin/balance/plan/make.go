@@ -6,7 +6,8 @@ const (
 	// maxRepairs limits the repairs in one iteration of the search. A repair adds moves to satisfy
 	// the balancing rules that are still violated, and then optimizes the plan again.
 	maxRepairs = 4
-	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
+	// maxWork limits the number of steps that a search considers, so that it ends within a few
+	// seconds.
 	maxWork = 10_000_000
 	// maxWorkIfLarge replaces maxWork for models with more than largeModel replicas. Such a model
 	// does not fit in the CPU cache, so each step takes longer.

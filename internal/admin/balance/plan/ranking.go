@@ -73,8 +73,7 @@ func (r *ranking) reinsert(i int) {
 	r.entries[position] = entry
 }
 
-// partners selects which brokers or disks may exchange replicas with an overloaded or underloaded
-// one.
+// partners selects the pairs of brokers or disks between which replicas may move.
 type partners bool
 
 const (
@@ -113,9 +112,9 @@ func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer fu
 	return changed
 }
 
-// transferOnce moves load once between two brokers or disks, and reports whether it could. If
-// forLast is set, the source is the most overloaded one. Otherwise the target is the most
-// underloaded one.
+// transferOnce calls transfer for pairs of brokers or disks until one call succeeds, and reports
+// whether one did. If forLast is set, it moves load off the last entry of r, which is the most
+// overloaded. Otherwise it moves load onto the first entry, which is the most underloaded.
 func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer func(from, to *bin) bool) bool {
 	last := len(r.entries) - 1
 	for i := 0; i < last && m.hasBudget(); i++ {

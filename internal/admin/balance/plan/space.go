@@ -8,9 +8,9 @@ import (
 
 // These are the limits on the usage of a file system, as fractions of its size.
 const (
-	relieved     = 0.80 // Full disks are drained to this usage, and balancing never exceeds it.
-	nearlyFull   = 0.85 // Above this usage, Relieve and Even move replicas away.
-	demandedFull = 0.90 // Mandatory moves, as off a broker to empty, may reach this usage.
+	relieved     = 0.80 // Full disks are drained to this usage. Optional moves never exceed it.
+	nearlyFull   = 0.85 // Above this usage, balancing moves replicas off the disk.
+	demandedFull = 0.90 // Mandatory moves, such as draining a broker, may reach this usage.
 	brieflyFull  = 0.95 // The peak usage allowed until moved replicas are deleted.
 )
 
@@ -74,8 +74,9 @@ func (m *model) addFileSystems(disks []*disk) {
 	for _, d := range disks {
 		bytes += d.bytes.value
 	}
-	// Treat nearly empty disks as separate. New disks of the same type look identical, and merging
-	// them would limit all of them together to the capacity of one disk.
+	// Disks with similar size and free space may share one file system. Keep them separate if their
+	// logs add up to more than its used space. Also keep them separate if they are nearly empty,
+	// because new disks of the same type all look alike.
 	looksNew := first.used < first.total/10
 	if looksNew || bytes > 1.1*first.used {
 		for _, d := range disks {
@@ -130,8 +131,8 @@ func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 	case from != nil && from.fileSystem == f:
 		return true
 	case demanded:
-		// A mandatory move may fill the file system up to the fraction demandedFull. Even beyond
-		// that limit, incoming replicas may take a tenth of the free space.
+		// Mandatory moves may fill the file system to 90%, or take a tenth of its free space,
+		// whichever is more.
 		return f.incoming+bytes <= max(f.free-(1-demandedFull)*f.total, f.free/10)
 	}
 	return f.used+bytes <= relieved*f.total
@@ -203,9 +204,9 @@ func (m *model) relieveTo(from *disk, b *broker) bool {
 	return false
 }
 
-// relievingStep picks a replica to move off an overfull disk. It first looks at the largest replica
-// in a random sample. It picks that replica if the target disk has room, and the move frees less
-// space than is needed. Otherwise it picks the replica whose size is closest to the needed space.
+// relievingStep picks a replica to move off an overfull disk. It prefers the largest replica in a
+// random sample. If that one would free more space than necessary, or does not fit on the target,
+// it picks the replica whose size is closest to the excess.
 func (m *model) relievingStep(from, to *disk) (step, bool) {
 	excess := from.fileSystem.excess(0)
 	var best step

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/words"
 )
 
-// NoThrottle is what a user types for moves without a limit.
+// NoThrottle is the throttle value with which a user turns off the rate limit for replica moves.
 const NoThrottle = "none"
 
 // ParseThrottle reads bytes per second: 50000000, 50MB or 50MiB, also with "/s". It returns 0 for

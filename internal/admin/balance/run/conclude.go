@@ -79,8 +79,8 @@ func (r *runner) conclude(ctx context.Context) (done bool, err error) {
 		r.waiting = "the cluster to allow the remaining moves"
 		return false, nil
 	}
-	// Wait until the broker's metadata shows all completed moves. Otherwise the next plan would be
-	// based on the old replicas, and repeat those moves.
+	// Write a dummy setting, and wait until the broker shows it. The broker's metadata then also
+	// shows all completed moves. Otherwise the next plan could repeat those moves.
 	err = r.marker.write(ctx)
 	if err != nil {
 		return false, err
@@ -135,7 +135,7 @@ func (r *runner) noteWhatStays() {
 	}
 }
 
-// someOf names the first of some partitions, and counts the others.
+// someOf abbreviates a list of partitions, as in "orders-0 and 5 more partitions".
 func someOf(partitions []ident.TopicPartition) string {
 	if len(partitions) <= 2 {
 		return words.Enumerate(partitions)

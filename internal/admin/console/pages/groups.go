@@ -108,7 +108,7 @@ func group(ctx context.Context, r *Request, p *view.Page) error {
 // assignment writes sorted partitions as "orders: 0, 1; payments: 2".
 func assignment(partitions []*cluster.Partition) view.Cell {
 	var b strings.Builder
-	for i, p := range first(partitions, 150) { // 150 partitions already overflow a cell.
+	for i, p := range first(partitions, 150) { // A table cell has no room for more.
 		if i == 0 || p.Topic != partitions[i-1].Topic {
 			fmt.Fprintf(&b, "; %s: %d", p.Topic.Name, p.Partition)
 		} else {

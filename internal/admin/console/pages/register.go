@@ -106,7 +106,7 @@ func registerSchema(ctx context.Context, r *Request) error {
 	}
 	v, err := r.Schemas.Register(ctx, subject, s, false)
 	r.next = view.URL("/subject", "name", subject)
-	if v.Version > 0 { // Show this version, which may have existed already.
+	if v.Version > 0 { // Redirect to the schema's version, whether or not it is new.
 		r.next = view.URL("/subject", "name", subject, "version", strconv.Itoa(v.Version))
 	}
 	return err

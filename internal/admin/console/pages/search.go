@@ -51,8 +51,8 @@ type search struct {
 
 func (s *search) empty() bool { return len(s.key)+len(s.text) == 0 }
 
-// find returns the table row for a record, or nil if the record does not match. A few bytes can
-// decode to megabytes, so the decoded text is charged to the scan's budget.
+// find returns the table row for a record, or nil if the record does not match. The decoded text
+// counts towards the scan's limit on bytes, because a small record can decode to megabytes.
 func (s *search) find(scan *cluster.Scan, p *cluster.Partition, r record.Record) view.Row {
 	key, value := s.decoder.Decode(r)
 	for _, part := range []codec.Part{key, value} {

@@ -40,8 +40,8 @@ var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) 
 	}
 }))
 
-// ResetOffsets defines how to audit OffsetCommit. The caller must not use it for the ordinary
-// commits of consumers.
+// ResetOffsets defines how to audit an OffsetCommit request that resets a group's offsets. The
+// caller must filter out the ordinary commits of consumers.
 var ResetOffsets = frequent(kind(func(r *Record, req *kmsg.OffsetCommitRequest) {
 	r.group = req.Group
 	for _, t := range req.Topics {

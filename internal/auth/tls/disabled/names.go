@@ -69,8 +69,8 @@ func Key(public any) Use {
 	return Use{}
 }
 
-// Signature returns the Use for a signature. scheme is its TLS name. algorithm is RSA, RSASSA-PSS,
-// ECDSA or Ed25519, and hash is empty for Ed25519.
+// Signature returns all names by which a list of disabled algorithms can refer to a TLS signature
+// scheme. algorithm is RSA, RSASSA-PSS, ECDSA or Ed25519, and hash is empty for Ed25519.
 func Signature(scheme, algorithm, hash string) Use {
 	names := []string{scheme, algorithm}
 	switch algorithm {

@@ -101,8 +101,9 @@ func (c *conversion) addConfig(path string, scope config.Scope, r metadata.Confi
 // quotaTypes maps znode names to quota entity types.
 var quotaTypes = map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}
 
-// clientConfig converts quotas and SCRAM credentials. parts are pairs of a type and a URL-encoded
-// name.
+// clientConfig converts the quotas and SCRAM credentials in a config znode to metadata records.
+// parts is the znode's path below /config, with URL-encoded names, such as ["users", "alice",
+// "clients", "app"].
 func (c *conversion) clientConfig(path string, parts []string, values map[string]string) {
 	var entity []metadata.QuotaEntity
 	for pair := range slices.Chunk(parts, 2) {

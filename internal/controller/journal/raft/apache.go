@@ -33,13 +33,13 @@ type apacheVoter struct {
 	// logged is the last error that was logged for the voter. It suppresses repetitions.
 	logged error
 
-	// These two fields are used while the Apache Kafka voter is the leader. They hold the offset of
-	// this node's next fetch, and the only leader epoch in which that offset is valid.
+	// While this voter is the leader, these fields hold the leader epoch and the offset for this
+	// node's next Fetch. The offset is valid only in that epoch.
 	fromEpoch int32
 	from      int64
 
-	// While this node leads, fetchedIn is the epoch of the voter's latest fetch, and silent counts
-	// the ticks since that fetch.
+	// While this node is the leader, these fields hold the epoch of the voter's latest Fetch, and
+	// the number of ticks since that Fetch.
 	fetchedIn int32
 	silent    int
 	waiting   *waitingFetch

@@ -7,11 +7,11 @@ import (
 
 const asideForRecovery = "the controllers have a log that gregor recover has made"
 
-// asideCopier saves a backup copy of the log before a leader replaces records that may exist
-// nowhere else. If the copy fails, for example on a full disk, the node leaves its log unchanged
+// asideCopier backs up this node's metadata log before a leader overwrites records that may exist
+// nowhere else. If the backup fails, for example on a full disk, the node leaves its log unchanged
 // and retries later.
 type asideCopier struct {
-	copied   metalog.BatchID // copied is the log's last batch at the time of the latest copy.
+	copied   metalog.BatchID // the last batch in the latest backup
 	failures int
 	left     int // left is the number of ticks until the next attempt.
 }

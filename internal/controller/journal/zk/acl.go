@@ -26,8 +26,8 @@ import (
 var (
 	// openACL allows everybody to read and change a znode.
 	openACL = gozk.WorldACL(gozk.PermAll)
-	// creatorACL grants all permissions to the client that sends it. ZooKeeper substitutes the
-	// client's user name and certificate name.
+	// creatorACL grants all permissions to the client that sends it. ZooKeeper replaces it with
+	// entries for that client's SASL user and TLS certificate.
 	creatorACL = gozk.AuthACL(gozk.PermAll)
 )
 
@@ -35,7 +35,8 @@ var (
 // read. Apache Kafka also hides the first three (ZkData.SensitiveRootPaths).
 var secretPaths = []string{usersPath, brokerConfigsPath, "/delegation_token/tokens", changePrefix, ownPath}
 
-// openPath stays open even in a protected cluster, because old consumers write to it directly.
+// openPath stays writable by everybody even if the other znodes have ACLs, because old consumers
+// write to it directly.
 const openPath = "/consumers"
 
 // publicPermsFor returns the permissions that everybody has on the znode p in a protected cluster.
@@ -58,8 +59,8 @@ func aclFor(p string, owners []gozk.ACL) []gozk.ACL {
 	return slices.Concat(owners, gozk.WorldACL(gozk.PermRead))
 }
 
-// acl returns the ACL of a new znode. The caller must hold c.creating for reading until ZooKeeper
-// has answered.
+// acl returns the ACL for creating the znode p. The caller must hold a read lock on c.creating
+// until the znode is created, so that the ACL cannot change in the meantime.
 func (c *Client) acl(p string) []gozk.ACL {
 	if path.Dir(p) == brokerIDsPath {
 		return aclFor(p, c.o.configuredOwners())
@@ -218,7 +219,8 @@ func (s *session) withKnownSchemes(ctx context.Context, owners []gozk.ACL) (know
 	return known, nil
 }
 
-// Protected reports whether only certain clients of ZooKeeper may change the metadata log.
+// Protected reports whether the metadata log in ZooKeeper has an ACL that restricts who may change
+// it.
 func (c *Client) Protected(ctx context.Context) (protected bool, err error) {
 	err = c.inSession(ctx, func(s *session) error {
 		found, err := s.getACL(ctx, ownPath)

@@ -85,8 +85,8 @@ func (f fingerprints) after(change configChange) fingerprints {
 	return next
 }
 
-// baseline records which values in the znode of a user or a broker the controller already knows.
-// See baselinesPath.
+// baseline holds hashes of the values that the controller last saw in the config znode of a user or
+// a broker. They show which values a tool has changed since.
 type baseline struct {
 	// path is the config znode of the user or broker. The hashes of its settings are stored in
 	// another znode, at baselinePath(path).
@@ -133,8 +133,8 @@ func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
 	return o
 }
 
-// rewrite returns the operation that replaces the stored hashes of a znode's settings with next,
-// even if they are equal.
+// rewrite returns the ZooKeeper operation that replaces the hashes in b with next. It writes them
+// even if they are unchanged.
 func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	o := mirrorOp{path: b.path}
 	data := zkdata.ConfigJSON(next)
@@ -192,8 +192,8 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 		return nil
 	}
 	err := f.write(ctx, step...)
-	// Do not fail just because an ACL forbids the write. After a failure, the config change
-	// notification that is being processed would stay in ZooKeeper, and be applied again and again.
+	// If an ACL forbids the write, mark the config znode as untrusted instead of failing. A failure
+	// would leave the current change notification in ZooKeeper, to be applied again and again.
 	if isStuck(err) {
 		return f.s.distrust(ctx, p)
 	}
@@ -245,17 +245,17 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 // startEmptyBaselines is called when the metadata log is rebuilt in an empty ZooKeeper. It records
 // that users and brokers have no config znodes yet, although they have settings in the metadata.
 //
-// This matters if Apache Kafka's kafka-configs then creates a user's znode with a single setting.
-// Normally the controller assumes that the znode used to match the metadata. It would conclude that
-// the tool had deleted all of the user's other settings.
+// Otherwise the controller would assume that the znodes match the metadata. If Apache Kafka's
+// kafka-configs then created a user's znode with a single setting, the controller would delete all
+// of the user's other settings.
 func (f *fence) startEmptyBaselines(ctx context.Context, h *head, knowsCluster bool) error {
 	if h.BaselinesSince != 0 {
 		return nil
 	}
 	signsOfCopy := []string{topicConfigsPath}
-	// The loop below looks for signs that a controller has ever written config znodes to this
-	// ZooKeeper. The znodes of users and brokers are a sign only if ZooKeeper has a cluster id.
-	// Without an id the cluster has never started, so a tool must have written them.
+	// Do nothing if a controller has already written config znodes to this ZooKeeper. If ZooKeeper
+	// has no cluster id, check only the znodes of topics. The cluster has never started then, so
+	// any znodes of users and brokers come from a tool.
 	if knowsCluster {
 		signsOfCopy = append(signsOfCopy, usersPath, brokerConfigsPath, changesPath)
 	}

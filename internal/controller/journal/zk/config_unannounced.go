@@ -11,9 +11,8 @@ const (
 	// before it overwrites unexpected data in a config znode. It is twice the session timeout of
 	// Apache Kafka's kafka-configs.
 	lateAnnouncementWait = time.Minute
-	// announcementWait is how long the controller waits for a change notification if it is urgent
-	// to overwrite unexpected data in a config znode. It is urgent if the data may come from an
-	// unauthorized client, or if the metadata has a newer value.
+	// announcementWait replaces lateAnnouncementWait if the znode must be overwritten soon: its
+	// data may come from an unauthorized client, or the metadata has a newer value.
 	announcementWait = time.Second
 )
 
@@ -58,8 +57,8 @@ func (u unannounced) spares(p string, latest unexpectedData, appliedUntil time.T
 	return true
 }
 
-// overdue returns the znodes with unexpected data for which no change notification has arrived in
-// time.
+// overdue returns the config znodes whose change notification has missed its deadline. appliedUntil
+// is the time up to which all notifications have been applied.
 func (u unannounced) overdue(appliedUntil time.Time) subtrees {
 	paths := subtrees{}
 	for p, s := range u {
@@ -70,8 +69,8 @@ func (u unannounced) overdue(appliedUntil time.Time) subtrees {
 	return paths
 }
 
-// nextDeadline returns a channel that fires when the first wait for a change notification in
-// /config/changes times out. It returns nil if no notification is awaited.
+// nextDeadline returns a channel that fires at the earliest deadline in u, when the controller
+// stops waiting for that znode's change notification. It returns nil if u is empty.
 func (u unannounced) nextDeadline() <-chan time.Time {
 	if len(u) == 0 {
 		return nil

@@ -17,17 +17,17 @@ import (
 //     goroutine, so that a hung broker delays neither other requests nor updates of other znodes.
 //  3. It deletes the znode, which tells the tool that the change is in effect.
 
-// brokerWait limits the wait for the local broker to apply a change that a tool has requested
-// through a znode. After the wait, the znode is deleted to tell the tool that the change is done.
-// The limit is needed because the broker's disk may hang.
+// brokerWait is how long the controller waits for its own broker to apply a change that a tool has
+// requested through a znode. The broker's disk may hang, so after this time the controller deletes
+// the znode anyway, which tells the tool that the change is done.
 const brokerWait = 4 * time.Second
 
 // confirmEmptied reads the admin requests that tools have written to the znodes at paths, and
 // returns the unfinished ones in order.
 //
-// The argument named empty is the data that a znode has once its request is finished. Znodes with
-// that data are deleted in the background. The deletion tells the tool that its change is in
-// effect.
+// The controller marks a finished request by overwriting its znode with the string passed as the
+// last argument. confirmEmptied deletes such znodes in the background, which tells the tool that
+// its change is in effect.
 func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []requestZnode, err error) {
 	requests, err := m.readRequests(f, paths)
 	if err != nil {
@@ -47,9 +47,10 @@ func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []
 	return open, nil
 }
 
-// confirm deletes the znodes of finished admin requests, once the broker of this node has applied
-// their changes. All the znodes must have the same parent. If this node stops being the active
-// controller, its successor deletes the remaining znodes.
+// confirm tells tools that their admin requests are finished, by deleting the requests' znodes. It
+// first waits until this node's broker has applied the changes. All the znodes must have the same
+// parent. If this node stops being the active controller, its successor deletes the remaining
+// znodes.
 func (m *Mirror) confirm(f *fence, batch []requestZnode) {
 	defer func() {
 		for _, r := range batch {

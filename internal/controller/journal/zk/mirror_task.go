@@ -27,8 +27,8 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 		return false
 	}
 	err := work()
-	// A conflict means that somebody else has changed the znodes. Forget what was written to them,
-	// so that all of them are compared with the metadata again.
+	// A conflict means that another ZooKeeper client has changed the znodes. Drop the cache of what
+	// this node wrote, so that the next attempt compares every znode with the metadata.
 	if isConflict(err) {
 		m.topicsCopy.written = nil
 		m.configsCopy.written = nil

@@ -22,14 +22,15 @@ import (
 // server's zxid. After enough attempts, the stale server would accept the brokers again.
 
 const (
-	// examineEvery is how often the client asks the servers for their last zxid while they refuse
-	// its session.
+	// examineEvery is how often a client that ZooKeeper refuses checks whether the servers have
+	// lost transactions.
 	examineEvery = 2 * time.Second
 	maxSrvrBytes = 4 << 10
 )
 
-// examine checks whether the servers refuse the session because they have lost transactions, and if
-// so returns an explanation. It returns "" if the cause is unknown, or if any server is up to date.
+// examine returns an explanation if the ZooKeeper servers refuse the session because their last
+// zxid is below the one that this client has seen. It returns "" if the cause is unknown, or if any
+// server is up to date.
 func (c *Client) examine(s *session) (outdated string) {
 	seen := s.dialer.LastZxid()
 	if seen == 0 || !s.dialer.WasRefused() {
@@ -63,7 +64,8 @@ func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
 	if _, err := io.WriteString(conn, "srvr"); err != nil {
 		return 0, err
 	}
-	text, _ := io.ReadAll(io.LimitReader(conn, maxSrvrBytes)) // the server may close the connection in any way
+	// Ignore read errors, because the server may reset the connection after its answer.
+	text, _ := io.ReadAll(io.LimitReader(conn, maxSrvrBytes))
 	for line := range strings.Lines(string(text)) {
 		if number, found := strings.CutPrefix(line, "Zxid: 0x"); found && strings.HasSuffix(line, "\n") {
 			return strconv.ParseInt(strings.TrimSpace(number), 16, 64)
@@ -72,7 +74,7 @@ func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
 	return 0, errors.New("the server does not report its last transaction")
 }
 
-// reportOutage reports a session that has no connection.
+// reportOutage reports a health problem while the client has no connection to ZooKeeper.
 func (c *Client) reportOutage(report health.Report) {
 	c.mu.Lock()
 	s := c.current
@@ -101,8 +103,9 @@ func (s *session) outageReason() string {
 	return err.Error()
 }
 
-// noteResult sets or clears the health problem of a task that is retried until it succeeds. The end
-// of a session or of the leadership does not count as a problem.
+// noteResult reports err as a health problem of the named task, or clears the problem if err is
+// nil. It also clears it if err only says that the ZooKeeper session has ended, or that this node
+// is no longer the active controller.
 func (c *Client) noteResult(task string, err error) {
 	if isDeposed(err) {
 		err = nil

@@ -25,11 +25,9 @@ const (
 	configsFoundOpen  = "the znodes were found open"
 )
 
-// changeParents are the znodes whose ACLs protect dynamic settings. A client with write access to
-// them can change settings in two ways:
-//   - It creates a change notification itself.
-//   - It only writes new values. Apache Kafka's kafka-configs later includes them in an operator's
-//     change.
+// changeParents are the znodes whose ACLs protect dynamic settings. A client that may write below
+// them can change settings, even without creating a change notification: Apache Kafka's
+// kafka-configs would pass its values on with an operator's next change.
 var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsPath}
 
 // configsAreOpen reports whether everybody may write to /config, or to its children for change
@@ -61,12 +59,11 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// readConfigsState returns the znode which records that /config has once been protected
-// (configsClosedPath). It also reports whether the ACLs of /config now let everybody write.
+// readConfigsState reads the znode at configsClosedPath, which exists if /config has ever been
+// protected by ACLs. It also reports whether everybody may write to /config now.
 //
-// The two results would be inconsistent if another broker or tool began to repair the ACLs during
-// the call. Every repair first writes that znode, so readConfigsState returns gozk.ErrBadVersion if
-// the znode has changed.
+// It returns gozk.ErrBadVersion if that znode changes during the call. Another broker or tool is
+// then repairing the ACLs, so the two results might be inconsistent.
 func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
 	note, err = s.find(ctx, configsClosedPath)
 	if err != nil {
@@ -93,7 +90,7 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 	for range maxConflicts {
 		note, open, err := s.readConfigsState(ctx)
 		switch {
-		case err != nil: // the loop retries after a conflict
+		case err != nil: // handled below the switch
 		case note.stat == nil && open:
 			// /config has never been protected. ProtectZnodes will protect it, and keep the pending
 			// change notifications.
@@ -102,7 +99,7 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 			err = s.createOwn(ctx, configsClosedPath, nil)
 		case open || len(note.data) > 0:
 			err = s.closeConfigsAgain(ctx, note)
-		case note.stat.Version == 0: // /config was never found open after it was first protected
+		case note.stat.Version == 0: // /config has never needed a repair of its ACLs
 			return 0, nil
 		default:
 			return note.stat.Mzxid, nil

@@ -150,8 +150,8 @@ type Dead struct {
 }
 
 // Dead returns the records that must be sent to the dead-letter queue, which are those in state
-// Archiving. A record is included only after [Window.Changes] has handed its new state out to be
-// stored.
+// Archiving. It omits records whose change to that state the caller has not yet collected with
+// [Window.Changes].
 func (w *Window) Dead() (all []Dead) {
 	for _, s := range w.spans {
 		if s.state == sharestate.Archiving && !s.unsaved {
@@ -161,16 +161,16 @@ func (w *Window) Dead() (all []Dead) {
 	return all
 }
 
-// Archive moves records that Dead has returned to the state Archived. The ranges must be in
-// ascending order.
+// Archive changes the state of records from Archiving to Archived. The ranges must come from
+// [Window.Dead], and be in ascending order.
 func (w *Window) Archive(ranges []Range) {
 	bounds := make([]int64, 0, 2*len(ranges))
 	for _, r := range ranges {
 		bounds = append(bounds, r.First, r.Last+1)
 	}
-	// A span is a run of adjacent records in the same state. The ranges come from an earlier call
-	// of Window.Dead, and the spans may have grown after that call. Split them at the bounds of the
-	// ranges, so that only the requested records are archived.
+	// Adjacent records in the same state are stored as one span, which may extend beyond a
+	// requested range. Split the spans at the bounds of the ranges, so that only the requested
+	// records are archived.
 	w.cutAll(bounds)
 	for _, r := range ranges {
 		for s := range w.within(r.First, r.Last) {

@@ -80,7 +80,8 @@ type Collector struct {
 	open   openSince
 }
 
-// New returns a collector. The caller must add it as a publisher of the metadata.
+// New returns a collector. The caller must subscribe it to metadata changes, as a
+// [metadata.Publisher].
 func New(p Parts) *Collector { return &Collector{Parts: p} }
 
 // scrape is the state of one call of Collect.

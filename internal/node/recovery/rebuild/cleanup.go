@@ -42,8 +42,8 @@ func (t *topic) pinInherited(image *metadata.Image) {
 	maps.Copy(t.config, t.pins)
 }
 
-// stopCleanups turns off retention and compaction for the topics whose settings may be outdated. It
-// must run after all other changes of settings.
+// stopCleanups turns off retention and compaction for the topics whose recovered settings may be
+// outdated, and so might delete too much. It must run after all other changes of settings.
 func (b *builder) stopCleanups() {
 	isAnyStopped := false
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
@@ -87,11 +87,11 @@ func (b *builder) stopRetention(t *topic) bool {
 	return true
 }
 
-// stopCompaction suspends compaction for a topic whose recovered settings may be outdated, and
-// reports whether it changed a setting. This also preserves tombstones.
+// stopCompaction suspends compaction, including the removal of tombstones, for a topic whose
+// recovered settings may be outdated. It reports whether it changed a setting.
 //
-// It sets the compaction lag to the maximum. Changing cleanup.policy is not an option, because
-// clients such as Kafka Connect check it.
+// It sets the compaction lag to the maximum. It leaves cleanup.policy alone, because clients such
+// as Kafka Connect refuse topics with the wrong policy.
 func (b *builder) stopCompaction(t *topic) bool {
 	isInDoubt := b.StopCompaction || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
 	return isInDoubt && t.mayHavePolicy("compact") && b.override(t, []string{minLagKey, maxLagKey}, endlessLag)

@@ -15,9 +15,9 @@ type Aborted struct {
 // Transactions tracks the transactions while the batches of a log are read in order: which batches
 // were aborted, and which markers are no longer needed.
 type Transactions struct {
-	waiting   []Aborted                 // waiting holds the aborted transactions not reached yet, by first offset.
+	waiting   []Aborted                 // aborted transactions that begin later, by first offset
 	aborted   map[int64]*ongoingAborted // aborted holds the aborted transactions in progress, by producer id.
-	committed map[int64]struct{}        // producers with a batch of a committed transaction
+	committed map[int64]struct{}        // producers in a transaction that was not aborted
 	kept      []Aborted                 // transactions whose marker is kept, for the new transaction index
 }
 
@@ -26,13 +26,13 @@ type ongoingAborted struct {
 	seen bool // seen is true if the log still contains a batch of the transaction.
 }
 
-// NewTransactions returns the state for the beginning of a log.
+// NewTransactions returns an empty Transactions, for reading a log from its beginning.
 func NewTransactions() *Transactions {
 	return &Transactions{aborted: map[int64]*ongoingAborted{}, committed: map[int64]struct{}{}}
 }
 
-// Add adds aborted transactions. It must be called before the batches at their offsets are read. A
-// transaction that spans several segments may be added for each.
+// Add adds aborted transactions. It must be called before the batches at their offsets are read.
+// A transaction that spans several segments may be added again for each segment.
 func (t *Transactions) Add(list []Aborted) {
 	if len(list) == 0 {
 		return

@@ -24,7 +24,8 @@ func Open(o Options) (*Dirs, error) {
 	return locked.Open(OpenOptions{})
 }
 
-// OpenOptions hold the facts that the caller has learned since it locked the directories.
+// OpenOptions are the options of [Locked.Open]. They are separate from [Options], because the
+// caller learns them only after locking the directories.
 type OpenOptions struct {
 	// ClusterID replaces Options.ClusterID unless it is empty.
 	ClusterID string
@@ -39,12 +40,12 @@ type OpenOptions struct {
 	DirMissing bool
 }
 
-// Open creates and formats new directories, and loads all logs in parallel. A directory that fails
-// goes offline, as long as another one works. For a log that cannot be opened see Dirs.Broken.
-// Nothing is deleted from a loaded log, and it is not compacted, until the caller gives it its
-// topic's settings with Log.SetConfig.
+// Open creates and formats new log directories, and loads all logs in parallel. If a directory
+// fails, Open takes it offline, and goes on as long as another one works. [Dirs.Broken] reports the
+// logs that cannot be opened. Retention and compaction leave a log alone until the caller passes it
+// the topic's settings with Log.SetConfig.
 //
-// The errors are those of Lock. After an error the directories are unlocked.
+// Open returns the same errors as [Lock]. If it fails, it unlocks the directories.
 func (l *Locked) Open(o OpenOptions) (*Dirs, error) {
 	d := l.d
 	if d == nil {
@@ -181,7 +182,7 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	return logfile.RemoveCleanShutdown(d.fs, dir.path)
 }
 
-// format writes meta.properties unless it is complete.
+// format writes the directory's meta.properties, unless the file already has the right content.
 func (d *Dirs) format(dir *logDir, ids map[string][16]byte) error {
 	for path, id := range ids {
 		if dir.id == [16]byte{} && samePath(path, dir.path) {

@@ -45,7 +45,7 @@ const (
 	LockFile                    = ".lock"
 
 	// These files are specific to gregor. Apache Kafka ignores them.
-	RunFileName     = ".gregor_run"             // lists the logs of the running process
+	RunFileName     = ".gregor_run"             // lists the partitions in this log directory
 	NewIDsFile      = ".gregor_new_ids"         // holds the topic ids of logs that were never flushed
 	DirMissingFile  = ".gregor_dir_missing"     // marks that a whole log directory may have been lost
 	UnconfirmedFile = ".gregor_unconfirmed"     // marks that a checkpointed high watermark may be too low
@@ -62,8 +62,8 @@ const (
 	// directory.
 	TopicNameFile = "gregor-topic-name"
 
-	// MetadataTopicDir is the directory of the metadata log. The journal manages it, so it is not
-	// loaded as a partition.
+	// MetadataTopicDir is the directory of the metadata log. It is not loaded as an ordinary
+	// partition.
 	MetadataTopicDir = "__cluster_metadata-0"
 )
 
@@ -118,7 +118,7 @@ func retiredDirName(topic string, partition int32, id [16]byte, suffix string) s
 	return topic + tail
 }
 
-// ParseID is like ident.ParseUUID, but refuses padding, which no broker writes into a file.
+// ParseID is like [ident.ParseUUID], but rejects base64 padding, which brokers never write.
 func ParseID(s string) ([16]byte, error) {
 	id, err := ident.ParseUUID(s)
 	if err != nil || len(s) != 22 {
@@ -134,7 +134,7 @@ func NewRetiredPath(logDir string, name ident.TopicPartition, suffix string) str
 	return filepath.Join(logDir, retiredDirName(name.Topic, name.Partition, id, suffix))
 }
 
-// ParseFutureName splits "T-P.<32 hex digits>-future".
+// ParseFutureName parses a directory name of the form TOPIC-PARTITION.<32 hex digits>-future.
 func ParseFutureName(name string) (topic string, partition int32, digits string, ok bool) {
 	return ParseRetiredName(name, FutureDirSuffix)
 }

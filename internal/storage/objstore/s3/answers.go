@@ -19,8 +19,9 @@ const (
 	maxPrologBytes = 64 << 10
 )
 
-// errRedirected reports a redirect that is not followed. The request is not retried at once,
-// because it would be redirected again, but the error counts as transient.
+// errRedirected means that the store answered with a redirect that must not be followed. This
+// package does not retry the request, because it would be redirected again. Callers may try again
+// later.
 var errRedirected = errors.New("the store redirects the request")
 
 // answerCheck is a RoundTripper that checks redirects and listings, which minio-go would otherwise

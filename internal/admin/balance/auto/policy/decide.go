@@ -51,7 +51,7 @@ type Decision struct {
 	atMs int64
 }
 
-// work is an action that the cluster needs.
+// work is a balancing action that is needed, but may have to wait.
 type work struct {
 	Decision
 	// waitsFor explains why this particular action must wait. If it is empty, only the cluster-wide
@@ -59,8 +59,8 @@ type work struct {
 	waitsFor string
 }
 
-// Decide returns the action to take now. Its only side effect is to forget attempts at work that is
-// no longer needed.
+// Decide returns the balancing action to take now, but does not start it. It also forgets earlier
+// attempts at actions that are no longer needed.
 func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 	if p.Responsible() != p.self {
 		return Decision{}
@@ -158,8 +158,8 @@ func relief(survey Survey) []work {
 // fills returns the actions that move replicas onto empty brokers. A single action covers all
 // brokers that can be filled now, so that no replica is copied twice.
 //
-// A broker that has returned after being replaced as dead must first stay up for a while. The
-// result ends with one postponed action for each of these brokers.
+// If a broker is empty because it was down for too long and its replicas were moved away, it must
+// first stay up for a while. The result ends with one postponed action for each such broker.
 func (p *Policy) fills(nowMs int64, s Settings) []work {
 	var ready []int32
 	var later []work

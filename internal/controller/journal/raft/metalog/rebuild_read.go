@@ -13,16 +13,18 @@ import (
 
 // Stored summarizes the files of a metadata log that ReadStored has read.
 type Stored struct {
-	// End and Epoch are the highest end offset and epoch found in any file or file name, even after
-	// damaged parts.
+	// End and Epoch are the highest end offset and leader epoch in any file or file name. Batches
+	// that follow damaged data count too.
 	End   int64
 	Epoch int32
 	// Voters is the newest voter set in the log. If the log has none, it contains the ids from
 	// quorum-state.
 	Voters []journal.Voter
-	// IsCommitted is true if an observer wrote the log, so that all of it is committed.
+	// IsCommitted is true if the whole log is known to be committed. That holds for the log of an
+	// observer, which stores only committed records.
 	IsCommitted bool
-	// IsJoining is true if the log's voter may have lost records that it had acknowledged.
+	// IsJoining is true if the log belongs to a voter that had not finished joining the quorum.
+	// Such a log may lack records that the voter once acknowledged.
 	IsJoining bool
 	// Damage describes each unreadable part that would keep a node from opening the log.
 	Damage []string
@@ -88,7 +90,8 @@ func (r *storedReader) readSnapshot(c Checkpoint, load func(journal.Snapshot) er
 	if err != nil {
 		return err
 	}
-	// The snapshot at offset 0 contains only bootstrap records; see FirstRecords.
+	// Skip the snapshot at offset 0. It holds only bootstrap records, which take effect when the
+	// first leader appends them to the log.
 	if c.End > 0 {
 		if err := load(s); err != nil {
 			return err
@@ -136,7 +139,7 @@ func isTorn(seg *segment, pos, offset int64) bool {
 }
 
 func (r *storedReader) deliver(raw record.Batch) error {
-	b, err := journal.Decode(slices.Clone(raw)) // commit may keep the values.
+	b, err := journal.Decode(slices.Clone(raw)) // cloned, because r.commit may keep the batch
 	if err != nil {
 		return err
 	}
