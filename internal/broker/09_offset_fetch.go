@@ -26,7 +26,7 @@ func (b *Broker) offsetFetch(_ context.Context, r *server.Request) {
 	}
 }
 
-// offsetFetchOne answers the older versions, which name only one group.
+// offsetFetchOne handles OffsetFetch before version 8, in which a request names only one group.
 func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest) {
 	g := kmsg.NewOffsetFetchRequestGroup()
 	g.Group = req.Group
@@ -61,8 +61,8 @@ func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest)
 	}))
 }
 
-// offsetFetchByID replaces topic ids by names for the coordinator, and adds the ids to its
-// response.
+// offsetFetchByID handles the OffsetFetch versions that identify topics by id. The coordinator
+// works with names, so it converts the ids to names in the request, and back in the response.
 func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest) {
 	image := b.image()
 	unknown := make([][]kmsg.OffsetFetchRequestGroupTopic, len(req.Groups))
@@ -97,8 +97,8 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 	}))
 }
 
-// withIDs fills in the topic ids of an OffsetFetch response. It omits deleted topics, because these
-// versions of the response identify a topic only by its id.
+// withIDs fills in the topic ids of an OffsetFetch response of version 10 or later. It omits
+// deleted topics, because these versions identify a topic only by its id.
 func withIDs(image *metadata.Image, topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
 	out := topics[:0]
 	for _, t := range topics {

@@ -26,8 +26,9 @@ func (b *Broker) writeTxnMarkers(_ context.Context, r *server.Request) {
 	b.WriteTxnMarkers(r.Body.(*kmsg.WriteTxnMarkersRequest), func(resp *kmsg.WriteTxnMarkersResponse) { r.Reply(resp) })
 }
 
-// WriteTxnMarkers answers a request that this broker sends to itself, without a connection. The
-// response waits until all markers are committed, at most for request.timeout.ms.
+// WriteTxnMarkers writes the markers in req. It is exported so that this broker's own transaction
+// coordinator can call it without a connection. The callback gets the response once all markers are
+// committed, or after request.timeout.ms.
 func (b *Broker) WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse)) {
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	w := &writeMarkersState{b: b}
@@ -75,8 +76,8 @@ type markerWait struct {
 	cancel func() bool
 }
 
-// write appends the marker of one partition. It sets the error code in answer before it calls
-// waiting.end, which may send the response.
+// write appends the marker to one partition, and stores the error code in its response entry. The
+// code must be stored before w.waiting.end is called, because that call may send the response.
 func (w *writeMarkersState) write(
 	m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic,
 	answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition,
@@ -85,8 +86,8 @@ func (w *writeMarkersState) write(
 	w.waiting.begin()
 	part, err := w.b.replicas.Partition(t.Topic, partition)
 	if id := metadata.UUID(txn.MarkedTopicID(t)); err == nil && !id.IsZero() && id != part.TopicID() {
-		// The marker is for another topic of the same name. This error makes the coordinator check
-		// the metadata again.
+		// The topic id in the request differs from the local replica's, so the topic name has been
+		// reused. This error makes the coordinator check the metadata again.
 		err = kerr.UnknownTopicOrPartition
 	}
 	marker := log.Marker{

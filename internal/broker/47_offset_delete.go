@@ -11,8 +11,8 @@ import (
 )
 
 // OffsetDelete: version 0 (KIP-496). The handler fails unknown partitions itself, and passes the
-// remaining partitions to the group coordinator. The coordinator gets the request even if all
-// partitions are unknown, so that it checks the group.
+// rest to the group coordinator. It asks the coordinator even if no partition is left, so that the
+// client gets group errors such as GROUP_ID_NOT_FOUND.
 func (b *Broker) offsetDelete(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetDeleteRequest)
 	image := b.image()
@@ -21,7 +21,8 @@ func (b *Broker) offsetDelete(_ context.Context, r *server.Request) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.OffsetDeleteRequestTopic) bool { return len(t.Partitions) == 0 })
 	resp.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
 	var known []kmsg.OffsetDeleteRequestTopic
-	// unanswered points to the response entries of the partitions in known, in the same order.
+	// unanswered has one response entry for each partition that is forwarded to the coordinator, in
+	// the same order.
 	var unanswered []*kmsg.OffsetDeleteResponseTopicPartition
 	for i := range req.Topics {
 		topic, rt := &req.Topics[i], &resp.Topics[i]

@@ -7,15 +7,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// usesConfigOf reports whether the named broker resource configures a broker in this process. Only
-// then can this node resolve ${...} references with that broker's config providers.
+// usesConfigOf reports whether a change to the config of the named broker applies to this process.
+// name is a broker id, or "" for the cluster-wide defaults. Only then can this node resolve the
+// ${...} references in the change, because that needs the broker's config providers.
 func (n *node) usesConfigOf(name string) bool {
 	return n.isBroker || n.config.Load().Roles().Broker && (name == "" || name == strconv.Itoa(int(n.nodeID)))
 }
 
 // checkForOtherNode validates the settings of a broker in another process, without resolving their
-// ${...} references. If that broker later fails to resolve a reference, it blocks its listeners
-// that use the setting.
+// ${...} references. That is safe: if the broker cannot resolve a security setting, the affected
+// listeners refuse all connections.
 func (n *node) checkForOtherNode(name string, props map[string]string, named map[string]bool) error {
 	values := n.config.Load()
 	if err := config.ValidateBrokerUpdate(values, config.WithoutProviders(props), name != ""); err != nil {

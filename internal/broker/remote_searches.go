@@ -37,7 +37,7 @@ type searchingRequest struct {
 	ctx      context.Context
 	notBegun []remoteSearch
 	notDone  int
-	finish   func() // sends the response; end sets it to nil
+	finish   func() // sends the response; nil once it has been called
 }
 
 // run queues the searches of a request and returns at once. It calls finish exactly once, when all
@@ -54,7 +54,8 @@ func (q *searchQueue) run(ctx context.Context, searches []remoteSearch, finish f
 	}
 	context.AfterFunc(ctx, func() { q.end(r) })
 	for range newWorkers {
-		q.start(q.work) // fails only if the server is closed, and then ctx ends the request
+		// q.start fails only if the server is closed. ctx is then canceled, so q.end still runs.
+		q.start(q.work)
 	}
 }
 
@@ -108,8 +109,8 @@ func (q *searchQueue) next() (*searchingRequest, remoteSearch) {
 	return r, search
 }
 
-// store puts an answer into the response, unless it comes too late. It reports whether the response
-// is complete.
+// store puts the result of a search into the ListOffsets response, unless the request's context has
+// ended. It reports whether the response is now complete.
 func (q *searchQueue) store(r *searchingRequest, search remoteSearch, answer offsetAnswer) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -43,9 +43,9 @@ func (k *Key) isOfListeners() bool {
 // jaasValue matches the value of an option in a login configuration.
 var jaasValue = regexp.MustCompile(`=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
 
-// placeholderIn returns an error if the named setting concerns security, and its text contains a
-// ${...} placeholder that no config provider has replaced. The static argument holds the properties
-// that define the providers.
+// placeholderIn returns an error if name is a security setting and text, its value, contains a
+// ${...} that no config provider has replaced. The providers are defined in the given static
+// properties.
 func placeholderIn(static map[string]string, name, text string) error {
 	k := keyOf(name)
 	if k == nil || !k.isSecurity() || !strings.ContainsAny(text, "${") || slices.Contains(splitList(static[literalKeysKey]), name) {
@@ -106,8 +106,8 @@ func CheckPlaceholder(props map[string]string, name string) error {
 	return nil
 }
 
-// CheckScramPassword refuses a password from the command line if it is an unreplaced placeholder.
-// props contains the settings of the tool.
+// CheckScramPassword returns an error if a password from the command line contains an unexpanded
+// ${...}. props holds the tool's properties, in which config.literal.keys can allow that.
 func CheckScramPassword(props map[string]string, mechanism, password string) error {
 	shown, found := properties.Placeholder(password)
 	if !found || slices.Contains(splitList(props[literalKeysKey]), mechanism) {
@@ -118,8 +118,9 @@ func CheckScramPassword(props map[string]string, mechanism, password string) err
 		mechanism, shown, literalKeysKey)
 }
 
-// CheckTemplate validates a security setting that is meant for another node, whose providers are
-// unknown here. It refuses only placeholders that no provider could replace.
+// CheckTemplate validates a security setting that is meant for another node. That node's config
+// providers are unknown, so any ${provider:...} reference is accepted. Other placeholders, such as
+// ${NAME}, are refused.
 func (v *Values) CheckTemplate(name, text string) error {
 	withoutReferences := variable.ReplaceAllStringFunc(text, func(reference string) string {
 		if strings.Contains(reference, ":-") { // ${NAME:-default} is shell syntax, and not a reference.
@@ -147,9 +148,9 @@ func checkPlaceholders(v *Values) error {
 	return nil
 }
 
-// Blocked returns an error if a listener must refuse all connections, because a security setting
-// that it uses contains a ${...} that cannot be resolved. Falling back to the overridden value
-// would be unsafe, since that value may admit more clients.
+// Blocked returns an error if a listener must refuse all connections, because one of its security
+// settings contains a ${...} that cannot be resolved. The listener must not fall back to another
+// value, such as the default, because that value may admit more clients.
 func (v *Values) Blocked(l Listener) error {
 	for _, u := range v.Unresolved() {
 		if !u.InForce && v.usedAt(u.Key, l) {
@@ -252,8 +253,8 @@ func (v *Values) mechanismsAt(l Listener) []string {
 // prefix returns the prefix of the settings that apply only to this listener.
 func (l Listener) prefix() string { return ListenerPrefix(l.Name) }
 
-// has reports whether the listener's protocol includes the layer that k configures: TLS for ssl.*
-// keys, and SASL otherwise.
+// has reports whether the security setting k applies to the listener. An ssl.* setting applies if
+// the listener uses TLS, and any other setting if it uses SASL.
 func (l Listener) has(k *Key) bool {
 	if strings.HasPrefix(k.Name, "ssl.") {
 		return strings.HasSuffix(l.Protocol, "SSL")

@@ -140,8 +140,8 @@ func (v *Values) controlPlane(ls *Listeners) (string, error) {
 	return name, nil
 }
 
-// IsZnodePath reports whether path has no empty or relative element, and no ASCII control
-// character. path must start with a slash, or be "" for the root.
+// IsZnodePath reports whether path is a valid znode path. No element may be empty, "." or "..", or
+// contain an ASCII control character. The argument must start with a slash, or be "" for the root.
 func IsZnodePath(path string) bool {
 	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
 	isInvalid := func(name string) bool { return name == "" || name == "." || name == ".." }

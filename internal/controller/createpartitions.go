@@ -46,7 +46,7 @@ func (m *machine) createPartitions(e env, quota *mutationQuota, req *kmsg.Create
 func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, *apiError) {
 	topic := m.hard.image.Topic(t.Topic)
 	if topic == nil {
-		return nil, &apiError{code: kerr.UnknownTopicOrPartition} // Kafka sends no text either
+		return nil, &apiError{code: kerr.UnknownTopicOrPartition} // no error message, as in Kafka
 	}
 	if err := checkRemoteLogGrowth(t.Topic); err != nil {
 		return nil, err

@@ -57,8 +57,9 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 	}
 	next := max(b.nextProducerID, b.hard.image.NextProducerID())
 	if r.ProducerID > next || len(skipped) > 0 {
-		// The highest schema ids are stored in a ProducerIdsRecord. Every ProducerIdsRecord must
-		// raise the next producer id, so add at least one, even if only schema ids have changed.
+		// gregor also uses ProducerIdsRecord to store the highest schema ids. Every such record
+		// must raise the next producer id. So skip one producer id even if only schema ids have
+		// changed.
 		b.nextProducerID = max(r.ProducerID, next+1)
 		b.records = append(b.records, &metadata.ProducerIdsRecord{
 			BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped,
@@ -87,7 +88,8 @@ func applyRestoreChange(old, next map[string]string) *apiError {
 			"End the restore with gregor tiered restore --execute, or take it back by deleting the topic, which leaves its remote segments.",
 			metadata.RestoreKey, config.TieredKey)
 	case text == metadata.RestoreFinished || text == metadata.RestoreDone:
-		// A retried request also succeeds, although the restore has already ended.
+		// These values end the restore. Accept them even if it has already ended, so that the
+		// request can be retried.
 		delete(next, metadata.RestoreKey)
 	case has && (!had || text != was):
 		return refuse(kerr.InvalidConfig, "%s can only be set when a topic is created. Use gregor tiered restore.", metadata.RestoreKey)

@@ -13,13 +13,13 @@ import (
 )
 
 // The topic _schemas is the only copy of the schemas. If it is lost, records that refer to a schema
-// become unreadable, and new schemas reuse old ids. The functions here refuse the operator mistakes
-// that would cause this, but only while brokers use the topic.
+// become unreadable, and new schemas reuse old ids. So while brokers use the topic, the controller
+// refuses requests that could lose its data, such as deleting it.
 
 const cleanupPolicyKey = "cleanup.policy"
 
-// guardSchemas returns an error if the topic stores the cluster's schemas. The error message begins
-// with the topic's name and the rule argument, as in "_schemas cannot be deleted".
+// guardSchemas returns an error if the topic stores the cluster's schemas. The last argument is a
+// phrase for the error message, such as "cannot be deleted".
 func (m *machine) guardSchemas(topic string, code *kerr.Error, rule string) *apiError {
 	use := schemausage.Of(m.hard.image, topic)
 	if use == nil {
@@ -52,16 +52,18 @@ func (m *machine) checkSchemasCleanup(topic string, old, next map[string]string)
 	return m.guardSchemas(topic, kerr.InvalidConfig, "must have cleanup.policy=compact")
 }
 
-// isOnlyCompacted reports whether overrides sets cleanup.policy=compact. It ignores the brokers'
-// default, which can change without a request about the topic.
+// isOnlyCompacted reports whether a topic's own settings include cleanup.policy=compact. The
+// brokers' log.cleanup.policy does not count, because it could change at any time.
 func isOnlyCompacted(overrides map[string]string) bool {
 	return strings.TrimSpace(overrides[cleanupPolicyKey]) == "compact"
 }
 
-// keepSchemasCompacted is called when a broker registers, with the topic in the broker's
-// schema.registry.topic. If the topic is compacted only because of the brokers' defaults, the
-// returned records set cleanup.policy=compact on the topic itself. An uncompacted topic is left
-// alone, because schema.registry.topic may name the wrong topic.
+// keepSchemasCompacted protects the schemas topic against later changes of log.cleanup.policy. If
+// the topic is compacted only because of that default, the returned records set
+// cleanup.policy=compact on the topic itself.
+//
+// The topic name is the schema.registry.topic of a broker that is registering. That setting may be
+// wrong, so an uncompacted topic is left alone.
 func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	_, isSet := m.hard.image.Config(metadata.TopicConfig, topic)[cleanupPolicyKey]
 	if isSet || m.hard.image.Topic(topic) == nil {
@@ -69,7 +71,8 @@ func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	}
 	inherited := m.newPendingSettings().cleanupsOn(brokersOf(m.hard.image.Topic(topic).Partitions), nil)
 	compacted := !slices.ContainsFunc(inherited, func(c config.Cleanup) bool { return !isOnlyCompacted(c.Settings()) })
-	// Older releases do not register their defaults, so assume that they equal the controller's.
+	// Brokers of older releases do not tell the controller their log.cleanup.policy. Assume that it
+	// equals the controller's.
 	if len(inherited) == 0 {
 		compacted = slices.Equal(e.config.List("log.cleanup.policy"), []string{"compact"}) && !m.isProtected(topic)
 	}

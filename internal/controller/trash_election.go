@@ -21,8 +21,9 @@ func (c *partitionChange) electAfterTrash() (leader int32, unclean bool) {
 	return leader, true
 }
 
-// awaitsTransactions reports whether a restored replica has yet to list the open transactions in
-// its log, or their outcome is still unknown.
+// awaitsTransactions reports whether a replica that was restored from the trash may have unresolved
+// transactions. That is so until the broker has reported the open transactions in its log, and the
+// outcome of each is known.
 func (c *partitionChange) awaitsTransactions(broker int32) bool {
 	_, listed := c.old.Comeback.OpenOn(broker)
 	return !listed || c.old.Comeback.AwaitsTransactions(c.image.TopicByID(c.topic).Name, broker)

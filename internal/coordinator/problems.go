@@ -17,7 +17,7 @@ type ProblemFinder interface {
 	Problems() []health.Problem
 }
 
-// shardProblems holds the health problems of a shard and of its machine.
+// shardProblems holds the health problems of a shard and of its state machine.
 type shardProblems struct {
 	failed    shardOp // the operation that failed last; used only by the event loop
 	failures  health.Recent
@@ -33,9 +33,9 @@ const (
 	appendOp
 )
 
-// ReportProblems reports the shards that keep failing, and the problems of all machines. topic is
-// the name of the internal topic, for use in the report. ReportProblems does not wait for the event
-// loops.
+// ReportProblems reports the partitions of the given internal topic that repeatedly fail to load or
+// to append. It also reports the problems that the partitions' state machines have found. It does
+// not wait for the event loops.
 func (r *Runtime[E, R]) ReportProblems(topic string, report health.Report) {
 	r.mu.Lock()
 	shards := slices.Collect(maps.Values(r.shards))
@@ -70,8 +70,8 @@ func (s *Shard[E, R]) noteSuccess(w shardOp) {
 	}
 }
 
-// publishProblems stores the machine's current health problems where ReportProblems can read them
-// from another goroutine.
+// publishProblems saves the state machine's current health problems, so that ReportProblems can
+// read them from another goroutine.
 func (s *Shard[E, R]) publishProblems() {
 	finder, ok := s.machine.(ProblemFinder)
 	if !ok {

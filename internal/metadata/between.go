@@ -6,10 +6,12 @@ import (
 	"slices"
 )
 
-// DeltaBetween returns the delta from base to target, an image that was loaded from a snapshot.
-// This is for a node that has fallen behind the start of the log. The resulting image shares all
-// equal parts with base. The cost is proportional to the size of both images. No record may be
-// applied to the delta, which shares parts of target.
+// DeltaBetween computes the delta from base to target. A node needs it when it has fallen behind
+// the start of the metadata log, and has loaded target from a snapshot. The cost is proportional to
+// the size of both images.
+//
+// The delta's image shares its unchanged parts with base, and other parts with target. So the
+// caller must not apply records to the delta.
 func DeltaBetween(base, target *Image) *Delta {
 	d := NewDelta(base)
 	d.snapshot = true
@@ -124,8 +126,8 @@ func (d *Delta) configsTo(target *Image) {
 	}
 }
 
-// aclsTo adopts the ACLs of target, and records the ids of the entries that differ from the base
-// image.
+// aclsTo replaces the ACLs with those of target. It records the ids of the ACLs that were added,
+// changed or removed.
 func (d *Delta) aclsTo(target *Image) {
 	for old := range d.base.ACLs() {
 		if target.ACL(old.ID) == nil {

@@ -30,9 +30,11 @@ func (n *Node) activeController() policy.Controller {
 	return policy.Controller{ID: status.Leader, Epoch: status.Epoch}
 }
 
-// connectBalancer returns a client for all brokers, and a function that closes the client. Requests
-// that any broker could serve go to the local broker. The local broker answers a change only once
-// its own metadata shows it, so the balancer always sees its own changes.
+// connectBalancer returns a client for all brokers, and a function that closes the client.
+//
+// Requests that any broker could serve go to the local broker. That broker responds to an admin
+// request only after the change has reached its own metadata. So the balancer always reads its own
+// writes.
 func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	links := n.brokerDialer().Links("balance", n.logs.Part("broker"))
 	client := func(id int32) kmsg.Requestor {

@@ -8,16 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Ready returns the result of the HTTP check /ready, or of /ready?restart if restart is set. It
-// works without web.listener.
+// Ready runs the readiness check of the HTTP endpoint /ready, or of /ready?restart if the argument
+// is true. It works even if the HTTP listener is disabled.
 func (n *Node) Ready(restart bool) error { return n.monitoring.Ready(restart) }
 
-// standing returns the callbacks with which the broker detects that its metadata is stalled, or
-// that it is fenced.
+// standing returns the callbacks with which the broker detects that it no longer receives metadata
+// updates, or that it is fenced.
 func (n *Node) standing() *membership.Standing {
 	return &membership.Standing{
 		Stall: n.plane.Stall,
-		// A broker on ZooKeeper reads the metadata from ZooKeeper, so it needs no leader.
+		// With ZooKeeper there is no Raft leader to wait for.
 		HasLeader: func() bool { return n.live.Load().OnZooKeeper() || n.plane.Journal().Status().Leader >= 0 },
 		AskBroker: n.askBroker,
 		SetFenced: func(fenced bool) { n.broker.server.SetFenced(fenced) },

@@ -40,8 +40,8 @@ const (
 	readStepBytes = 64 << 10
 )
 
-// conn is a connection of a client. One goroutine reads requests and passes them to the event loop.
-// The event loop adds answers to out, and another goroutine writes them as long as there are any.
+// conn is a client connection. A reader goroutine passes its requests to the event loop. The event
+// loop queues the responses in conn.out, and a writer goroutine sends them.
 type conn struct {
 	s      *Server
 	net    net.Conn
@@ -59,7 +59,7 @@ type conn struct {
 	login     sasl.Server // nil before a login
 	old       bool        // an old client that sent no read-only flag and expects none
 	detached  bool        // the connection is being closed, and its requests are ignored
-	heldBytes int         // size of the answers that wait for the disk
+	heldBytes int         // size of the responses held back until the transaction log is synced
 	deferred  []request   // requests that wait until the client has read its earlier answers
 	stats     connStats
 
@@ -69,12 +69,12 @@ type conn struct {
 	mu      sync.Mutex
 	out     []byte
 	writing bool // a goroutine is writing
-	ending  bool // close the connection when out is written
+	ending  bool // close the connection once the queued bytes have been sent
 	dead    bool
 	// stalled is true while the event loop waits for the client to read its answers. The loop is
 	// notified when the unsent bytes have fallen to half of softBacklogBytes.
 	stalled bool
-	queued  int  // bytes in out and being written
+	queued  int  // len(c.out), plus the bytes that are being written
 	done    bool // the channel flushed has been closed
 }
 
@@ -150,7 +150,9 @@ func (c *conn) readAll() error {
 		c.received.Add(1)
 		c.s.counters.received.Add(1)
 		if c.s.post(event{kind: evWord, c: c, frame: head[:]}) {
-			<-c.flushed // a client may stop sending and still read answers
+			// Wait until the response is sent. The client may have closed its sending side, and
+			// still be reading.
+			<-c.flushed
 		}
 		return nil
 	}

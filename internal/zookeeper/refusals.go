@@ -37,7 +37,7 @@ func (r *refusals) shouldLog(from netip.Addr, why string, now time.Time) bool {
 	return true
 }
 
-// refuse logs what is wrong with a client's first request.
+// refuse logs why a client's first request was rejected. It does not close the connection.
 func (l *loop) refuse(c *conn, frame []byte, err error) {
 	if !l.s.refused.shouldLog(c.remote.Addr(), "first request", time.Now()) {
 		return

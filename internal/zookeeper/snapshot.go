@@ -65,7 +65,8 @@ func (l *loop) startSnapshot() {
 	})
 }
 
-// run writes the chunks from the event loop. It returns errSnapshotAborted if quit is closed first.
+// run receives encoded chunks from the event loop, and writes them to w. It returns
+// errSnapshotAborted if the quit channel is closed before the last chunk.
 func (sn *snapshotter) run(w *storage.SnapshotWriter, quit <-chan struct{}) error {
 	for {
 		select {
@@ -112,5 +113,7 @@ func (l *loop) encodeSnapshotChunk() {
 			return
 		}
 	}
-	sn.chunks <- b // never blocks: the goroutine asks only after it has received the previous chunk
+	// This send never blocks. The snapshot goroutine asks for a chunk only after it has received
+	// the previous one.
+	sn.chunks <- b
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // counters contains the statistics that the four-letter commands report. The srst command resets
-// received and sent.
+// the two packet counts.
 type counters struct {
 	received, receivedBytes, sent  atomic.Int64 // packets and bytes received, and packets sent
 	rejected                       atomic.Int64 // connections refused because of maxCnxns or maxClientCnxns
@@ -18,7 +18,7 @@ type counters struct {
 	digestMismatches               atomic.Int64
 }
 
-// latency contains the times from a request to its answer, in whole milliseconds like ZooKeeper.
+// latency summarizes the response times, in whole milliseconds as in ZooKeeper.
 type latency struct{ min, max, sum, count int64 }
 
 func newLatency() latency { return latency{min: math.MaxInt64} }

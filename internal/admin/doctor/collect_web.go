@@ -37,7 +37,8 @@ func webAddress(b *broker) (string, error) {
 	return (&url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(b.Host, u.Port())}).String(), nil
 }
 
-// web reads health, metrics and, for a bundle, logs and profiles from the broker's HTTP listener.
+// web reads the health status and metrics from the broker's HTTP listener. With --bundle, it also
+// reads logs and profiles.
 func (v *visit) web(ctx context.Context) {
 	b := v.broker
 	base, err := webAddress(b)
@@ -92,7 +93,8 @@ func (v *visit) readMetrics(page []byte, asked, answered time.Time) {
 	}
 }
 
-// metric finds a positive metric without labels in Prometheus text.
+// metric returns the value of an unlabeled metric from a page in Prometheus text format. It returns
+// an error if the metric is missing or not positive.
 func metric(page []byte, name string) (float64, error) {
 	prefix := []byte(name + " ")
 	for line := range bytes.Lines(page) {

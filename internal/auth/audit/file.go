@@ -20,8 +20,8 @@ type file struct {
 	settings Settings
 	log      *slog.Logger
 	faults   *health.Board
-	// handle is nil after a failed attempt to open the file again. It is atomic because Close may
-	// interrupt a Write to a pipe.
+	// handle is nil if reopening the file has failed. It is atomic because Close may run while a
+	// Write to a pipe is blocked.
 	handle   atomic.Pointer[os.File]
 	stream   bool      // handle is stdout or stderr, and is never opened or closed
 	torn     bool      // the file ends with an incomplete line

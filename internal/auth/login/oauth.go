@@ -80,7 +80,7 @@ func (c *Client) CheckTokenFile() error {
 }
 
 // oauthOptions returns the options of the first OAuthBearerLoginModule. A missing module is not an
-// error, because the settings alone are sufficient.
+// error, because the sasl.oauthbearer.* settings are enough to configure OAuth.
 func oauthOptions(modules []sasl.LoginModule, err error) (map[string]string, error) {
 	if err != nil && !errors.Is(err, errNoModules) {
 		return nil, err

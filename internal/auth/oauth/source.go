@@ -24,8 +24,8 @@ type Source struct {
 	// Extensions are the SASL extensions that the client sends with the token.
 	Extensions map[string]string
 
-	// id identifies the token's origin and credentials. Keep compares it to recognize an unchanged
-	// source.
+	// id identifies where the token comes from, and with which credentials. [Source.Keep] reuses
+	// the cached token of another source only if their ids are equal.
 	id     string
 	inFile bool
 	fetch  func(ctx context.Context) (string, error)

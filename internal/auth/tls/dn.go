@@ -126,8 +126,9 @@ func canonicalName(raw []byte) (parts []string, ok bool) {
 	return parts, true
 }
 
-// maxNameBytes limits the distinguished names that are normalized or printed. Real names are far
-// shorter, but an attacker can send a name of 250 KB, which takes milliseconds to parse each time.
+// maxNameBytes is the size of the longest distinguished name that is normalized or printed. Real
+// names are far shorter, but an attacker can send a name of 250 KB, which takes milliseconds to
+// parse each time.
 const maxNameBytes = 4096
 
 // nameKey returns a map key that is equal for equivalent distinguished names. Names longer than

@@ -13,8 +13,8 @@ var (
 	javaKeyStore   = javaStore{"javax.net.ssl.keyStore", "javax.net.ssl.keyStoreType", "javax.net.ssl.keyStorePassword"}
 )
 
-// javaStore returns the store that Java's properties describe. If they name no file, the store's
-// isSet method returns false.
+// javaStore returns the key store or trust store that the Java system properties in j describe. If
+// they name no file, the result has an empty path.
 func (s Settings) javaStore(j javaStore) *store {
 	path := s.text(j.path)
 	if path == "" || path == "NONE" {

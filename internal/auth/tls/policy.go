@@ -106,9 +106,9 @@ func (s Settings) firstList(setting, property string, w *warnings) (key string, 
 	return setting, names
 }
 
-// usable converts the entries of a list setting, such as cipher suite names, by calling choose for
-// each. It skips the entries that choose rejects, with a warning. If none is left, it returns an
-// error.
+// usable converts each entry of a list setting, such as a cipher suite name, with the given
+// function. An entry that cannot be converted is skipped with a warning. It is an error if no entry
+// is left.
 func usable[T any](key string, names []string, advice string, w *warnings, choose func(name string) (T, error)) ([]T, error) {
 	var chosen []T
 	var refused []string
@@ -129,8 +129,8 @@ func usable[T any](key string, names []string, advice string, w *warnings, choos
 	return chosen, nil
 }
 
-// allowed returns an error if jdk.tls.disabledAlgorithms forbids any of the uses. The error text is
-// worded to follow the algorithm's name.
+// allowed returns an error if jdk.tls.disabledAlgorithms forbids any of the given uses of an
+// algorithm. The error reads "is disabled (...)", and the caller prepends the algorithm's name.
 func (p *policy) allowed(uses ...disabled.Use) error {
 	for _, use := range uses {
 		if err := p.disabled.Check(use); err != nil {

@@ -45,7 +45,8 @@ func (t *translator) run() error {
 	return nil
 }
 
-// unquote replaces \Q...\E by its characters, escaped where they need it.
+// unquote replaces each \Q...\E with the equivalent escaped text. For example, \Qa.b\E becomes
+// a\.b.
 func unquote(text []rune) []rune {
 	var out []rune
 	for i := 0; i < len(text); i++ {
@@ -166,7 +167,8 @@ func (t *translator) item() error {
 	case '*', '+', '?':
 		t.at--
 		return fmt.Errorf("Dangling meta character '%c'", c)
-	case '{': // Java applies a stray count, as in a{2}{3}, to the empty string.
+	// A count with nothing to repeat, such as the {3} in a{2}{3}. Java repeats the empty string.
+	case '{':
 		t.at--
 		t.both("(?:)")
 		return nil
@@ -225,7 +227,7 @@ func (t *translator) lineEnd() string {
 	return "(?=[\\n\\r\u0085\u2028\u2029]|\\z)(?<!\\r(?=\\n))"
 }
 
-// escaped reads an escape outside of a class.
+// escaped translates a backslash escape outside a character class.
 func (t *translator) escaped() error {
 	switch c := t.peekAt(0); c {
 	case 'A':
@@ -265,8 +267,8 @@ func (t *translator) escaped() error {
 	return nil
 }
 
-// reference translates a back reference such as \1. It consumes further digits while they form the
-// number of a group that has been opened.
+// reference translates a backreference such as \1. As in Java, \12 means group 12 if that many
+// groups have been opened, and otherwise group 1 followed by the digit 2.
 func (t *translator) reference() {
 	n := int(t.peekAt(0) - '0')
 	t.at++
@@ -280,7 +282,8 @@ func (t *translator) reference() {
 func (t *translator) refer(n int) {
 	switch {
 	case n > t.groups:
-		t.onlyFull(`(?!)`) // Java never matches a group that has not begun
+		// In Java, a backreference to a later group never matches. Neither does (?!).
+		t.onlyFull(`(?!)`)
 	case t.flags.ignoreCase:
 		t.onlyFull(fmt.Sprintf(`(?i:\%d)`, n))
 	default:

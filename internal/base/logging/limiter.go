@@ -13,13 +13,14 @@ const (
 	// which a [Limiter] reports how many lines it has suppressed.
 	LimitInterval = time.Minute
 
-	// These limits keep each table of a Limiter at a few megabytes. maxShares limits the tracked
-	// pairs of a client and a kind of line. maxLines limits the remembered lines. A single client
-	// cannot fill a table, because there are at most a few hundred kinds of lines.
+	// These limits keep each table of a Limiter at a few megabytes. maxShares limits the number of
+	// budgets, and maxLines the number of lines remembered to detect repetitions. There is one
+	// budget per client and message class. A single client cannot fill a table, because there are
+	// at most a few hundred classes.
 	maxShares = 10_000
 	maxLines  = 50_000
-	// minShare is how many different lines of each kind a client may always cause to be logged. It
-	// applies even when the limit for all clients together, maxLines, is reached.
+	// minShare is the number of distinct lines per client and message class that are logged even
+	// after maxLines has been reached.
 	minShare = 3
 )
 
@@ -41,8 +42,8 @@ type Limiter struct {
 	sweeper          *time.Timer // nil while the tables are empty
 	closed           bool
 
-	// reporting is held during a sweep and its calls of report, so that Close waits for these
-	// calls. Lock it before mu.
+	// This mutex is held while [Limiter.sweep] runs and calls l.report, so that Close waits for
+	// these calls. Lock it before mu.
 	reporting sync.Mutex
 }
 
@@ -95,11 +96,11 @@ func NewLogLimiter(log *slog.Logger) *Limiter {
 	})
 }
 
-// Allow reports whether a line may be logged now. The same text is allowed once a minute. The
-// number of different texts is limited too, separately for each source and class of message. The
-// class must come from a fixed set of strings.
+// Allow reports whether a line may be logged now. It also returns how often the line has occurred
+// since it was last logged.
 //
-// The times result counts the occurrences of the line since it was last logged.
+// The same text is allowed once a minute. The number of different texts is limited too, for each
+// source and message class. The class must come from a fixed set of strings.
 func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) {
 	hash, now := maphash.String(l.seed, text), time.Now()
 	l.mu.Lock()
@@ -126,8 +127,8 @@ func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) 
 	return known.repeats + 1, true
 }
 
-// Spend reports whether an event may be logged, and if so counts it as cost lines against the limit
-// for its source and class. Unlike Allow, it does not suppress repetitions.
+// Spend reports whether an event may be logged. If so, it charges the given cost, in lines, to the
+// budget of the source and class. Unlike [Limiter.Allow], it does not suppress repetitions.
 func (l *Limiter) Spend(source Source, class string, cost int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,9 +210,8 @@ func (t *table) sweep(now time.Time, all bool) (reports []LeftOut) {
 		s.spent, s.excess = 0, 0
 		for hash, known := range s.lines {
 			keep := LimitInterval
-			// If repetitions of a line were suppressed, remember the line twice as long. If the
-			// line is logged again in that time, it includes the number of repetitions, which saves
-			// a separate log message.
+			// If repetitions of a line were suppressed, remember the line twice as long. Its next
+			// occurrence can then report their number, so no separate summary is needed.
 			if known.repeats > 0 {
 				keep *= 2
 			}

@@ -32,8 +32,8 @@ func size(re *syntax.Regexp, writtenOut bool) int {
 // xx(x(x)?)?, and x{2,} to xx+.
 func copies(re *syntax.Regexp) int { return max(re.Min, re.Max, 1) }
 
-// optionalCopies returns how many operators such as ? or + remain when a repetition is written out.
-// For example, x{2,4} is like xxx?x?, which has two.
+// optionalCopies returns the number of ?, * and + operators in an expanded repetition. For example,
+// x{2,4} expands to xx(x(x)?)?, which has two.
 func optionalCopies(re *syntax.Regexp) int {
 	if re.Max < 0 {
 		return 1
@@ -41,8 +41,9 @@ func optionalCopies(re *syntax.Regexp) int {
 	return re.Max - re.Min
 }
 
-// width is an upper bound of the match attempts that the regexp matcher tracks at the same time
-// within one subexpression. The bound depends on what precedes the subexpression.
+// width holds upper bounds on the number of partial matches, or match attempts, that the regexp
+// engine tracks at the same time within one subexpression. Which bound applies depends on what
+// precedes the subexpression.
 type width struct {
 	// once is the maximum number of simultaneous match attempts in the subexpression if it can
 	// start at only one position of the text, as after a prefix of fixed length.
@@ -101,8 +102,8 @@ func measureSequence(parts []*syntax.Regexp) width {
 	var w width
 	fixed := true // fixed is true while all parts so far have a fixed length.
 	widestFixed := 0
-	// Count anchors separately. They match no characters, so they must not be mistaken for parts of
-	// variable length. The case is common: many people put ^ and $ around each alternative.
+	// Count anchors such as ^ and $ separately. Their length is 0, which would otherwise be taken
+	// to mean a variable length.
 	anchors := 0
 	for _, sub := range parts {
 		part := measure(sub)
@@ -127,9 +128,9 @@ func measureSequence(parts []*syntax.Regexp) width {
 	return w
 }
 
-// measureAlternatives bounds the number of simultaneous match attempts in an alternation. If
-// alternatives start with different characters, as in ab|cd, only one survives the first character.
-// So their attempts do not add up.
+// measureAlternatives returns an upper bound on the simultaneous match attempts in an alternation.
+// Normally the attempts of the alternatives add up. They do not if the alternatives start with
+// different characters, as in ab|cd, because only one can match the first character.
 func measureAlternatives(parts []*syntax.Regexp) width {
 	var w width
 	literals := 0

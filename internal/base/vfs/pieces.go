@@ -20,8 +20,8 @@ type Piecewise interface {
 	// position, which must be a multiple of PieceBytes. The call guarantees no durability, and only
 	// reduces the work of a later File.Sync.
 	//
-	// An error is as serious as an error of File.Sync. If the file was already open elsewhere, a
-	// Sync through that handle reports the same failure.
+	// Treat an error like an error of File.Sync. SyncPiece does not hide the failure from handles
+	// that were already open: their next Sync reports it too.
 	SyncPiece(name string, position int64) error
 
 	// RemoveInPieces is like Remove, but frees the space of a large file gradually.

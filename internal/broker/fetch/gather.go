@@ -54,19 +54,21 @@ func eachPosition(body *kmsg.FetchRequest, f func(ident.PartitionKey, position))
 type part struct {
 	key     ident.PartitionKey
 	replica *replica.Partition // nil if the partition is unknown
-	// why the partition is not read: it is unknown or denied, or the remote tier has failed
+	// err is set if the partition is unknown, the client may not read it, or reading from the
+	// remote store has failed.
 	err       error
 	options   replica.ReadOptions
 	inSession *sessionPartition // the session's entry; nil without a session
-	// positions counts the client's updates of this partition's fetch position. It is copied from
-	// the fetch session when the read begins. If the session's count has changed since, the result
-	// of the read is stale.
+	// positions detects stale reads. The fetch session counts how often the client has changed this
+	// partition's fetch position, and this is the count when the read began. If the session's count
+	// differs afterwards, the result of the read is stale.
 	positions  int32
 	awaitsTier bool // the records are in the remote tier, and the last read could not return them
 	role       role // the replica's leader and epoch before the read, to detect a change
 }
 
-// refuse keeps the partition from being read, because of a denial or a failure of the remote tier.
+// refuse sets the partition's error, so that it is not read. The error is an authorization failure,
+// or comes from the remote store.
 func (p *part) refuse(why error) {
 	p.err = why
 	p.awaitsTier = !p.denied()
@@ -116,7 +118,9 @@ func (c *Call) gather(body *kmsg.FetchRequest) {
 		c.parts = c.parts[:last]
 	})
 	clear(places)
-	if len(c.parts) < count { // shrink parts, so that a long poll holds no memory for duplicates
+	// The request named some partitions twice. Shrink c.parts, so that a long poll does not hold on
+	// to the unused capacity.
+	if len(c.parts) < count {
 		parts := slices.Clone(c.parts)
 		c.releaseParts()
 		c.parts = parts
@@ -159,8 +163,8 @@ func (c *Call) add(key ident.PartitionKey, at position, inSession *sessionPartit
 	return p
 }
 
-// authorize marks the partitions that a consumer may not read as denied. The caller must not hold
-// the session's mutex, because denials are logged.
+// authorize sets TOPIC_AUTHORIZATION_FAILED on the partitions that a consumer may not read. The
+// caller must not hold the session's mutex, because logging a denial may block.
 func (c *Call) authorize() {
 	if c.follower != nil {
 		return
@@ -190,7 +194,7 @@ func (c *Call) mayRead(p, previous *part) bool {
 	return c.request.MayRead(c.byID(), p.key.Topic, p.key.TopicID)
 }
 
-// moveUnknownLast moves the unknown partitions to the end, where Kafka answers them.
+// moveUnknownLast moves the unknown partitions to the end of the response, as Apache Kafka does.
 func (c *Call) moveUnknownLast() {
 	anyFailed := false
 	for i := range c.parts {

@@ -53,8 +53,8 @@ type Request interface {
 	// AllowBlocking permits ReplyFetch to block. It is called only from a task that Resume has
 	// started.
 	AllowBlocking()
-	// ReplyFetch sends the response and closes its records. It retains no other part of the
-	// response.
+	// ReplyFetch sends the response. It takes ownership of the response's records, and closes them.
+	// The caller may reuse the rest of the response.
 	ReplyFetch(*wire.FetchResponse)
 	// Drop ends the request without a response.
 	Drop()

@@ -145,8 +145,8 @@ type activeController struct {
 
 const controllerPause = 100 * time.Millisecond
 
-// Request implements kmsg.Requestor. It retries while no controller is active, with the same time
-// limit that applies to reaching a broker.
+// Request implements kmsg.Requestor. While no controller is active, it retries for up to
+// default.api.timeout.ms.
 func (a *activeController) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	began := time.Now()
 	timeout, err := Duration(a.props, "default.api.timeout.ms", defaultUnreachable)

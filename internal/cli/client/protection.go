@@ -43,7 +43,8 @@ func checkProtection(props map[string]string) error {
 	return nil
 }
 
-// isOfProtocol reports whether a setting belongs to a protocol, TLS or SASL, that is in use.
+// isOfProtocol reports whether name is a TLS setting and TLS is in use, or a SASL setting and SASL
+// is in use.
 func isOfProtocol(name string, useTLS, useSASL bool) bool {
 	return useTLS && strings.HasPrefix(name, "ssl.") || useSASL && strings.HasPrefix(name, "sasl.") ||
 		(useTLS || useSASL) && name == "security.providers"
@@ -104,9 +105,9 @@ func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 	return later
 }
 
-// unencrypted is a client hook that warns about unused TLS settings once a broker has answered in
-// plaintext. If the broker requires TLS, no warning is needed, because the tool's error explains
-// the problem.
+// unencrypted is a client hook that warns if the tool has TLS settings but connects in plaintext.
+// It warns only after a broker has answered. If the broker requires TLS, the tool fails instead,
+// with an error that explains the problem.
 type unencrypted struct {
 	log    io.Writer
 	unused []string

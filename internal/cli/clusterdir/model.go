@@ -32,9 +32,8 @@ func isKeyStore(key string) bool {
 func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
 
 // mustAgree reports whether all existing brokers must have the same value for a setting before it
-// is copied to a new broker. Agreement is required if a wrong value could grant access, disable
-// auditing, or lose remote segments. Even passwords and trust stores are compared, because this
-// tool reads the properties files directly.
+// is copied to a new broker. That is required if a wrong value could grant access, disable
+// auditing, or lose remote segments. This includes passwords and trust stores.
 func mustAgree(key string) bool {
 	return isOfStore(key) || watch.IsSecuritySetting(key) ||
 		!isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "authorizer.", "principal.", "delegation.", "audit.")
@@ -71,8 +70,9 @@ func allAgree(drafts []draft, key string) bool {
 	return !slices.ContainsFunc(drafts, func(d draft) bool { return d.Get(key) != drafts[0].Get(key) })
 }
 
-// dissenters maps each setting to the ids of the brokers that disagree with d on it. total counts
-// all disagreements.
+// dissenters compares the settings in d with those of each broker in drafts. For each setting, it
+// returns the ids of the brokers that have a different value. It also returns the total number of
+// differences.
 func (d draft) dissenters(drafts []draft) (ids map[string][]string, total int) {
 	ids = map[string][]string{}
 	for _, key := range keysOf(drafts) {
@@ -98,7 +98,7 @@ func (d draft) keepsLongest(drafts []draft) bool {
 // choose selects the properties file for a new broker. Each draft is a copy of one existing
 // broker's file. One draft is taken whole, because a mix would be an untested configuration.
 //
-// If the like argument is a broker id, that broker's draft wins. Otherwise there are two steps:
+// The last argument is the id of the broker to copy. If it is 0, there are two steps:
 //  1. Keep the drafts with the longest retention. With a shorter one, the new broker would, as a
 //     leader, delete records that the other brokers are meant to keep.
 //  2. Of these, take the draft that differs least from all other drafts.

@@ -30,7 +30,7 @@ func (s *Settings) listeners() []listener {
 	return s.listenersIn(cmp.Or(s.Properties["listeners"], "PLAINTEXT") + "," + s.Properties["controller.listener.names"])
 }
 
-// listenersIn returns the listeners of a list of names or addresses.
+// listenersIn parses a comma-separated list of listeners, each given as NAME or NAME://host:port.
 func (s *Settings) listenersIn(list string) []listener {
 	protocols := map[string]string{}
 	for pair := range strings.SplitSeq(strings.ToUpper(s.Properties["listener.security.protocol.map"]), ",") {
@@ -52,8 +52,8 @@ func (s *Settings) isController(l listener) bool {
 	return slices.Contains(splitList(strings.ToUpper(s.Properties["controller.listener.names"])), l.name)
 }
 
-// deriveListeners sets listeners if it is unset and an environment variable sets
-// advertised.listeners. The node then binds the advertised ports on all interfaces.
+// deriveListeners supplies a default for the "listeners" setting if an environment variable sets
+// advertised.listeners. The default binds the advertised ports on all interfaces.
 func (s *Settings) deriveListeners() {
 	if variable := s.variables["advertised.listeners"]; variable != "" && s.Properties["listeners"] == "" {
 		host := regexp.MustCompile(`://[^,]*:`)
@@ -62,11 +62,11 @@ func (s *Settings) deriveListeners() {
 }
 
 // requireCertificates applies a listener's ssl.client.auth=required even if the environment
-// variable misspells the listener's name. The mistake is to write a single _ for a _ or - in the
-// name. The correct spellings are __ and ___.
+// variable does not escape the listener's name. For example, it accepts MY_TLS where the correct
+// spelling is MY__TLS (for MY_TLS) or MY___TLS (for MY-TLS).
 //
-// In any other variable, this mistake only causes a warning. The variable is ignored, as in Kafka's
-// container images, because applying it could weaken security.
+// Any other variable with this mistake is ignored, as in Kafka's container images, and causes a
+// warning. Applying it could weaken security.
 func (s *Settings) requireCertificates() {
 	const key = "ssl.client.auth"
 	for _, l := range s.listeners() {

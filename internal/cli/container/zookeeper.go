@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// zooKeeperVariable is a variable of the ZooKeeper images of Confluent, Bitnami or Apache.
+// zooKeeperVariable is an environment variable that configures the ZooKeeper container image of
+// Confluent, Bitnami or Apache.
 type zooKeeperVariable struct {
-	name    string // A name that ends in _ is a prefix.
+	name    string // if it ends in _, it matches all variables with this prefix
 	asksFor protection
 	instead string
 }
@@ -69,8 +70,9 @@ func refuseZooKeeperImage(env map[string]string) error {
 // ZooKeeperProtection lists the security features that a ZooKeeper server's settings enable.
 type ZooKeeperProtection struct{ TLS, Logins, RequiresLogin bool }
 
-// CheckZooKeeper returns an error if a variable of a ZooKeeper image requests a security feature
-// that the server's settings do not enable. gregor never applies these variables.
+// CheckZooKeeper checks the environment variables that configure other ZooKeeper container images.
+// gregor ignores these variables. So it is an error if one of them asks for a security feature that
+// the server's properties do not enable.
 func CheckZooKeeper(environ []string, has ZooKeeperProtection) error {
 	env := byName(environ)
 	given := map[protection]bool{noProtection: true, encryption: has.TLS, login: has.Logins, requiredLogin: has.RequiresLogin}

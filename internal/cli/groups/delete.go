@@ -31,10 +31,10 @@ func (f *consumerTool) runDelete(ctx context.Context, c *groupsClient) error {
 	return nil
 }
 
-// deletable returns the selected groups that are empty and have the group type that this tool
-// manages. It checks the type because DeleteGroups would delete a group of any type. The other
-// groups are recorded as failed in d. The foreign argument is the format string of the error for a
-// wrong type.
+// deletable returns the selected groups that may be deleted, and records the others as failed in d.
+// A group must be empty, and of the type that this tool manages. DeleteGroups itself would delete a
+// group of any type. The last argument is the format of the error message for a group that is
+// missing or has another type.
 func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string) (groups []string, d deletion, err error) {
 	chosen, err := f.chosen(ctx, c)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// match is a node with the names that lead to it from the root.
+// match is a node that a glob has matched, together with the elements of its path.
 type match struct {
 	node
 	names []string

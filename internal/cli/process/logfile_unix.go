@@ -51,9 +51,11 @@ func linkNewest(dir string, name LogName) error {
 	return os.Rename(next, link)
 }
 
-// Apply returns the writer for the server's log. For a background server it wraps out to rotate the
-// log file; otherwise it returns out. The writer is not safe for concurrent use. failed is called
-// with the error when a rotation fails, and with nil when it works again.
+// Apply returns the writer for the server's log, which is not safe for concurrent use. If the
+// server runs in the background, the writer also rotates the log file. Otherwise Apply returns the
+// given writer unchanged.
+//
+// The callback receives the error when a rotation fails, and nil once rotation works again.
 func (r Rotation) Apply(out io.Writer, failed func(error)) io.Writer {
 	path := os.Getenv(logFileEnv)
 	if path == "" {

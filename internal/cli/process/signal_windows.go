@@ -21,8 +21,8 @@ func openStopEvent(pid int) (windows.Handle, error) {
 	return windows.OpenEvent(windows.EVENT_MODIFY_STATE, false, stopEventName(pid))
 }
 
-// AcceptStop returns a context that also ends when another process calls [Signal]. [List] includes
-// this process until the returned function is called.
+// AcceptStop returns a child of ctx that is canceled when another process calls [Signal] to stop
+// this one. It also makes this process visible to [List], until the returned function is called.
 func AcceptStop(ctx context.Context) (context.Context, func()) {
 	event, err := windows.CreateEvent(nil, 1, 0, stopEventName(os.Getpid()))
 	// If the event already exists, another user may control it. Ignore the event, so that only
@@ -66,8 +66,8 @@ func Signal(pid int, signal os.Signal) error {
 	return windows.TerminateProcess(server, 1)
 }
 
-// Signal kills the child if the signal is [os.Kill], and otherwise asks it to end by closing its
-// input.
+// Signal kills the child if the signal is [os.Kill]. For any other signal it closes the child's
+// standard input, which tells the child to exit.
 func (c *Child) Signal(signal os.Signal) error {
 	if signal == os.Kill {
 		return c.Cmd.Process.Kill()

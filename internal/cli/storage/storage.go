@@ -92,7 +92,7 @@ func run(_ context.Context, args []string, io tool.IO) int {
 // NewCluster contains the initial state of a cluster, for formatting.
 type NewCluster struct {
 	ID                 string
-	InitialControllers string // as --initial-controllers
+	InitialControllers string // the value of --initial-controllers
 	Standalone         bool
 	Users              []*metadata.UserScramCredentialRecord
 }
@@ -148,7 +148,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	}
 	release, _ := metadata.ReleaseName(level)
 	var empty []string
-	// restored holds the recovered id of each used directory that has lost its meta.properties.
+	// restored maps each directory that has data but no meta.properties to its former directory id.
 	restored := map[string]membership.ID{}
 	for _, dir := range v.Directories() {
 		m, err := logfile.ReadMetaProperties(vfs.OS{}, dir)

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// The steps in this file go beyond the tutorial. They stop and restart each component in turn, as a
-// curious reader would.
+// This file tests failures that the tutorial does not describe, but that a reader might try. It
+// stops and restarts each component in turn.
 
 func (t *tutorial) endConsumer(ctx context.Context) error {
 	n := t.consumers[2]
@@ -122,11 +122,11 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	return t.draw(ctx, "")
 }
 
-// showController prints the znode /controller once it names the same new controller as the brokers
-// do. The gone argument is the id of the previous controller.
+// showController waits until ZooKeeper and the brokers agree on a new controller, and prints the
+// znode /controller. It takes the id of the previous controller.
 //
-// Each attempt asks the brokers again, because their answer can change. A broker names itself until
-// it learns the election's result, and another election may follow.
+// Each attempt asks the brokers again, because their answer can change. A broker reports itself as
+// the controller until it learns the election's result, and another election may follow.
 func (t *tutorial) showController(ctx context.Context, gone int32) error {
 	return t.showZnode(ctx, "get", "/controller", func(ctx context.Context) (string, error) {
 		f, err := askFacts(ctx, t.client, topicName, "")

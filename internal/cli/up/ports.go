@@ -62,8 +62,8 @@ func (p *plannedPorts) take(wanted int) int {
 	return port
 }
 
-// checkPorts returns an error if a broker port is in use. Otherwise up could mistake another
-// cluster on that port for its own.
+// checkPorts returns an error if a broker port is in use. Without this check, `gregor up` could
+// mistake another cluster on that port for its own.
 func (s *start) checkPorts(l *layout) error {
 	ports := l.brokerPorts()
 	for _, port := range ports {

@@ -53,12 +53,12 @@ func hasFiles(dir string) bool {
 
 // prepareStore creates the directory that serves as the remote store, if --tiered is set.
 //
-// The user may have copied or renamed the data directory, but not the store next to it.
-// prepareStore then copies the old store to the new place. It leaves the old store untouched,
-// because another copy of the data directory may need it.
+// The store lies next to the data directory. If the user has copied or renamed only the data
+// directory, prepareStore copies the store to the new place. It keeps the old store, because
+// another copy of the data directory may need it.
 //
-// The store is copied even without --tiered. This is the last chance, because the broker forgets
-// the former path once it has started.
+// The store is copied even without --tiered. A later run could not find it, because the broker
+// forgets the data directory's old path once it has started.
 func (s *start) prepareStore() error {
 	if err := s.checkLeftover(); err != nil {
 		return err

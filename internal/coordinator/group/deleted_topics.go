@@ -20,7 +20,8 @@ import (
 
 // topicDeletion describes a deleted topic whose offsets are still being deleted.
 type topicDeletion struct {
-	// position is how far the coordinator's log had advanced when it learned of the deletion.
+	// position is the value of Machine.position when the coordinator learned of the deletion.
+	// Offsets that were committed later are not deleted.
 	position int64
 	trashed  metadata.UUID // the topic's id if it can be restored from the trash, and otherwise zero
 }

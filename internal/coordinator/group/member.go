@@ -25,8 +25,8 @@ type member struct {
 	protocols          []protocol
 	assignment         []byte
 
-	// The remaining fields are lost in a failover. Waiting requests then fail with NOT_COORDINATOR,
-	// and the client sends them again.
+	// The remaining fields are not written to __consumer_offsets. If the coordinator moves, waiting
+	// requests fail with NOT_COORDINATOR, and the client sends them again.
 
 	join      coordinator.Token // the waiting JoinGroup request, or 0
 	sync      coordinator.Token // the waiting SyncGroup request, or 0

@@ -80,7 +80,7 @@ func findTag(sorted []records.KeyValue, key string) (value string, found bool) {
 	return sorted[i].Value, true
 }
 
-// sortedPairs returns a copy that is sorted by key, or nil.
+// sortedPairs returns a copy of pairs, sorted by key. It returns nil if there are no pairs.
 func sortedPairs(pairs []records.KeyValue) []records.KeyValue {
 	return slices.SortedStableFunc(slices.Values(pairs), func(a, b records.KeyValue) int { return cmp.Compare(a.Key, b.Key) })
 }

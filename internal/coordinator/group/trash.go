@@ -18,8 +18,7 @@ import (
 // seen the topic's deletion or restore. The coordinator checks the offsets of all groups after its
 // election, and after each change of the trash.
 
-// resweepMs is the delay before sweepTrash revisits the groups whose offsets were stored under the
-// wrong topic name.
+// resweepMs is the delay before sweepTrash runs again, if it may have more offsets to move.
 const resweepMs = 20
 
 // trashSweep tracks the progress of moving committed offsets when a topic enters or leaves the
@@ -29,8 +28,7 @@ type trashSweep struct {
 	// version is the value of Cluster.TrashVersion when the offsets of all groups were last
 	// checked. It is -1 in a newly elected coordinator.
 	version int64
-	// pending holds the groups that may still store offsets under the wrong topic name, and so must
-	// be checked again.
+	// pending holds the groups that may still have offsets to move.
 	pending map[string]bool
 	running bool
 	next    timer
@@ -78,8 +76,8 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	case topic == parked && m.cluster.WasDeleted(o.topicID):
 		return ""
 	}
-	// The metadata has no topic with this id. Leave the offset where it is; it is hidden from
-	// clients.
+	// The metadata has no topic with this id. The offset can stay under its current name, because
+	// isOutdated hides it from clients.
 	return topic
 }
 
@@ -141,9 +139,9 @@ func (m *Machine) sweepSoon() {
 	}
 }
 
-// noteMisplaced schedules another search for offsets that a group has stored under the wrong topic
-// name. A topic's offsets must move to another name when it enters or leaves the trash. The group
-// may have stored an offset under the old name just after the last search.
+// noteMisplaced makes sweepTrash check a group again. It is called when the group stores an offset
+// for a topic that has just entered or left the trash. That offset may have to move to another
+// topic name, and the last sweep may have missed it.
 func (m *Machine) noteMisplaced(group string) {
 	addTo(&m.trashSweep.pending, group)
 	m.sweepSoon()
@@ -188,12 +186,11 @@ func (m *Machine) moveOffsets(group string) (work int) {
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether p, a group's entry for a topic name and partition, has a committed
-// offset with the given topic id.
+// hasOffsetOf reports whether the group, topic name and partition in p have a committed offset with
+// the given topic id.
 //
-// While a topic is in the trash, its offsets are saved under another name. When the topic is
-// restored, a saved offset is moved back to p only if hasOffsetOf returns false. An offset that is
-// already in p is at least as new, because it is one of these:
+// If so, restoring the topic from the trash must not overwrite that offset with the one saved at
+// the deletion. The existing offset is at least as new, because it is one of these:
 //   - the same offset, left by a move that a failover interrupted
 //   - a new commit, accepted by a coordinator without support for the trash
 func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {

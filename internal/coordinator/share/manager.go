@@ -44,10 +44,10 @@ type Options struct {
 	Image       func() *metadata.Image
 	Replicas    *replica.Manager
 	Coordinator *sharestate.Service
-	// Send sends a request to another broker. done must not block.
+	// Send sends a request to another broker. The callback passed to it must not block.
 	Send SendFunc
-	// Create creates a topic with the given configs, and otherwise the broker's defaults. It
-	// succeeds if the topic already exists.
+	// Create creates a topic with the given config overrides. It succeeds if the topic already
+	// exists.
 	Create func(ctx context.Context, topic string, configs map[string]string) error
 	// TopicConfig returns the settings of a topic.
 	TopicConfig func(topic string) (*config.Values, error)

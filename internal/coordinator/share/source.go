@@ -46,11 +46,12 @@ type source struct {
 	forgotten bool
 }
 
-// check makes a new share session wait until the share partition p has compared its state with the
-// share coordinator's. An administrator may have reset the group's offsets since p was loaded.
+// A check records what a new share session is waiting for. Before the session is served, the share
+// partition p must compare its state with the share coordinator's, because an administrator may
+// have reset the group's offsets since p was loaded.
 //
-// The comparison runs in p's background loop. The round field is the iteration of that loop that
-// must finish before the session is served.
+// The comparison runs in p's background loop. The session waits until iteration number check.round
+// of that loop has finished.
 type check struct {
 	p     *partition
 	round int64
@@ -91,7 +92,8 @@ func (src *source) watch(p *partition) {
 	p.watch(src)
 }
 
-// forget stops watching the partition, and makes later calls of watch do nothing.
+// forget permanently stops the wake-ups from the share partition. Later calls of src.watch do
+// nothing.
 func (src *source) forget() {
 	src.mu.Lock()
 	defer src.mu.Unlock()

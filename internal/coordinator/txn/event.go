@@ -7,20 +7,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Event is an event for the machine of one partition: a request, or the notice that the markers of
-// a transaction are written.
+// Event is an input to the state machine of one __transaction_state partition. It is a request, or
+// a notice that a transaction's markers have been written.
 type Event interface{ event() }
 
-// Reply is an output of the machine: either the reply to an Event, or a *Markers that must be sent
-// to partition leaders.
+// Reply is an output of the state machine: either the reply to an Event, or a *Markers that must be
+// sent to partition leaders.
 type Reply any
 
-// initProducer is an InitProducerId with a transactional id. The reply is an initReply or needsID.
+// initProducer is the event for an InitProducerId request with a transactional id. The reply has
+// the type [initReply] or [needsID].
 type initProducer struct {
 	id        string
 	timeoutMs int32
 	expected  *Producer // the id and epoch that the producer claims (KIP-360); nil for a new producer
-	newID     int64     // an unused producer id, or -1 until the machine has replied with needsID
+	// newID is -1 at first. After a [needsID] reply, the caller sets it to an unused producer id
+	// and submits the event again.
+	newID int64
 }
 
 // needsID is the machine's reply when it needs a new producer id, which only the controller can
@@ -32,14 +35,17 @@ type initReply struct {
 	producer Producer
 }
 
-// addPartitions is an AddPartitionsToTxn or AddOffsetsToTxn. The reply is an addReply.
+// addPartitions is the event for an AddPartitionsToTxn or AddOffsetsToTxn request. The reply is an
+// [addReply].
 type addPartitions struct {
 	id         string
 	producer   Producer
 	partitions []ident.TopicPartition
 	verifyOnly bool
-	mayWait    bool  // the request may wait for the markers of the previous transaction
-	version    int16 // transaction version
+	// mayWait lets the request wait until the previous transaction's markers are written, instead
+	// of failing with CONCURRENT_TRANSACTIONS.
+	mayWait bool
+	version int16 // transaction version
 }
 
 type addReply struct {
@@ -56,7 +62,9 @@ type endTxn struct {
 	producer Producer
 	commit   bool
 	version  int16 // transaction version
-	newID    int64 // an unused producer id, or -1 until the machine has replied with needsID
+	// newID is -1 at first. After a [needsID] reply, the caller sets it to an unused producer id
+	// and submits the event again.
+	newID int64
 }
 
 type endReply struct {
@@ -64,15 +72,17 @@ type endReply struct {
 	producer Producer // the id and epoch for the next transaction
 }
 
-// describe is a DescribeTransactions for one id. The reply is its state.
+// describe is the event for one transactional id in a DescribeTransactions request. The reply is
+// the transaction's state.
 type describe struct{ id string }
 
-// list is a ListTransactions. The reply is a []kmsg.ListTransactionsResponseTransactionState.
+// list is the event for a ListTransactions request. The reply is a
+// []kmsg.ListTransactionsResponseTransactionState.
 type list struct{ filter filter }
 
-// askRulings asks for the outcome of transactions that are still open in a partition, because the
-// partition's leader may have missed their markers. The reply is a map[int]Ruling, whose keys are
-// indexes into the doubts field. It omits producers that the machine does not know.
+// askRulings is the event by which a partition leader asks for the outcome of transactions whose
+// markers it may have missed. The reply is a map[int]Ruling, keyed by index into askRulings.doubts.
+// It omits producers that the coordinator does not know.
 type askRulings struct{ doubts []Doubt }
 
 // countOpen asks about the open transactions. The reply is an openReply.
@@ -83,11 +93,11 @@ type openReply struct {
 	oldestMs int64 // age of the oldest open transaction
 }
 
-// markersWritten says that each partition of a transaction has its marker or is deleted. The reply
-// is nil.
+// markersWritten is the event that a transaction's markers have been written to all its partitions,
+// except deleted ones. The reply is nil.
 type markersWritten struct {
-	// markers must be the same pointer that the machine emitted. Comparing values would not do,
-	// because an earlier transaction may have had equal markers.
+	// markers must be the pointer that the state machine emitted, and not a copy. The pointer
+	// identifies the transaction, because an earlier transaction may have had equal markers.
 	markers   *Markers
 	positions []Position // where the markers were written, as far as the leaders have reported it
 }

@@ -7,15 +7,16 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Stint identifies a period during which a partition existed in the metadata without interruption.
-// A coordinator writes no transaction marker to a partition that is missing from the metadata. So
-// if a partition's Stint is unchanged, none of its markers was skipped for that reason.
+// Stint identifies an uninterrupted period during which a partition was in the metadata. The zero
+// value means unknown.
 //
-// Under transaction version 1, a transaction stores the current Stint of each partition that it
-// adds (docs/decisions, number 44). The zero value means unknown.
+// The coordinator skips the marker of a partition that is missing from the metadata, for example
+// because its topic is in the trash. So under transaction version 1, a transaction stores the Stint
+// of each partition that it adds. If the partition still has that Stint later, its marker was not
+// skipped for this reason (docs/decisions, number 44).
 type Stint struct {
 	Topic uint32 // a checksum of the topic's id
-	Since int32  // the leader epoch at which the period began
+	Since int32  // the leader epoch since which the partition has been in the metadata
 }
 
 // NewStint returns the Stint of a partition that has been in the metadata without interruption
@@ -28,9 +29,9 @@ func unknownStint(ident.TopicPartition) Stint { return Stint{} }
 
 const stintBytes = 8
 
-// stintOf returns the topic id checksum and the leader epoch (a Stint) that were stored when the
-// transaction added partition p. They are zero if nothing was stored. The found result reports
-// whether p is in the transaction.
+// stintOf returns the topic id checksum and the leader epoch that were stored when partition p was
+// added to the transaction, or zero if none were stored. It also reports whether p is in the
+// transaction.
 func (s *stored) stintOf(p ident.TopicPartition) (stint Stint, found bool) {
 	i, found := slices.BinarySearchFunc(s.partitions, p, ident.TopicPartition.Compare)
 	if !found || !s.hasStints() {
@@ -44,10 +45,9 @@ func (s *stored) hasStints() bool {
 	return len(s.partitions) > 0 && len(s.stints) == len(s.partitions)*stintBytes
 }
 
-// stintsWith returns the new value of s.stints when partitions are added to the transaction. The
-// value encodes a Stint, which is a topic id checksum and a leader epoch, for each partition in the
-// list. The list must contain both the old and the new partitions. Old partitions keep their Stint,
-// and the callback supplies the Stint of each new one.
+// stintsWith returns the new value of s.stints after partitions are added to the transaction. It
+// takes all partitions of the transaction, old and new, and encodes one [Stint] for each. Old
+// partitions keep theirs, and the callback supplies the others.
 func (s *stored) stintsWith(all []ident.TopicPartition, present func(ident.TopicPartition) Stint) []byte {
 	encoded := make([]byte, len(all)*stintBytes)
 	for i, p := range all {
@@ -65,14 +65,14 @@ func (s Stint) putAt(encoded []byte, i int) {
 	binary.BigEndian.PutUint32(encoded[i*stintBytes+4:], uint32(s.Since))
 }
 
-// followNewTopics handles a topic that was deleted and recreated while a transaction included it.
-// For each partition, the transaction stores a Stint: a topic id checksum and a leader epoch. When
-// a leader of the new topic verifies the transaction, the producer is about to write to the new
-// topic. So followNewTopics replaces the old topic's Stint with the new topic's.
+// followNewTopics is called when a partition leader verifies that a producer may write to the given
+// partitions in transaction t. A topic may have been deleted and recreated since t added its
+// partition. followNewTopics then replaces the partition's stored [Stint] with that of the new
+// topic.
 //
-// The old Stint is no longer needed. The coordinator uses it to tell a leader the outcome of a
-// transaction whose marker is missing (see ruleOnV1). A leader gets that answer before it verifies
-// any transaction of the same producer.
+// The old Stint is no longer needed. Its only use is to answer a leader that asks for the outcome
+// of a transaction whose marker is missing (see ruleOnV1). A leader gets that answer before it
+// verifies any transaction of the same producer.
 func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return

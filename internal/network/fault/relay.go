@@ -108,8 +108,8 @@ func copyFrames(to io.Writer, from io.Reader, pass func(head []byte) bool) {
 			return
 		}
 		size := 4 + int64(binary.BigEndian.Uint32(head))
-		// Do not wait for more bytes than the server would, because the server rejects a foreign
-		// protocol after the first few bytes.
+		// Wait only for the fixed part of the request header. If the client speaks another
+		// protocol, the server rejects it after these bytes, and the relay must not hold them back.
 		if head, err = in.Peek(int(min(size, 14))); err != nil {
 			return
 		}
@@ -165,8 +165,9 @@ func (r *relay) answered(head []byte) (h wire.RequestHeader, ok bool) {
 	return h, true
 }
 
-// apply delays a frame as the rule demands, and then for as long as the machine is cut off from
-// clients. It reports whether to forward the frame. rule may be nil.
+// apply waits for the delay in rule, which may be nil. If a simulated network partition separates
+// this machine from its clients, apply also waits for that to end. It reports whether to forward
+// the frame.
 func (r *relay) apply(rule *Rule) bool {
 	if rule != nil {
 		select {

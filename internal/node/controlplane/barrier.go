@@ -33,8 +33,11 @@ func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membershi
 	}, nil
 }
 
-// WriteBarrier asks ZooKeeper directly for the committed end of the log. It bypasses the
-// controller, which must keep answering heartbeats while ZooKeeper is unresponsive.
+// WriteBarrier asks ZooKeeper for the committed end of the metadata log. The returned function
+// reports whether an image has reached that offset.
+//
+// It does not go through the controller. Waiting for an unresponsive ZooKeeper there could keep the
+// controller from answering heartbeats.
 func (z *zooKeeper) WriteBarrier(ctx context.Context, _ int64) (membership.Barrier, error) {
 	end, err := z.client.CommittedEnd(ctx)
 	if err != nil {

@@ -56,10 +56,11 @@ func (q *quorum) Open(ctx context.Context) error {
 	return nil
 }
 
-// LogsOpened has nothing to do: a broker's directory already has a copy of the metadata log.
+// LogsOpened does nothing with KRaft. Only with ZooKeeper must a broker now start to save a local
+// copy of the metadata.
 func (q *quorum) LogsOpened(context.Context, *logdirs.Dirs) error { return nil }
 
-// openMember opens the log of a controller, which may be a voter.
+// openMember opens the Raft log and sets up the controller, on a node that has the controller role.
 func (q *quorum) openMember(ctx context.Context) error {
 	member, err := raft.OpenMember(q.raftOptions())
 	if err != nil {
@@ -220,7 +221,8 @@ func (q *quorum) StopServing(ctx context.Context) error {
 	return q.server.Close(ctx)
 }
 
-// Leave has nothing to do: the other nodes have seen the connections end.
+// Leave does nothing with KRaft. The other nodes learn that this node is gone when its connections
+// close.
 func (q *quorum) Leave() {}
 
 // Disconnected returns false. Only with ZooKeeper can a broker be cut off from the metadata while

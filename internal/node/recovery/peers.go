@@ -28,7 +28,7 @@ const (
 // errUnreachable wraps the errors of connections that were not opened at all.
 var errUnreachable = errors.New("cannot connect")
 
-// question is a node that the recovery contacts, together with the node's response.
+// question holds the address of a node that is queried during recovery, and the node's response.
 type question struct {
 	id   int32 // the node id, or noNodeID if it is unknown
 	addr string
@@ -116,7 +116,8 @@ func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error
 	return nil
 }
 
-// listeners returns the node's listener configuration, for its dialers. It opens no port.
+// listeners returns the node's listener configuration, which is needed to dial other nodes. It
+// opens no port.
 func (r *recovery) listeners() (*listeners.Set, error) {
 	return listeners.New(listeners.Options{
 		Live:   config.NewLive(r.Config),
@@ -159,9 +160,9 @@ func (r *recovery) judgeController(q *question) error {
 	return nil
 }
 
-// isSilence reports whether err shows that no node runs at an address. That includes a closed
-// connection, because a proxy in front of a stopped node accepts and closes. It excludes a timeout
-// after connecting, which may come from a paused or overloaded leader.
+// isSilence reports whether err shows that no node runs at an address. A closed connection counts,
+// because a proxy in front of a stopped node accepts connections and then closes them. A timeout
+// after connecting does not count, because the node may only be paused or overloaded.
 func isSilence(err error) bool {
 	for _, silence := range []error{errUnreachable, peer.ErrPeerClosed, io.EOF} {
 		if errors.Is(err, silence) {
@@ -179,7 +180,8 @@ func (r *recovery) dialMarked(ctx context.Context, addr string) (net.Conn, error
 	return conn, nil
 }
 
-// registeredBrokers returns the other brokers that have a listener which this node can call.
+// registeredBrokers returns the other brokers in image, each with the address of its inter-broker
+// listener or else of a plaintext listener. It omits brokers that have neither.
 func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) (brokers []*question) {
 	for b := range image.Brokers() {
 		var q *question

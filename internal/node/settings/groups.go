@@ -57,8 +57,8 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	// their resolved regular expressions. If Apache Kafka later loads these groups, it compares the
 	// stored version with offsets of the metadata log.
 	version := max(image.Offset(), view.TopicsVersion+1)
-	// Read everything again unless the delta starts from the previous image. The first delta does
-	// not: it starts from an empty image, so it cannot show what was deleted since NewGroups was
+	// Reload all settings if the delta is not based on view.image. That is the case for the first
+	// delta. It is based on an empty image, so it cannot show what was deleted since NewGroups was
 	// called.
 	skips := delta.Base().Offset() != view.image.Offset()
 	view.image = image
@@ -102,7 +102,8 @@ func (c *Groups) store(view *groupView) {
 	c.now.Store(view)
 }
 
-// changedTopics returns the names of the topics that were created, deleted or given partitions.
+// changedTopics returns the names of the topics that were created or deleted, or whose partition
+// count has changed.
 func changedTopics(delta *metadata.Delta) (names []string) {
 	for t := range delta.Topics() {
 		switch {
@@ -177,7 +178,7 @@ func (c *Groups) readAll(view *groupView) {
 	view.InitializeRetryMs = v.Int64("group.share.initialize.retry.interval.ms")
 	view.Descriptions = v.String("group.streams.topology.description.plugin.class") != ""
 
-	defaults, _ := config.Group(v, nil) // only overrides can be invalid
+	defaults, _ := config.Group(v, nil) // cannot fail without per-group overrides
 	view.defaults = newOfGroup(v, defaults, view.image)
 	view.Defaults = view.defaults.coordinator
 	view.own = iradix.New[any]()
@@ -203,8 +204,8 @@ func (c *Groups) readGroup(view *groupView, id string) {
 	view.own, _, _ = view.own.Insert([]byte(id), read)
 }
 
-// ReportProblems reports the groups whose settings do not apply as they are stored. It is for
-// [health.Board.Watch].
+// ReportProblems reports the groups with a setting that is ignored as invalid, or clamped to this
+// broker's bounds. It is meant to be passed to [health.Board.Watch].
 func (c *Groups) ReportProblems(report health.Report) {
 	c.now.Load().own.Root().Walk(func(id []byte, own any) (stop bool) {
 		if detail := own.(ofGroup).notApplied; detail != "" {

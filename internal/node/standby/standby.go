@@ -74,15 +74,15 @@ func Wait(ctx context.Context, o Options) (*Standby, error) {
 // Close ends the ZooKeeper session of the standby.
 func (s *Standby) Close() { s.migration.Close() }
 
-// standBy waits until the metadata is imported. Until then it changes nothing that Apache Kafka
-// reads.
+// standBy waits until `gregor migrate zookeeper` has imported Apache Kafka's metadata. Meanwhile it
+// changes nothing that Apache Kafka reads.
 func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration) error {
 	st, err := m.State(ctx)
 	switch {
 	case err != nil:
 		return err
 	case st.Phase == zk.PhaseDone, st.ClusterID != s.o.ID.ClusterID:
-		return nil // The normal start takes over, and refuses a wrong cluster id.
+		return nil // Continue with the normal startup, which rejects a wrong cluster id.
 	case st.Phase == zk.PhaseNone:
 		return fmt.Errorf("%w: to take it over, run gregor migrate zookeeper first", zk.ErrForeign)
 	}
@@ -103,7 +103,8 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 			s.Incarnation = self.Incarnation
 			return nil
 		case self.Released != 0 && self.Released != st.Step:
-			// The takeover was canceled, so Kafka may need the ports again.
+			// The switch from Apache Kafka to gregor was canceled. Close the listeners, because the
+			// Kafka broker may need their ports again.
 			s.o.Listeners.CloseBroker()
 			s.listening, self.Released, self.Endpoints = false, 0, nil
 			continue

@@ -121,7 +121,8 @@ func (b Batch) put64(at int, v int64) { binary.BigEndian.PutUint64(b[at:], uint6
 func (b Batch) put32(at int, v int32) { binary.BigEndian.PutUint32(b[at:], uint32(v)) }
 func (b Batch) put16(at int, v int16) { binary.BigEndian.PutUint16(b[at:], uint16(v)) }
 
-// BaseOffset returns the offset of the first record when the batch was written.
+// BaseOffset returns the offset of the batch's original first record. Compaction may have removed
+// that record.
 func (b Batch) BaseOffset() int64 { return b.i64(baseOffsetAt) }
 
 // LastOffset returns the offset of the last record when the batch was written. Compaction may have

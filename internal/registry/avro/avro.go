@@ -17,8 +17,8 @@ type parsed struct {
 	text     string
 }
 
-// Parse parses an Avro schema. The schema may use every named type that its imports define,
-// regardless of the names of the imports.
+// Parse parses an Avro schema. The schema may use any named type that one of source.Imports
+// defines. The name of an import need not match the name of a type.
 func Parse(source schema.Source) (schema.Parsed, error) {
 	p := parser{named: map[name]*node{}, allowConflicts: source.Stored, meter: cmp.Or(source.Meter, new(schema.Meter))}
 	s := &parsed{}

@@ -22,9 +22,9 @@ func (p *parser) reference(text, space string) *node {
 	if n.kind != kindUndefined {
 		return n
 	}
-	// Fall back to the name without a namespace, as the Java library does. Since Avro 1.12, a
-	// record type cannot be found this way from inside its own definition. Enforce this rule for
-	// new schemas, but not for schemas that the registry has already stored.
+	// The current namespace has no such type. Look in the null namespace, as the Java library does.
+	// Since Avro 1.12, a record cannot refer to itself in this way. Enforce that only for new
+	// schemas, and not for those that the registry has already stored.
 	if plain := p.named[name{simple: text}]; plain != nil && plain.kind != kindUndefined && (p.stored || !plain.isOpen()) {
 		return plain
 	}

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// These limits apply in addition to the limits in package schema, and are documented in
-// docs/schema-registry.md. Data that is already stored can always be read.
+// These limits apply to new registrations and updates, but not to data that is already stored.
+// Package schema has further limits; see docs/schema-registry.md.
 const (
 	MaxSubjectBytes = 1024
 	// MaxMetadataBytes limits the JSON of one version's metadata and rules, and the JSON of one
@@ -48,8 +48,8 @@ func checkSubject(subject string) error {
 }
 
 // checkTextSize refuses a schema whose text exceeds schema.MaxBytes, unless the subject already
-// contains that text. The parser has its own size limit, but does not apply it to requests that
-// import or look up a schema.
+// contains that text. The parser's own size check is not enough, because it is skipped for imports
+// and lookups.
 func (d Decider) checkTextSize(subject string, s subjects.Schema) error {
 	if len(s.Text) <= schema.MaxBytes {
 		return nil

@@ -94,8 +94,8 @@ func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 	return Decoded{json, found.parsed.Type(), name, found.subject, found.version}, err
 }
 
-// decode converts a key or value to JSON. The rest argument holds the bytes after the schema id or
-// guid. They come from p.Header if that is set, and otherwise from p.Data.
+// decode converts a key or value to JSON. The caller has read the schema id or guid from p.Header,
+// or from p.Data if there is no header. The last argument holds the bytes that followed the id.
 func decode(parsed schema.Parsed, p Part, rest []byte) (json []byte, err error) {
 	var indexes []int
 	if parsed.Type() == schema.Protobuf {

@@ -61,10 +61,11 @@ func (k idKey) less(other idKey) bool {
 	return k.rank < other.rank
 }
 
-// guidKey is the key of State.byGUID. It sorts by guid, context, subject and rank.
+// guidKey is the key of State.byGUID. It sorts by guid, context and subject. Within a subject, live
+// versions come before soft-deleted ones, and newer before older.
 type guidKey struct {
 	high, low uint64
-	// use identifies the subject and the version that use the schema. use.id is always 0.
+	// This field identifies the subject and the version. Its schema id is always 0.
 	use idKey
 }
 
@@ -102,8 +103,8 @@ func (k referenceKey) less(other referenceKey) bool {
 
 func (v *Version) isIn(scope string) bool { return v.Subject == scope || ContextOf(v.Subject) == scope }
 
-// Uses yields the versions in a subject or context that have the given id, sorted by subject.
-// Within a subject, live versions come first, each group newest first.
+// Uses yields the versions in a subject or context that have the given schema id, sorted by
+// subject. Within a subject, live versions come before soft-deleted ones, and newer before older.
 func (s *State) Uses(scope string, id int32) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for _, v := range s.byID.ascend(idKey{subject: scope, id: id}) {
@@ -114,7 +115,7 @@ func (s *State) Uses(scope string, id int32) iter.Seq[*Version] {
 	}
 }
 
-// FirstUse returns the first version that Uses would yield, or nil.
+// FirstUse is like [State.Uses], but returns only the first version, or nil.
 func (s *State) FirstUse(scope string, id int32) *Version {
 	v := s.byID.ceiling(idKey{subject: scope, id: id})
 	if v == nil || v.ID != id || !v.isIn(scope) {
@@ -180,8 +181,8 @@ func (s *State) Referrers(target *Version, f Filter) iter.Seq[*Version] {
 	}
 }
 
-// Retired reports whether an id is retired, which means barred from being assigned to new schemas,
-// and returns the guid of the schema that it belonged to. An import may have reused the id since.
+// Retired reports whether a schema id is retired, and returns the guid of the schema that had it.
+// The registry never generates a retired id again, but an imported schema may have taken it.
 func (s *State) Retired(context string, id int32) (GUID, bool) {
 	if guid := s.retired.get(contextID{context, id}); guid != nil {
 		return *guid, true

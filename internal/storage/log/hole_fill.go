@@ -23,9 +23,11 @@ import (
 // While a log has a hole, it is not compacted, and retention stops before the hole. So the segments
 // next to a hole do not change.
 
-// refill tracks the progress of fetching removed segments from the leader. Log.structure guards it.
+// refill tracks a follower's progress in refetching missing segments from the leader. Log.structure
+// guards it.
 type refill struct {
-	ranges []Hole // ranges lists the missing offsets in order. Each range ends at a segment's base.
+	// ranges lists the gaps in the log, in order. Each gap ends where a segment begins.
+	ranges []Hole
 	// patch is the temporary log that collects the fetched records for the first gap. It is nil
 	// until the leader has sent records.
 	patch *Log
@@ -105,9 +107,8 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 // postponePatch is called if the disk fills up while a follower refetches a gap in its log. It
 // discards the records fetched so far, and delays the next attempt.
 //
-// The refetch may also cover some local segments next to the gap, in order to replace them. Do not
-// delete those segments early to make room. A restart discards an unfinished refetch, so their
-// records would be gone from this replica.
+// It deletes no local segments to make room, not even those that the fetched records will replace.
+// A restart discards an unfinished refetch, so the replica would then have neither copy.
 func (l *Log) postponePatch() {
 	patch := l.refill.patch
 	if patch == nil || patch.Size() == 0 {
@@ -191,7 +192,8 @@ func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes
 // beginPatch creates the temporary log that collects missing records from the leader. Its arguments
 // are the first missing offset, and the base offset of the first batch that the leader has sent.
 func (l *Log) beginPatch(from, first int64) error {
-	if from <= l.StartOffset() { // the log start may be inside a batch
+	// The log start offset may lie inside the first batch, so start at that batch's base offset.
+	if from <= l.StartOffset() {
 		from = min(from, first)
 	}
 	ps, err := l.producersBefore(from)
@@ -243,8 +245,8 @@ func (l *Log) producersBefore(offset int64) (*producer.Table, error) {
 	return ps, err
 }
 
-// appendToPatch appends batches from the leader to the temporary log that collects the records of
-// removed segments. If they exceed the segment size, it appends them in several parts.
+// appendToPatch appends batches from the leader to the temporary log that will fill a gap in this
+// log. If the batches exceed the segment size, it appends them in several parts.
 func (l *Log) appendToPatch(records []byte) error {
 	patch := l.refill.patch
 	_, err := patch.AppendFollower(records)
@@ -276,7 +278,8 @@ func (l *Log) discardPatch() {
 }
 
 func (l *Log) removePatchDir(dir string) {
-	l.o.Later(0, func() { _ = l.fs.RemoveAll(dir) }) // After an error, the next start removes it.
+	// If the removal fails, the broker removes the directory at its next start.
+	l.o.Later(0, func() { _ = l.fs.RemoveAll(dir) })
 }
 
 // SkipMissing stops trying to fetch the missing records below leaderStart, which the leader has
@@ -293,10 +296,14 @@ func (l *Log) SkipMissing(leaderStart int64) error {
 	return l.missNothingBelow(leaderStart)
 }
 
-// LeaveMissingToTier is for a follower whose log has a gap. The caller has learned that the remote
-// store has all records below offset, so the follower stops refetching them. The local segments
-// before the gap are deleted, so that the local log is contiguous. The result is false if there is
-// no gap below offset, or if the log cannot rely on tiered storage.
+// LeaveMissingToTier makes a follower stop refetching the first gap in its log, because the remote
+// store has all records below offset. It deletes the local segments before the gap, so that the
+// local log is contiguous.
+//
+// It returns false and changes nothing if:
+//   - there is no gap below offset
+//   - the topic is not known to have used tiered storage
+//   - the log lacks the producer state or leader epochs that it needs to start after the gap
 func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -304,12 +311,12 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	if err := l.checkUsable(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
 		return false, err
 	}
-	// The log may have several gaps. Handle only the first. This follower's fetch was at the start
-	// of the first gap, so the leader has confirmed the log only up to there.
+	// Handle only the first gap, even if there are more. The follower was fetching at the start of
+	// that gap, so the leader has checked its log for divergence only up to there.
 	next := l.refill.ranges[0].To
 	if _, err := l.readSnapshot(next); err != nil || l.StartOffset() > h.From {
-		// The log lacks the producer state or the leader epochs of the records that would be left
-		// to remote storage.
+		// Keep refetching. The local log cannot start after the gap, because it lacks the producer
+		// state or the leader epochs of the earlier records.
 		return false, nil
 	}
 	l.discardPatch()

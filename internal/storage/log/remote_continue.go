@@ -178,11 +178,11 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 		l.addSnapshot(state.End)
 	}
 	l.remote.overruled.Store(0)
-	// l.remote.doubted means that the log start offset could be too high. Clear the flag, because
-	// state.Start replaces that offset.
+	// l.remote.doubted means that the log start offset could be too high. state.Start replaces that
+	// offset, so clear the flag.
 	//
-	// The exception is a truncation to the old start offset or below, which runs this code too. A
-	// truncation does not show that the start offset is right.
+	// Keep the flag if the log is merely being truncated to its old start offset or below. That
+	// gives no new information about where the remote records start.
 	if state.End > min(state.Start, l.start.Load()) {
 		l.remote.doubted.Store(false)
 	}

@@ -70,10 +70,9 @@ func (l *Log) FollowStart(offset int64) error {
 	return nil
 }
 
-// SaveFollowedStart brings a follower's leader epoch checkpoint file up to date. When the follower
-// adopts its leader's log start offset, FollowStart drops the older epochs only in memory. No write
-// is needed if the log start offset can be derived from the first segment. SaveFollowedStart does
-// not block appends.
+// SaveFollowedStart writes a follower's leader epoch checkpoint file, after [Log.FollowStart] has
+// raised the log start offset and dropped older epochs in memory. It skips the write if the first
+// segment's base offset implies the log start offset. It does not block appends.
 func (l Maintenance) SaveFollowedStart() error {
 	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
 		return nil
@@ -141,14 +140,14 @@ func (l *Log) moveStart(offset int64) bool {
 const deletionStep = 16
 
 // DeleteOldSegments deletes the leading segments that exceed retention.ms or retention.bytes, or
-// that lie below the log start offset. It returns how many it deleted. It never deletes a record at
-// or above the high watermark. It deletes nothing until the topic's settings are known for certain.
-// If all segments expire, a new empty segment remains.
+// that lie below the log start offset. It returns how many it deleted, and stops early when ctx
+// ends. If all segments expire, a new empty segment remains.
+//
+// It never deletes a record at or above the high watermark. It deletes nothing while the log's
+// settings may be stale; see [Config.Provisional].
 //
 // With tiered storage, local retention applies instead, and the log start offset does not change;
 // see DeleteSeen.
-//
-// DeleteOldSegments stops early when ctx ends.
 func (l *Log) DeleteOldSegments(ctx context.Context) (deleted int, err error) {
 	for {
 		n, err := l.deleteOld(SeenCopies{})
@@ -211,8 +210,8 @@ func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 		return 0, err
 	}
 	// Save the trimmed list of leader epochs before deleting files. Otherwise a crash could leave
-	// epochs that begin below the first segment. Open would then suspect that earlier segments are
-	// in the remote store, or that somebody has removed them.
+	// epochs that begin below the first segment. After the restart, the deleted segments would then
+	// seem to be lost, or to be in the remote store.
 	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
@@ -281,7 +280,9 @@ type retentionLimits struct {
 // retentionOf returns the limits for the local segments.
 func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	switch {
-	case cfg.Tiering.copies(): // As in Apache Kafka, this applies even with an empty cleanup.policy.
+	// Segments are being uploaded, so local retention applies. As in Apache Kafka, it does so even
+	// with an empty cleanup.policy.
+	case cfg.Tiering.copies():
 		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs, local: true}
 	case cfg.Tiering.Enabled && l.HasRemotePart():
 		// Uploads are off, but the oldest part of the log is in the remote store. Apply no

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// lockName is the name of the file in the store's root that the method Swap locks. The file
-	// also serves to detect an unmount: if it disappears, the root is no longer the same directory.
+	// lockName is the name of the lock file in the store's root directory. [directory.Swap] locks
+	// it. If the file disappears, the store's file system has probably been unmounted.
 	lockName = ".gregor-lock"
 	// uploadInfix is in the name of a file that is still being written: <name of the
 	// object><uploadInfix><random text>.
@@ -158,8 +158,8 @@ func (d *directory) copy(sink io.Writer, source io.Reader) (int64, error) {
 	return io.CopyBuffer(sink, source, buffer[:])
 }
 
-// explain adds the action and the key to an error. It wraps ErrRefused around errors that only an
-// operator can fix.
+// explain adds the action and the key to an error. If only an operator can fix the error, such as a
+// missing permission, the result also matches [ErrRefused].
 func (d *directory) explain(action, key string, err error) error {
 	if err == nil {
 		return nil

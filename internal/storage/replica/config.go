@@ -5,13 +5,13 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Retention and compaction delete records according to a log's settings, so stale settings can
-// destroy data. A log therefore has its topic's real settings only while a Partition uses the log
-// and forwards every change. At all other times its configuration is provisional, and nothing is
-// deleted (see [log.Config.Provisional]).
+// Retention and compaction could destroy data if they ran with stale settings. So they run only
+// while the log is attached to a Partition, which passes on every config change. At other times the
+// log's configuration is marked as provisional, and nothing is deleted (see
+// [log.Config.Provisional]).
 
-// configure applies changed topic configurations to their logs. For changes of the brokers'
-// defaults, the caller uses Reconfigure.
+// configure applies the topic config changes in delta to the local replicas. [Manager.Reconfigure]
+// handles changes of the broker's defaults.
 func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.Image) {
 	for r := range delta.Configs() {
 		if r.Kind == metadata.TopicConfig {
@@ -37,8 +37,8 @@ func (m *Manager) Reconfigure() {
 }
 
 // readConfig computes a topic's configuration from the broker's current defaults and the topic's
-// overrides in image. The caller must not delay the call, for example behind disk I/O. The image
-// could be outdated by then, and its overrides would be combined with newer defaults.
+// overrides in image. Call it while image is still the latest metadata, and not from a job that may
+// wait for the disk. Otherwise it could combine old overrides with new defaults.
 func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	overrides := image.Config(metadata.TopicConfig, t.name)
 	c, err := m.o.TopicConfig(t.name, overrides)
@@ -100,7 +100,7 @@ func (p *Partition) pauseRetention() {
 
 func (m *Manager) configChanged(p *Partition) {
 	p.noteTiered()
-	m.watchAgain(p) // a lower min.insync.replicas may commit records
+	m.watchAgain(p) // a lower min.insync.replicas may let the high watermark advance
 	// Wake the waiting fetches, because the new settings may change their result. For example,
 	// disabling tiered storage moves the log start offset.
 	p.wakeAll()
@@ -155,8 +155,8 @@ func (p *Partition) useLog(l *log.Log) {
 	p.disk.Store(p.manager.diskWith(p.manager.o.Dirs.DirOf(l)))
 }
 
-// releaseLog detaches the log from the replica. The log will miss later changes of the settings, so
-// its configuration becomes provisional, which stops retention and compaction.
+// releaseLog detaches the log from the replica. It also stops the log's retention and compaction,
+// because a detached log does not learn of config changes.
 func (p *Partition) releaseLog() {
 	defer p.noteTiered() // This runs after configMu is released.
 	p.configMu.Lock()

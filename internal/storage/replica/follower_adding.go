@@ -12,8 +12,9 @@ import (
 // syncPoll is how often a paused follower checks whether the sync of its log has finished.
 const syncPoll = 5 * time.Millisecond
 
-// maxSlowSyncs is the number of consecutive slow syncs after which a joining follower stops
-// syncing. A single slow sync may only have waited behind the sync of another replica.
+// maxSlowSyncs is the number of consecutive slow syncs after which a new replica no longer syncs
+// before each fetch; see joinSync. One slow sync does not prove that the disk is slow, because it
+// may have waited behind the sync of another replica.
 const maxSlowSyncs = 2
 
 // joinSync flushes the log of a new replica to disk before the replica joins the ISR in a
@@ -28,11 +29,11 @@ const maxSlowSyncs = 2
 // watermark back for a follower that is only one fetch behind, for at most replica.lag.time.max.ms.
 // If two flushes in a row each take over a third of that time, the follower stops flushing.
 type joinSync struct {
-	// hasSynced becomes true the first time that the whole log is on disk, but not before the
-	// leader has answered a fetch. Only the fetcher goroutine accesses it.
+	// hasSynced is set once the follower has reached the leader's high watermark and flushed its
+	// whole log. Only the fetcher goroutine accesses it.
 	hasSynced bool
 	running   atomic.Bool
-	slowSyncs atomic.Int32 // slowSyncs counts consecutive slow syncs.
+	slowSyncs atomic.Int32 // consecutive syncs that took over replica.lag.time.max.ms / 3
 	upTo      atomic.Int64 // the records below this offset are on the disk
 }
 
@@ -78,7 +79,7 @@ func (f *follower) startSync(offset int64) {
 	isRepeated := s.hasSynced
 	flush := func() {
 		began := m.now()
-		// After an error either the log goes offline, or the next call of awaitsDisk retries.
+		// If Flush fails, either the log goes offline or the next call of awaitsDisk retries.
 		if l.Flush(offset) == nil {
 			s.upTo.Store(offset)
 			if isRepeated {

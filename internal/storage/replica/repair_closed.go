@@ -21,7 +21,8 @@ import (
 // each repair runs log recovery again. A log with more damage is fetched again in full.
 const maxRepairedRanges = 32
 
-// repairClosed takes the next step in repairing a replica whose log is too damaged to be opened.
+// repairClosed works on a replica whose log is too damaged to be opened. It is called repeatedly,
+// and each call performs one of the steps listed at the top of this file.
 func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	r, now := m.repairOf(p)
 	if !now {
@@ -68,7 +69,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	}
 }
 
-// reportLost tells the controller that the replica is lost.
+// reportLost tells the controller that this replica has lost its log, so that it is not elected.
 func (m *Manager) reportLost(p *Partition, r *repairState) {
 	if r.leaving || !m.reportsDirs() {
 		return

@@ -13,14 +13,15 @@ import (
 // workers runs the parts of a metadata change that may wait for a disk. Each log directory has its
 // own goroutines.
 //
-// Jobs for the same log name run one at a time, in the order in which they were added. Replicas
-// need no other ordering, even when a topic is deleted and a new topic reuses its name. A job
-// occupies no goroutine while it waits for earlier jobs.
+// Jobs for the same topic name and partition run one at a time, in the order in which they were
+// added. This also orders the removal of a deleted topic before the creation of a new one with the
+// same name. A job occupies no goroutine while it waits for earlier jobs.
 type workers struct {
 	manager *Manager
 
 	mu sync.Mutex
-	// last maps each case-folded log name to its newest unfinished job.
+	// last maps each partition to its newest unfinished job. Topic names are in lower case, because
+	// some file systems ignore case.
 	last  map[ident.TopicPartition]*job
 	lanes map[laneKey]*lane
 }
@@ -126,7 +127,8 @@ func (w *workers) start(r *round, skipLate bool) bool {
 	return r.awaited > 0
 }
 
-// isLate reports whether a new job cannot be expected to end soon. mu is held.
+// isLate reports whether a new job is likely to be delayed, because its disk hangs or an overdue
+// job is ahead of it. mu is held.
 func (w *workers) isLate(j *job) bool {
 	followsOverdue := slices.ContainsFunc(j.names, func(name ident.TopicPartition) bool {
 		return w.last[name] != nil && w.last[name].overdue
@@ -151,7 +153,7 @@ func (w *workers) laneOf(j *job) *lane {
 	return w.lanes[j.lane]
 }
 
-// queue orders a job after the unfinished jobs that share a log name with it. mu is held.
+// queue schedules j to run after all unfinished jobs for the same partitions. mu is held.
 func (w *workers) queue(j *job) {
 	for _, name := range j.names {
 		if earlier := w.last[name]; earlier != nil && earlier != j {
@@ -163,7 +165,7 @@ func (w *workers) queue(j *job) {
 	w.startIfReady(j)
 }
 
-// startIfReady gives a job to a worker if its turn has come. mu is held.
+// startIfReady hands j to a worker, unless j still waits for earlier jobs. mu is held.
 func (w *workers) startIfReady(j *job) {
 	if j.before > 0 {
 		return
@@ -179,7 +181,7 @@ func (w *workers) startIfReady(j *job) {
 	}
 	l.running++
 	if work := func() { w.work(l) }; !w.manager.ticker.run(work) {
-		go work() // After Close, work only discards the jobs.
+		go work() // The manager is closed, so this goroutine only discards the queued jobs.
 	}
 }
 
@@ -200,7 +202,8 @@ func (w *workers) work(l *lane) {
 	}
 }
 
-// next returns the next job of a worker, or nil if the worker must end.
+// next dequeues the next job of l. If there is none, it returns nil, and the calling worker must
+// exit.
 func (w *workers) next(l *lane) *job {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -244,7 +247,8 @@ func (w *workers) finish(j *job) (last, lastAwaited bool) {
 	return r.unfinished == 0, r.awaited == 0
 }
 
-// awaitedDir returns the directory of the newest unfinished job for a name, or zero.
+// awaitedDir returns the log directory id of a partition's newest unfinished job, or zero if there
+// is no such job.
 func (w *workers) awaitedDir(name ident.TopicPartition) metadata.UUID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -260,9 +264,9 @@ func (w *workers) awaitedDir(name ident.TopicPartition) metadata.UUID {
 func (m *Manager) lockReplica(p *Partition) (unlock func()) {
 	turn := make(chan struct{})
 	j := &job{names: []ident.TopicPartition{logdirs.Folded(p.name())}, lane: laneKey{dir: p.dir()}, do: func() { close(turn) }}
-	// If Publish is applying a metadata change, wait for it, so that its jobs are queued ahead of
-	// this one. At startup this also lets the first Publish find out which replicas have lost their
-	// logs.
+	// Wait for a running [Manager.Publish], so that the jobs for its metadata change run before
+	// this one. At startup, this also keeps the caller from touching a log before Publish has found
+	// out which logs are missing.
 	m.publishing.Lock()
 	m.workers.mu.Lock()
 	m.workers.queue(j)

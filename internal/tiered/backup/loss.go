@@ -49,12 +49,12 @@ func (l *Loss) HasRecordsOf(topic ID) bool {
 	return l.Unknown || slices.ContainsFunc(l.Logs, func(lost LostLog) bool { return lost.Topic == topic })
 }
 
-// Disowns reports whether a remote segment contains records that the partition lost in the data
-// loss l. If so, the segment is not part of the current log.
+// Disowns reports whether the remote segment s predates the data loss, but ends with a leader epoch
+// at least as high as that of the leader that detected the loss. Such a segment is not part of the
+// current log, although its epoch suggests so.
 //
-// The segment's leader epoch alone cannot tell, because epochs are reused after the metadata was
-// restored from an older copy. So Disowns also checks that the segment was uploaded before the
-// loss.
+// This can happen because leader epochs are reused after the metadata was restored from an older
+// copy.
 func (l *Loss) Disowns(s tiered.Segment) bool {
 	return s.EventMs < l.Started.UnixMilli() && slices.ContainsFunc(l.Logs, func(lost LostLog) bool {
 		isSame := lost.Topic == ID(s.Partition.TopicID) && lost.Partition == s.Partition.Index
@@ -78,14 +78,14 @@ type position struct {
 // DeleteRecords, retention and compaction cause neither condition.
 func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bool {
 	if saved.leaderEpoch > leaderEpoch && saved.at.After(l.Started) {
-		return false // this broker does not know yet that it no longer leads
+		// A newer leader has written the backup. This broker's log is merely out of date.
+		return false
 	}
 	return has.End < saved.end || has.EpochAt(saved.end-1) > saved.leaderEpoch
 }
 
-// include is called for each piece of lost data, with the time at which that piece was last backed
-// up. It keeps the latest of these times in l.Before. Restoring the backup as of l.Before therefore
-// brings back all the pieces.
+// include advances l.Before to savedAt, the time at which some lost data was last backed up. So a
+// restore to the time l.Before brings back all the lost data.
 func (l *Loss) include(savedAt time.Time) {
 	if savedAt.After(l.Before) {
 		l.Before = savedAt.Truncate(time.Millisecond)
@@ -123,8 +123,8 @@ func (l *Loss) addLogs(saved map[ident.TopicIDPartition]Log, observed *Observati
 func (l *Loss) addOffsets(saved map[int32]Shard, led []Shard) {
 	for _, now := range led {
 		old := saved[now.Partition]
-		// Backups by older releases lack the End field. Assume at least 1, because a partition that
-		// stores committed offsets has at least one record.
+		// Backups by older releases lack the log end offset, old.End. Assume 1 then, because a
+		// __consumer_offsets partition with committed offsets has at least one record.
 		if !l.isLost(position{max(old.End, 1), old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
 			continue
 		}
@@ -177,9 +177,9 @@ func (l *Loss) addSchemas(files []*File, now *Observation) {
 	}
 }
 
-// rebuildJump is a threshold: if the metadata offset has grown by this much since the last backup,
-// the metadata was rebuilt. gregor recover raises the offset by more than this, and a running
-// cluster by far less.
+// rebuildJump detects that `gregor recover` has rebuilt the metadata. That command raises the
+// metadata offset by more than this amount. A running cluster raises it by far less between two
+// backups.
 const rebuildJump = 100_000_000
 
 func (s *Observation) isRebuiltSince(old *File) bool {

@@ -231,7 +231,8 @@ func inserted(root *node, e *entry, generation uint64) *node {
 	return (&node{generation: generation, children: []*node{root, right}}).summarized()
 }
 
-// insert adds e below a writable node. If that splits the node, it returns the right part.
+// insert adds e to the subtree of n, which must not be shared with a snapshot. If n has to be
+// split, insert returns the new right sibling, and otherwise nil.
 func (n *node) insert(e *entry, rightmost bool) *node {
 	n.count++
 	n.unfinished += e.unfinished()

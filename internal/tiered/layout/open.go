@@ -12,9 +12,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Manifest reads the manifest of a segment, usually with one request. s needs only the fields that
-// ParseKey sets. Unlike Open, Manifest needs no key pair, and does not verify the manifest's
-// checksum.
+// Manifest downloads the manifest of a segment. s needs only the fields that ParseKey sets. Unlike
+// [Bucket.Open], Manifest needs no encryption keys, and does not verify the manifest's checksum.
 func (b *Bucket) Manifest(ctx context.Context, s tiered.Segment) (*Manifest, error) {
 	key := b.Keys(s).Manifest
 	data, err := b.readManifest(ctx, key)
@@ -57,8 +56,8 @@ type Opened struct {
 	trailer *trailer // gregor's checksums; nil if Aiven's plugin wrote the segment
 }
 
-// Open reads the manifest of a segment and the wanted indexes, with two requests. If gregor has
-// written the segment, both are compared with their checksums.
+// Open downloads a remote segment's manifest and the wanted indexes, in two requests. It verifies
+// their checksums, unless the segment has none because Aiven's plugin uploaded it.
 func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*Opened, log.SegmentIndexes, error) {
 	m, err := b.Manifest(ctx, s)
 	if err != nil {
@@ -83,8 +82,9 @@ func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*
 // through Records is verified.
 func (o *Opened) HasChecksums() bool { return o.trailer != nil }
 
-// Committed returns the producer ids whose transactions are open at the end of the segment and were
-// committed later. It returns nil for segments written by Aiven's plugin or by older releases.
+// Committed considers the transactions that were still open at the end of the segment. It returns
+// the producer ids of those that later committed. It returns nil for segments written by Aiven's
+// plugin or by older releases.
 func (o *Opened) Committed() []int64 {
 	if o.trailer == nil {
 		return nil
@@ -92,8 +92,8 @@ func (o *Opened) Committed() []int64 {
 	return o.trailer.committed
 }
 
-// LaterEpochs returns the leader epochs that followed the segment in the log from which it was
-// copied. It returns nil for segments written by Aiven's plugin or by older releases.
+// LaterEpochs returns the leader epochs that came after this segment in the uploading broker's
+// local log. It returns nil for segments written by Aiven's plugin or by older releases.
 func (o *Opened) LaterEpochs() []int32 {
 	if o.trailer == nil {
 		return nil
@@ -117,8 +117,8 @@ func (o *Opened) readIndexes(ctx context.Context, wanted []Index) (log.SegmentIn
 	var indexes log.SegmentIndexes
 	key := o.keys.Indexes
 	order := slices.DeleteFunc(o.indexOrder(), func(i Index) bool { return !slices.Contains(wanted, i) })
-	// Stores reject a range that begins at the end of the object, so read at least the last byte of
-	// the indexes.
+	// Read at least the last byte of the indexes, even if no index is wanted. The object may end
+	// there, and stores reject a range that begins at the end of an object.
 	position := max(0, o.IndexBytes()-1)
 	if len(order) > 0 {
 		position = min(position, o.indexes[order[0]].Position)

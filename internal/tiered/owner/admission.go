@@ -36,10 +36,9 @@ import (
 // token's record, so they never apply again, even if they were only paused.
 
 const (
-	// changesPerDecision is the maximum number of times that one call of Guard.Allow updates the
-	// remote store's ownership object.
+	// changesPerDecision limits how often one call of Guard.Allow writes gregor/owner.json.
 	changesPerDecision = 3
-	// takeoverTries is the number of attempts to write the ownership object when this process takes
+	// takeoverTries is the number of attempts to write gregor/owner.json when this process takes
 	// over the remote store.
 	takeoverTries = 4
 	// harmlessRefusals is the number of times that a new process may be refused write access to the
@@ -64,9 +63,10 @@ type admission struct {
 	nextApplication time.Time
 }
 
-// decide determines whether this process may write to the remote store, and returns a nil error
-// only if so. It reads the store's ownership object, and updates it until no further change is
-// needed. It returns the content that it read last, and the time at which that read began.
+// decide returns a nil error only if this process may write to the remote store. It reads
+// gregor/owner.json from the store, and updates that object if necessary, for example to request
+// write access. It also returns the content that it read last, and the time at which that read
+// began.
 func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, error) {
 	var replaced string // the object version that the last write tried to replace
 	var writeErr error
@@ -76,8 +76,8 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		if err != nil {
 			return claim, began, err
 		}
-		// The last write may have succeeded despite its error, if only the response was lost. It
-		// has certainly failed only if the object in the remote store still has its old version.
+		// A write can return an error and still succeed, if its response was lost. So return the
+		// error only if gregor/owner.json still has its old version.
 		if writeErr != nil && claim.Version == replaced {
 			g.dropBallast(ctx)
 			return claim, began, writeErr
@@ -94,7 +94,7 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 			return claim, began, err
 		}
 		if changes == changesPerDecision && claim.Version != replaced {
-			// Other brokers are starting, and keep rewriting the store's ownership object.
+			// Other brokers are starting, and keep rewriting gregor/owner.json.
 			return claim, began, ErrWaiting
 		}
 		if changes == changesPerDecision {
@@ -128,10 +128,10 @@ func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster
 
 // writeClaim replaces gregor/owner.json with the wanted content.
 //
-// It retries a failed write only if the Token field changes, as it does when this process takes
-// over the store. A takeover follows a long wait for the previous brokers to answer, and returning
-// an error would restart that wait. The retry is a conditional write, so it cannot overwrite a late
-// answer from those brokers.
+// It retries a failed write only if wanted.Token is new, as it is when this process takes over the
+// store. Before a takeover, the process waits a long time for the previous brokers to answer, and
+// an error would restart that wait. Only conditional writes are retried, so a retry cannot
+// overwrite a late answer from those brokers.
 func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	for range takeoverTries {
 		err = write(ctx, g.Store, g.Prefix, wanted)
@@ -142,10 +142,9 @@ func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	return err
 }
 
-// readClaim reads the object that lists who may write to the remote store. Other processes put
-// their requests for write access into this object, and this broker must answer promptly. A hanging
-// read would delay the answer, so the timeout is short. It grows only if the previous read was
-// slow.
+// readClaim reads gregor/owner.json. Other processes add their requests for write access to this
+// object, and a hanging read would delay this broker's answer to them. So the timeout is short,
+// unless the previous read was slow.
 func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
 	defer cancel()
@@ -213,8 +212,8 @@ func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	}
 }
 
-// nextClaim returns the new content that this process should write to the remote store's ownership
-// object. It returns an error if this process must not change that object.
+// nextClaim returns the content that this process should write to gregor/owner.json next. It
+// returns an error if this process must not change that object.
 func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Claim, error) {
 	a := &g.admission
 	switch {
@@ -241,9 +240,9 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	return wanted, err
 }
 
-// checkToken detects an outdated clone of the cluster. The ownership object in the remote store
-// contains a token, which identifies a record in __remote_log_metadata. checkToken returns
-// ErrBehind if this cluster lacks that record.
+// checkToken detects whether this cluster was started from an outdated copy of the owning cluster's
+// disks. gregor/owner.json contains a token, which identifies a record in __remote_log_metadata.
+// checkToken returns ErrBehind if this cluster lacks that record.
 func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	if claim.Token.IsZero() {
 		return nil
@@ -269,9 +268,9 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	a := &g.admission
 	subject := claim.Version
 	if claim.HasWriters() {
-		// A timer measures how long this process's request for write access has gone unanswered.
-		// The timer restarts whenever the subject variable changes, so make it a constant. With
-		// claim.Version as the subject, every request from another process would restart the timer.
+		// a.silence measures how long this process's request for write access has gone unanswered.
+		// It restarts whenever hasLasted gets a different string. Pass a constant instead of
+		// claim.Version, so that requests from other processes do not restart it.
 		subject = "the application"
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()
@@ -325,16 +324,16 @@ func (g *Guard) claimFreePrefix(ctx context.Context, cluster Cluster) (Claim, er
 		}
 		wasUsed = wasUsed || hasSegments
 	}
-	// The store has been used, but the object that names its owner is missing. It may have been
-	// deleted by mistake. Give the owner's running brokers time to create it again.
+	// The store has been used, but gregor/owner.json is missing, perhaps deleted by mistake. Give
+	// the brokers of the owning cluster time to recreate it.
 	if wasUsed && a.past != WasWriter && !a.silence.hasLasted("no claim", answerTime(g.Lease)) {
 		return Claim{}, ErrWaiting
 	}
 	return g.asOnlyWriter(ctx, Claim{Cluster: cluster, Since: time.Now()})
 }
 
-// asOnlyWriter returns the content of the store's ownership object for a takeover. It gives this
-// process write access, marks all previous writers as stopped, and has a new token.
+// asOnlyWriter returns the content of gregor/owner.json with which this process takes over the
+// store. The result gives this process write access, and marks all previous writers as stopped.
 func (g *Guard) asOnlyWriter(ctx context.Context, claim Claim) (Claim, error) {
 	claim = claim.withStopped(func(Process) bool { return true }).withWriter(g.Self)
 	claim.Lease = g.Lease

@@ -20,8 +20,8 @@ const (
 type download struct {
 	job      *job
 	contents *contents
-	// [next, after) are the numbers of the cache pages that remain to be downloaded. If one of them
-	// is already cached, its downloaded bytes are discarded.
+	// The download still has to read the cache pages from d.next up to, but not including, d.after.
+	// If a page is already cached, its downloaded bytes are discarded.
 	next, after int64
 	loads       map[int64]*page
 	held        []*page // pages that must not be evicted until the download ends
@@ -37,9 +37,9 @@ func (r *Reader) startNeededDownload(j *job, now time.Time) bool {
 	return r.startDownload(j, now, lease)
 }
 
-// startDownload starts a download if it can make enough room in the cache. Cached pages that nobody
-// has read yet are evicted only if they are older than the lease argument. It returns true if the
-// download was started, or is no longer needed.
+// startDownload starts a download if it can make enough room in the cache. It returns true if the
+// download was started, or is no longer needed. To make room it may evict pages that nobody has
+// read yet, but only if they are older than the given duration.
 func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool {
 	s := j.segment
 	first, after := r.runOf(j)
@@ -126,7 +126,7 @@ func (r *Reader) runOf(j *job) (first, after int64) {
 	return first, after
 }
 
-// load reads the remaining pages of a download. Each can be read from the cache as soon as it has
+// load downloads the remaining pages of d into the cache. Each page is readable as soon as it has
 // arrived.
 func (r *Reader) load(ctx context.Context, d *download, progress func()) error {
 	s := d.job.segment
@@ -166,10 +166,10 @@ func (r *Reader) endDownload(d *download, err error) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	s := d.job.segment
-	// Keep the downloaded pages cached longer if their consumer fetches rarely. A fetch that finds
-	// some local records is answered without waiting for the download, so only a later fetch reads
-	// the pages. If the cache always evicted them before that later fetch, the consumer would never
-	// get the remote records.
+	// A fetch that also finds local records is answered without waiting for this download. So only
+	// the consumer's next fetch reads the pages. If pages of this segment have been evicted unread
+	// before, keep these longer. Otherwise a consumer that fetches rarely might never get its
+	// remote records.
 	isForSlowConsumer := s.lostUnread && !d.job.isAhead && d.job.waiters.Load() == 0
 	for _, p := range d.held {
 		p.holders--

@@ -29,7 +29,7 @@ type cursor struct {
 	offset   int64
 	segment  segmentKey // zero if no file position is cached
 	place    place
-	streamed int64 // bytes that the consumer has read in sequence, up to the offset
+	streamed int64 // bytes that the consumer has read since its last seek
 }
 
 // stream tracks one consumer of a partition. Reads do not identify their client, so a consumer is
@@ -39,14 +39,14 @@ type stream struct {
 	// read may repeat or overlap that read.
 	from, to cursor
 	used     time.Time
-	period   int64 // the last period in which the stream was counted as active
+	period   int64 // the value of streams.period when the stream was last counted as active
 }
 
 // streams tracks the positions of the consumers of all partitions, and counts the active consumers.
 type streams struct {
 	byPartition map[tiered.Partition][]*stream
 
-	period      int64 // the number of the current period, from 1
+	period      int64 // the number of the current period (see below), starting at 1
 	periodStart time.Time
 	// Time is divided into periods of about activePeriod. These fields count the consumers that
 	// have read in the current period and in the previous period.

@@ -124,7 +124,8 @@ func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier, continuing []tiered.Segment) {
 	var later []tiered.Segment
 	for _, s := range slices.SortedStableFunc(slices.Values(all), resume.CompareNewest) {
-		// Compare the epoch as well as the time, because a later leader's clock may lag.
+		// A leader epoch above the backup's also shows that the segment came later. Its timestamp
+		// may not, if the new leader's clock is behind.
 		if s.EventMs > at.UnixMilli() || saved != nil && resume.LastEpoch(s) > saved.LeaderEpoch {
 			later = append(later, s)
 		} else {
@@ -186,17 +187,16 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 		// segments that existed at the time being restored.
 		return true
 	}
-	// Allow an overlap only between segments that different brokers have uploaded. That is normal,
-	// because replicas roll at different offsets. If one broker has uploaded an offset twice, it
-	// must have lost track of its first upload.
+	// Segments from different brokers may overlap, because replicas roll at different offsets.
+	// Reject an overlap between two segments from the same broker: that broker must have lost track
+	// of its first upload.
 	joins := s.First == last.Last+1 || s.First <= last.Last && s.Broker != last.Broker
 	return joins && s.Last >= last.Last && resume.LastEpoch(s) >= resume.LastEpoch(*last) &&
 		!replaces(s, last.Last+1, resume.LastEpoch(*last))
 }
 
-// replaces reports whether segment s has a leader epoch that is newer than the given epoch, and
-// that starts below the given end offset. If so, a later leader has overwritten some of the records
-// below that offset.
+// replaces reports whether the segment s overwrites part of a log with the given end offset and
+// last leader epoch. It does if s has a newer epoch that starts below that end offset.
 func replaces(s tiered.Segment, end int64, epoch int32) bool {
 	return slices.ContainsFunc(s.Epochs, func(e logfile.EpochStart) bool { return e.Epoch > epoch && e.Start < end })
 }

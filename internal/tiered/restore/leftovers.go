@@ -27,15 +27,17 @@ const shownTopics = 10
 // leftovers lists the topics that this cluster has used or deleted while it did not own the remote
 // store. During that time the cluster could read the topics' remote segments, but not change them.
 type leftovers struct {
-	used []string // existing topics that are outdated or have been open to clients
+	// used lists the existing topics that clients could access, and also all topics in the next
+	// field.
+	used []string
 	// outdated lists the topics for which the remote store has newer segments than this cluster.
 	outdated []string
 	deleted  []string // topics whose deletion this cluster has recorded
 }
 
 // findLeftovers finds the topics that this cluster has used or deleted while it had read-only
-// access to the remote store. They could lose their remote segments if the cluster became the
-// store's owner. It must be called while the cluster is not the owner.
+// access to the remote store. Call it before the cluster takes ownership of the store, because the
+// brokers could then delete these topics' remote segments.
 func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
 	// Check that the user may see every topic that has remote segments, because DescribeAll below
 	// silently omits hidden topics. Describe takes topic names, and fails if one of them is hidden.
@@ -86,12 +88,12 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 }
 
 // wouldDelete reports whether the brokers would delete a topic's remote objects once this cluster
-// owns the remote store. They would if __remote_log_metadata marks the topic as deleted. Even a
-// cluster with read-only access writes that mark, if it cannot find out at the time who owns the
-// store.
+// owns the remote store. They would if __remote_log_metadata marks the topic as deleted. A cluster
+// that does not own the store can have such a mark, if it could not look up the owner when the
+// topic was deleted.
 //
-// The result is the same if the backup also lists the topic as deleted. The objects may still be
-// needed, because a backup cannot tell a deleted topic from one whose metadata was lost.
+// There is no exception for topics that the backup also lists as deleted. Their objects may still
+// be needed, because a backup cannot tell a deleted topic from one whose metadata was lost.
 func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }
@@ -147,9 +149,10 @@ func (l leftovers) outdatedSentence() string {
 	return "The store has newer segments of " + words.SomeNamed("topic", l.outdated, shownTopics) + " than this cluster."
 }
 
-// checkLeftovers looks for topics that are left over from an earlier read-only restore into this
-// cluster. They block a restore that would make the cluster the owner of the remote store. For
-// another read-only restore, the plan only notes the topics that are outdated.
+// checkLeftovers looks for topics that an earlier read-only restore has left in this cluster. They
+// block the current restore if it would make the cluster the owner of the remote store. If the
+// current restore is read-only too, the plan only gets a note about the topics that lack the
+// store's newest segments.
 func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
 	o, err := r.place().ownership(ctx)
 	if err != nil || o.Ours {

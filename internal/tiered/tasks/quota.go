@@ -12,7 +12,7 @@ import (
 	"gregor/internal/network/quota"
 )
 
-// quotaRecheck is how soon a waiting copy notices that the quota was raised.
+// quotaRecheck is how often a waiting upload checks whether the quota has been raised.
 const quotaRecheck = time.Second
 
 // copyQuota limits the rate at which a broker uploads segments to the remote store (KIP-956). As in
@@ -24,12 +24,12 @@ const quotaRecheck = time.Second
 type copyQuota struct {
 	limit  func() int64
 	window quota.Window
-	// The waiting mutex is held while an upload waits for the quota, so that uploads proceed in the
-	// order of their arrival. It guards used and usedAt.
+	// An upload holds this mutex while it waits for the quota, so that uploads proceed in order of
+	// arrival. The mutex also guards the next two fields.
 	waiting turn.Mutex
-	used    float64 // charged bytes as of usedAt, which drain at the configured rate
+	used    float64 // bytes counted against the quota at the time usedAt
 	usedAt  time.Time
-	unused  atomic.Int64 // refunded bytes that are not yet subtracted from used
+	unused  atomic.Int64 // refunded bytes, not yet subtracted from copyQuota.used
 
 	mu    sync.Mutex // no other lock is acquired while mu is held
 	waits []quotaWait
@@ -110,7 +110,7 @@ func (q *copyQuota) throttled() (average, longest time.Duration) {
 	return average, longest
 }
 
-// pace limits the rate at which all uploads together read their records.
+// pace limits the combined rate of all uploads.
 type pace struct {
 	bytesPerSecond int64
 
@@ -127,7 +127,7 @@ func (p *pace) most() int64 {
 	return max(p.bytesPerSecond/10, 1)
 }
 
-// wait returns when n more bytes fit the limit.
+// wait blocks until the rate limit allows n more bytes, or until ctx ends.
 func (p *pace) wait(ctx context.Context, n int) error {
 	if p.bytesPerSecond <= 0 {
 		return nil

@@ -211,7 +211,7 @@ func (d *Decoder) txn(op Op) Txn {
 	return d.txnPart(op)
 }
 
-// txnPart decodes a transaction that may be in a multi.
+// txnPart decodes the transaction types that are allowed inside a MultiTxn.
 func (d *Decoder) txnPart(op Op) Txn {
 	switch op {
 	case OpCreate, OpCreate2:

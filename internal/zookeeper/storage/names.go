@@ -14,8 +14,10 @@ const (
 	versionDir     = "version-2"
 	logPrefix      = "log."
 	snapshotPrefix = "snapshot."
-	tmpPrefix      = "tmp." // a prefix, because ZooKeeper would take snapshot.5.tmp for a snapshot
-	gzSuffix       = ".gz"
+	// tmpPrefix marks a temporary file. A suffix would not work, because ZooKeeper would mistake
+	// snapshot.5.tmp for a snapshot.
+	tmpPrefix = "tmp."
+	gzSuffix  = ".gz"
 )
 
 // zxidFile is a file with a zxid in its name.

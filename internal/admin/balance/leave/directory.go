@@ -35,8 +35,9 @@ func isSameDir(entry, dir string) bool {
 	return entry == dir || !path.IsAbs(entry) && strings.HasSuffix(dir, "/"+entry)
 }
 
-// entriesFor returns a slice with the entry that names dir, or nil. If several entries match, as
-// logs and disk2/logs both match /kafka/disk2/logs, the longest wins.
+// entriesFor returns the entry of log.dirs that names dir, as a slice of one element, or nil. If
+// several relative entries match, the longest wins. For /kafka/disk2/logs, "disk2/logs" wins over
+// "logs".
 func entriesFor(entries []string, dir string) []string {
 	fitting := slices.DeleteFunc(slices.Clone(entries), func(entry string) bool { return !isSameDir(entry, dir) })
 	if len(fitting) == 0 {

@@ -169,7 +169,7 @@ func (m *model) addPartition(t int32, given *Partition) {
 	sortByDisk(m.replicasOf(index))
 }
 
-// hasLeader reports whether there is a broker to copy a partition from.
+// hasLeader reports whether p has a live leader, from which a new replica could fetch.
 func (m *model) hasLeader(p *Partition) bool {
 	leader := m.byID[p.Leader]
 	return leader != nil && !leader.down && len(p.Replicas) > 0

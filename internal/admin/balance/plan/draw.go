@@ -22,7 +22,8 @@ func (m *model) draw(n int) int {
 	return int((x >> 32) * uint64(n) >> 32)
 }
 
-// scattered yields the numbers from 0 to n-1 in an order in which the first few are a fair sample.
+// scattered yields each number from 0 to n-1 once, in a scrambled order. Even the first few numbers
+// are spread over the whole range.
 func (m *model) scattered(n int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		stride := max(int(float64(n)/math.Phi), 1)
@@ -87,9 +88,9 @@ func (m *model) sample(from, to *bin, n int) []step {
 	return steps
 }
 
-// closest picks a replica to move from one broker or disk to another. It considers the replicas
-// that may move there and whose size in bytes is within [least, most]. Of those, it picks the one
-// whose size is nearest to the wanted argument.
+// closest picks a replica to move from one broker or disk to another. It chooses the one that is
+// nearest to the wanted size in bytes. It skips replicas that may not move there, or whose size is
+// outside [least, most].
 func (m *model) closest(from, to *bin, wanted, least, most float64) (step, bool) {
 	var best step
 	distance := math.Inf(1)

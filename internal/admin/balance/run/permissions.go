@@ -22,7 +22,7 @@ const (
 	toDescribeConfigs = "DescribeConfigs"
 )
 
-// Denied is the error of a user who lacks a permission.
+// Denied is the error returned when the user lacks a permission.
 type Denied struct {
 	Operation string // as kafka-acls names it, such as "AlterConfigs"
 	Topic     string // "" for the cluster, "*" for all topics
@@ -45,8 +45,9 @@ func (d *Denied) Error() string {
 
 func isDenied(err error) bool { return errors.As(err, new(*Denied)) }
 
-// Check returns a *Denied for each permission that the user lacks to execute a plan. It changes
-// nothing. Execute calls Check itself, so only callers that make changes before Execute need it.
+// Check verifies that the user has the permissions to execute a plan, and returns a *Denied for
+// each missing one. It changes nothing. [Execute] runs the same check, so call Check only if you
+// need to know earlier.
 func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 	cluster, err := client.describeCluster(ctx, AnyBroker)
 	if err != nil {
@@ -121,7 +122,7 @@ func (c Client) topicsDeniedToSome(ctx context.Context) ([]string, error) {
 	}
 	var names []string
 	for _, r := range resp.Resources {
-		// A wildcard ACL is tested separately, by describing a made-up topic name.
+		// Skip "*". checkSeesAll tests for wildcard ACLs separately, with a made-up topic name.
 		if r.ResourceName != "*" {
 			names = append(names, r.ResourceName)
 		}

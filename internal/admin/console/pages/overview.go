@@ -40,8 +40,9 @@ func overview(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// idleText returns the text shown when the overview diagram has no producers. The text claims
-// inactivity only for the time and the partitions that were actually observed.
+// idleText returns the text that the overview diagram shows if it has no producers, such as "No new
+// records in these topics for 30 seconds." The text covers only the time and the partitions that
+// the console has actually observed.
 func idleText(s *cluster.State, topics []*cluster.Topic) string {
 	const leastWatched = 5 * time.Second
 	watched := s.Watched()

@@ -30,8 +30,8 @@ type preview struct {
 	offsets map[int32]int64
 }
 
-// keepPreview stores the target offset of each partition for a later action. It returns the hidden
-// form field that identifies the preview.
+// keepPreview remembers the offsets that a preview page shows, so that the action uses the same
+// offsets when the user confirms it. It returns a hidden form field that identifies the preview.
 func (r *Request) keepPreview(action string, partitions []*cluster.Partition, places cluster.Offsets) (view.Field, error) {
 	planned := preview{rand.Text(), action, r.name(), partitions[0].Topic.ID, map[int32]int64{}}
 	for _, p := range partitions {

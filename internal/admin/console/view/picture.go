@@ -10,7 +10,7 @@ type Picture struct {
 	Metadata  string // Metadata is a caption that says where the metadata is stored.
 }
 
-// Group is a frame around the members of a group.
+// Group represents a consumer group in the cluster diagram, drawn as a frame around its members.
 type Group struct {
 	Name    Cell
 	Detail  string
@@ -40,5 +40,7 @@ type Lane struct {
 type Chip struct {
 	Partition int32
 	URL       string // URL is set if the replica is behind or offline.
-	Role      string // leader, follower, behind, offline; empty for a client
+	// Role is "leader", "follower", "behind" or "offline". It is empty if the chip is shown on a
+	// client and not on a broker.
+	Role string
 }

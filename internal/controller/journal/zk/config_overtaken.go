@@ -26,10 +26,9 @@ import (
 //     changes another key, it writes the outdated value again, with a new notification. The
 //     controller ignores that value, because it equals the baseline.
 
-// overtaking is a snapshot of config znodes. The controller takes it before it handles clients'
-// config requests, if change notifications of kafka-configs are still pending in ZooKeeper. The
-// requests win over changes made before the snapshot. Changes made after the snapshot win over the
-// requests.
+// overtaking is a snapshot of config znodes. The controller takes it before it handles admin API
+// requests, if changes that kafka-configs wrote to ZooKeeper are still unprocessed. If both change
+// the same setting, the request wins, unless kafka-configs wrote after the snapshot.
 type overtaking struct {
 	f        *fence
 	zxid     int64
@@ -39,15 +38,17 @@ type overtaking struct {
 
 type overtakenEntity struct {
 	baseline baseline
-	// actual describes the values that the znode of the user or broker contained.
+	// actual holds a hash of each value in the config znode of the user or broker.
 	actual     fingerprints
 	unreadable bool
 }
 
-// beginOvertaking prepares the controller to handle clients' config requests ahead of older change
-// notifications that still wait in ZooKeeper. It reads the current zxid, and the znodes of the
-// given users and brokers. overtaking.record later uses the result to keep the notifications from
-// undoing the requests. The caller must hold m.ordering until overtaking.record has returned.
+// beginOvertaking is called before the controller handles config requests, if older change
+// notifications of kafka-configs are still pending in ZooKeeper. It reads the current zxid, and the
+// config znodes of the given users and brokers.
+//
+// The caller must hold m.ordering until it has called [overtaking.record] on the result. That call
+// keeps the notifications from undoing the requests.
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
 	before, err := m.newestImage(f)
 	if err != nil {
@@ -82,12 +83,12 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	return o, err
 }
 
-// readOvertaken reads two znodes: the config znode p of a user or broker, and its baseline. The
-// baseline records which of the values in p the controller already knows.
+// readOvertaken reads the config znode p of a user or broker, and p's baseline znode. The baseline
+// records which of the values in p the controller has already seen.
 //
-// The baseline must be read first. The values of p are later written to it, on the condition that
-// its version is unchanged. If the controller rewrites p after the reads, it also changes the
-// baseline's version. So the write of the stale values fails, as it should.
+// The baseline must be read first, so that its version is never newer than the values from p.
+// [overtaking.record] stores these values only if the baseline still has that version. The
+// controller changes the version whenever it rewrites p, so stale values are never stored.
 func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntity, err error) {
 	var n znode
 	e.baseline, err = s.readBaseline(ctx, p)
@@ -97,7 +98,8 @@ func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntit
 	values, _ := zkdata.ParseConfig(n.data) // malformed JSON counts as no settings
 	e.actual = fingerprintsOf(values)
 	e.unreadable = errors.Is(err, gozk.ErrNoAuth)
-	if e.unreadable || errors.Is(err, gozk.ErrInvalidPath) { // no tool can have written an invalid path
+	// A znode with an invalid path cannot exist, so it counts as having no settings.
+	if e.unreadable || errors.Is(err, gozk.ErrInvalidPath) {
 		return e, nil
 	}
 	return e, err
@@ -165,12 +167,11 @@ func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	return next
 }
 
-// warnUnlessDeposed handles the failure of a write to ZooKeeper. The write was meant to keep a
-// pending change notification from undoing a newer config change.
+// warnUnlessDeposed returns err if this node is no longer the active controller. It only logs other
+// errors, which come from a wrong ACL below /gregor.
 //
-// It returns err if this node is no longer the active controller. Any other failure comes from a
-// wrong ACL below /gregor, and is only logged. The newer change must still go ahead, because it may
-// delete a credential.
+// err means that a config change could not be protected against older change notifications. The
+// change must go ahead anyway, because it may delete a credential.
 func (m *Mirror) warnUnlessDeposed(err error) error {
 	if err == nil || isDeposed(err) {
 		return err

@@ -40,8 +40,8 @@ type Stored struct {
 	Epoch  int32
 	// Damage describes the data that could not be read.
 	Damage []string
-	// Move is the state of gregor migrate to-controllers. Unless it is nil, brokers must not use
-	// the log in ZooKeeper.
+	// Move is the state of the migration to KRaft (`gregor migrate to-controllers`). If it is
+	// non-nil, brokers must not use the metadata log in ZooKeeper.
 	Move *Move
 
 	head head
@@ -74,7 +74,8 @@ func (r *Rebuilder) Read(ctx context.Context, load func(journal.Snapshot) error,
 	return st, nil
 }
 
-// ErrChanged is returned if somebody else has written the log.
+// ErrChanged is returned if a broker is running, or if the metadata in ZooKeeper has changed since
+// [Rebuilder.Read].
 var ErrChanged = errors.New("the metadata in ZooKeeper has changed since it was read; stop all brokers, and run the command again")
 
 // look reads the state of the cluster, without the records of the log.
@@ -150,11 +151,11 @@ type Rebuilt struct {
 	GeneratedIDs int32
 }
 
-// Replace replaces the whole metadata log with a snapshot. The before argument is the result of
-// Read, and ZooKeeper must not have changed since.
+// Replace replaces the whole metadata log with a snapshot. It takes the result of an earlier
+// [Rebuilder.Read], and returns [ErrChanged] if the log has changed since.
 //
-// The replacement takes effect in one ZooKeeper transaction. It writes the controller epoch, the
-// cluster id, and /gregor/head, which points to the snapshot. The controller deletes the old znodes
+// The replacement takes effect in one ZooKeeper transaction, which writes the controller epoch, the
+// cluster id, and /gregor/head, the pointer to the snapshot. The controller deletes the old znodes
 // after its next snapshot.
 func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) error {
 	s, err := r.c.live(ctx)
@@ -179,7 +180,7 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	// Ignore an error that is caused by a znode's ACL, because it must not stop the recovery.
+	// A znode with a wrong ACL must not prevent the rebuild, so ignore such errors (isStuck).
 	if err := f.startEmptyBaselines(ctx, &h, now.ClusterID == next.ClusterID); err != nil && !isStuck(err) {
 		return fmt.Errorf("znode %s: %w", s.c.path(baselinesPath), err)
 	}
@@ -223,8 +224,8 @@ func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapsh
 		return head{}, fmt.Errorf("znode %s: %w", f.s.c.path(snapshotPath(ref.Name)), err)
 	}
 	// The znodes of the log are numbered, and the new numbers must be above all old ones. old.Last
-	// is the highest old number, but it is unknown if /gregor/head is lost. The log's end offset
-	// then stands in for it.
+	// is the highest old number, but it is unknown if /gregor/head is lost. So start no lower than
+	// the log's end offset.
 	last := max(end, old.Last)
 	return head{
 		Epoch:          snap.Epoch,

@@ -6,7 +6,7 @@ import "gregor/internal/coordinator/sharestate"
 type Grant struct {
 	Owner     string
 	NowMs     int64
-	Wanted    int64 // number of records still to acquire; the fetch ends at 0 or below
+	Wanted    int64 // number of records still to acquire; may drop below 0
 	Exact     bool  // never exceed Wanted, even to finish a batch of the log
 	RangeSize int64 // once a range has this many records, the next batch starts a new range
 
@@ -49,10 +49,11 @@ func (w *Window) Skip(first, last int64) {
 // of records, and the delivery state of each may have to be tracked separately.
 const maxOverrun = 100_000
 
-// Acquire locks the available records of one batch of the log. It reports whether there were any,
-// and whether the fetch can go on with the next batch.
+// Acquire acquires the available records of one batch for a share fetch. The batch spans the
+// offsets [first, last]. Acquire reports whether it got any records, and whether the fetch may
+// continue with the next batch.
 func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
-	// suspects counts the records acquired from this batch whose delivery has often failed.
+	// suspects counts the acquired records that have already had several failed deliveries.
 	suspects := int64(0)
 	for at := max(first, w.start); at <= last; {
 		s := span{last: last}

@@ -77,7 +77,8 @@ func (s *scrape) requests() {
 	s.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help).Float("", idle)
 }
 
-// errorCodes adds the errors of one API on all listeners.
+// errorCodes adds one sample to f for each error code that an API has returned. The counts are
+// summed over all listeners.
 func (s *scrape) errorCodes(f *metrics.Family, request metrics.Labels, key int) {
 	counts := map[string]int64{}
 	for _, srv := range s.servers() {

@@ -38,8 +38,8 @@ type dirHistory struct {
 	// or predates a reboot.
 	lastRun *runRecord
 	changed atomic.Bool // changed is true if a log is missing, shortened, or replaced by a copy.
-	// unconfirmed is true if the last stop recorded that checkpointed high watermarks may be too
-	// low.
+	// unconfirmed is true if the directory contained logfile.UnconfirmedFile at startup. That file
+	// means that the checkpointed high watermarks may be too low.
 	unconfirmed bool
 	// atStop lists the segments at the last clean stop, by directory name. It is nil after startup.
 	atStop map[string]logfile.SegmentList
@@ -79,8 +79,8 @@ func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
 //   - A log is missing, torn or shortened.
 func (d *Dirs) IntactSince() int64 { return d.last.intactSince }
 
-// SetBrokerEpoch records the epoch of the broker's registration. The next start uses it to tell the
-// controller whether the logs have stayed intact.
+// SetBrokerEpoch records the broker epoch after the broker has registered. After a restart, the
+// broker uses it to tell the controller since which epoch its logs have lost no records.
 func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	d.brokerEpoch.Store(epoch)
 	if since := d.last.notedSince.Load(); epoch < 0 || since >= 0 && since <= epoch {
@@ -105,9 +105,9 @@ func (h *dirHistory) noteChanged() {
 	h.lastRunFile.setSince(-1)
 }
 
-// compareWithCheckpoints checks whether a loaded log has lost records, and if so, records that its
-// directory is not intact. It also warns if the log ends below its recovery point, which no crash
-// can cause.
+// compareWithCheckpoints calls dir.noteChanged if a loaded log has lost records. It also warns if
+// the log ends below its recovery point. A crash cannot cause that, so files must have been removed
+// or replaced.
 func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.Offsets) {
 	end, point := l.EndOffset(), offsets[logfile.RecoveryPointCheckpoint]
 	if end < point {
@@ -181,8 +181,8 @@ func (d *Dirs) readIdentities(dir *logDir, keys []ident.TopicPartition, threads 
 	}
 }
 
-// identityAtStart returns the file identity that a log's partition.metadata had before the log was
-// loaded.
+// identityAtStart returns the fingerprint that a log's partition.metadata file had before the log
+// was loaded. The fingerprint changes if the file is replaced by a copy.
 func (d *Dirs) identityAtStart(dir *logDir, key ident.TopicPartition) string {
 	if identity, ok := dir.identities[key]; ok {
 		return identity
@@ -199,7 +199,9 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		name := filepath.Base(p.l.Dir())
 		switch {
 		case p.dir != dir:
-		case p.l.TopicID() == [16]byte{}: // loading may have removed a torn partition.metadata
+		// The log has no partition.metadata file to fingerprint. Do not use the fingerprint from
+		// before loading, because loading removes the file if it was only partly written.
+		case p.l.TopicID() == [16]byte{}:
 			logs[name] = logio.NoIdentity
 		default:
 			logs[name] = d.identityAtStart(dir, p.l.Name())

@@ -27,9 +27,9 @@ func (x *IndexProgress) Count(b record.Batch, sizeBytes int, base int64, interva
 	return last, due
 }
 
-// IndexWriter writes the offset index and the time index for a segment of the metadata log, whose
-// .log file the journal writes. Only Apache Kafka and its tools read these indexes. They are not
-// synced, because the journal rewrites them when it opens the segment.
+// IndexWriter writes the offset index and the time index for a segment of the metadata log. Only
+// Apache Kafka and its tools read these indexes. They are not synced, because they are rebuilt
+// whenever gregor opens the segment.
 type IndexWriter struct {
 	base        int64
 	offsets     OffsetIndex // offsets keeps only the last entry in memory.
