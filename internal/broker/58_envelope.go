@@ -62,8 +62,8 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	}
 	p.local.Do(context.WithoutCancel(ctx), from, req, func(inner kmsg.Response) {
 		if controller.IsNotController(inner) {
-			// The controller may have written the change before it lost its role, so audit the
-			// request with an unknown result.
+			// The controller may have written the change before it became inactive. So record the
+			// request in the audit log, with an unknown result.
 			if record != nil && active {
 				record(nil)
 			}

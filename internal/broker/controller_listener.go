@@ -31,8 +31,8 @@ type ControllerOptions struct {
 		LocalController
 		KRaftVersion() int16
 	}
-	// AfterPublished delays the answer to a change until it is in effect on this node; see
-	// [forward.Direct].
+	// AfterPublished delays the response to a request that changes the metadata, until this node
+	// has applied the change. See [forward.Direct].
 	AfterPublished func(limit time.Duration, then func())
 
 	Quorum   Quorum
@@ -52,7 +52,8 @@ type ControllerOptions struct {
 	Now     func() time.Time
 }
 
-// Quorum is the part of the metadata log that a controller listener needs to serve other nodes.
+// Quorum contains the operations on the metadata log that a controller listener offers to other
+// nodes.
 type Quorum interface {
 	ApacheVoters
 	journal.Quorum

@@ -36,8 +36,8 @@ func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	})
 }
 
-// answerOnWorker calls answer on a worker goroutine, and sends the result as the response to r. So
-// answer may block.
+// answerOnWorker runs a callback on a worker goroutine, and sends its result as the response to r.
+// The callback may block.
 func (b *Broker) answerOnWorker(r *server.Request, answer func() kmsg.Response) {
 	if !b.server.Start(func() { r.Reply(answer()) }) {
 		r.Drop()

@@ -25,8 +25,8 @@ func (b *Broker) offsetsPartition(groupID string) ident.TopicPartition {
 	return ident.TopicPartition{Topic: ident.OffsetsTopic, Partition: b.groups.PartitionFor(groupID)}
 }
 
-// countdown calls done when a set of asynchronous operations has finished. Each operation is
-// bracketed by begin and end. The creator calls end once more after it has started all operations.
+// countdown is like a sync.WaitGroup that calls done() instead of blocking. Each operation calls
+// begin() and later end(). The creator calls end() once more after it has started all operations.
 type countdown struct {
 	open atomic.Int32
 	done func()

@@ -117,7 +117,8 @@ type Key struct {
 	Why string
 	// Removed is set for keys that exist in Kafka 3.9, but not in 4.x.
 	Removed bool
-	// Own is set for keys that are not in Kafka's own table of settings.
+	// Own is set for keys that Kafka's table of settings lacks: those of gregor itself, of the
+	// authorizer, and of plugins.
 	Own bool
 	// Inherits lists the broker keys that provide the default of a topic or group key. The first
 	// broker key that is set wins.
@@ -133,8 +134,8 @@ type Status int8
 const (
 	// Used marks a key that works as in Kafka.
 	Used Status = iota
-	// Refused marks a key that accepts only its default, because ignoring another value would cost
-	// security, durability or data.
+	// Refused marks an unsupported key that must keep its default. Silently ignoring another value
+	// would put security, durability or data at risk.
 	Refused
 	// Irrelevant keys have no meaning in gregor, and are ignored.
 	Irrelevant

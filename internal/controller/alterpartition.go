@@ -88,7 +88,8 @@ func (m *machine) checkISR(
 	}
 	recovering := want.LeaderRecoveryState == int8(metadata.LeaderRecovering)
 	switch {
-	// The leader has a newer epoch than this controller, so another controller is active.
+	// The partition leader knows a newer leader or partition epoch than this controller does. So
+	// another controller must have become active.
 	case want.LeaderEpoch > p.LeaderEpoch || want.PartitionEpoch > p.PartitionEpoch:
 		return nil, standardError(kerr.NotController)
 	case want.LeaderEpoch < p.LeaderEpoch:
@@ -107,9 +108,10 @@ func (m *machine) checkISR(
 		return nil, standardError(kerr.InvalidRequest)
 	}
 	if slices.Equal(isr, p.ISR) && logreport.ProgressOf(want) != nil {
-		// The ISR is unchanged: the leader only reports its committed offsets. Skip the check that
-		// the ISR members are eligible. A refusal could stall the partition, because the leader may
-		// have to wait for this request to succeed before it commits more records.
+		// The leader has sent this request only to report its committed offsets, and the ISR is
+		// unchanged. Do not check that the members are eligible. A refusal could stall the
+		// partition, because the leader may not be able to commit more records until this request
+		// succeeds.
 		return isr, nil
 	}
 	for _, member := range members {
@@ -118,8 +120,8 @@ func (m *machine) checkISR(
 		}
 		b := m.hard.image.Broker(member.BrokerID)
 		// Refuse a follower whose broker epoch has changed since its last fetch, because it may
-		// have lost records in the restart (KIP-903). Refuse a fenced broker too. A broker is
-		// removed from the ISRs only at the moment of fencing, so it would stay in this ISR.
+		// have lost records in the restart (KIP-903). Refuse a fenced broker too: fencing removes a
+		// broker from the ISRs only once, so nothing would remove it again.
 		if !b.IsActive() || !b.IsOnlineDir(p.Dir(member.BrokerID)) ||
 			member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
 			return nil, standardError(kerr.IneligibleReplica)

@@ -60,7 +60,7 @@ func (i *Image) TopicByID(id UUID) *Topic {
 // Topics returns all topics, sorted by name.
 func (i *Image) Topics() iter.Seq[*Topic] { return i.topics.values() }
 
-// TopicsFrom returns the topics whose name is equal to or after from, sorted.
+// TopicsFrom is like Topics, but skips the names that sort before the given one.
 func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] { return i.topics.valuesFrom(from) }
 
 // WithTopicsOf returns a copy of i that uses the topics of other. It saves memory when a process
@@ -127,7 +127,7 @@ func (k ConfigKind) String() string {
 	return "UNKNOWN"
 }
 
-// ConfigResource identifies a set of configurations.
+// ConfigResource identifies a resource that has settings, such as a topic or a broker.
 type ConfigResource struct {
 	Kind ConfigKind
 	Name string

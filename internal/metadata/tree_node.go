@@ -13,9 +13,11 @@ type owner struct{ _ byte } // Values of size zero could share one address.
 
 // node is a node of a radix tree; nil is the empty tree. It has a value, or at least two children.
 type node struct {
-	key      string // key is a prefix of all keys in this subtree.
-	value    any
-	labels   string // labels[i] is the byte after key in children[i].key, in ascending order.
+	key   string // key is a prefix of all keys in this subtree.
+	value any
+	// labels has one byte for each child, in ascending order: labels[i] is
+	// children[i].key[len(key)].
+	labels   string
 	children []*node
 	owner    *owner
 }
@@ -78,7 +80,7 @@ func (n *node) with(o *owner, key string, value any) *node {
 	return n
 }
 
-// without removes a key, which the tree must have.
+// without removes key from the tree and returns the new root. The key must exist.
 func (n *node) without(o *owner, key string) *node {
 	n = n.ownedBy(o)
 	if len(n.key) == len(key) {
@@ -100,8 +102,8 @@ func (n *node) without(o *owner, key string) *node {
 	return nil
 }
 
-// walk calls visit, in key order, for each node that has a value and a key of at least first. It
-// stops and returns false as soon as visit returns false.
+// walk calls visit, in key order, for each node that has a value and whose key >= first. It stops
+// and returns false as soon as visit returns false.
 func (n *node) walk(first string, visit func(*node) bool) bool {
 	switch {
 	case n == nil:

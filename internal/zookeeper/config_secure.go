@@ -114,8 +114,8 @@ func (r *reader) secure(s *Secure) {
 	r.requiredSchemes(s)
 }
 
-// protection reads a boolean security setting. Unlike flag, it refuses values other than true and
-// false.
+// protection reads a boolean security setting. Unlike r.flag, it refuses values other than true and
+// false, so that a typo cannot turn the protection off.
 func (r *reader) protection(key string) bool {
 	if err := secure.CheckBoolean(key, r.text(key)); err != nil {
 		r.refuse("%w", err)

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// maxRequests limits running and waiting requests, including streams. It is below the HTTP
-	// listener's connection limit.
+	// maxRequests limits the HTTP requests that run or wait, including the streams that update open
+	// pages. It is below the HTTP listener's connection limit.
 	maxRequests   = 64
 	maxStreams    = 32
 	maxWork       = 3 // pages, updates and actions that run at one time

@@ -17,7 +17,8 @@ const (
 	sessionLife     = 12 * time.Hour
 )
 
-// session is one login. Its client keeps the password, to open more connections.
+// session is one user's login to the console. Its Kafka client keeps the password, because each new
+// connection must log in.
 type session struct {
 	user     string
 	kafka    *cluster.Client

@@ -44,9 +44,9 @@ func judgeProblems(f *facts) (found findings) {
 	return found
 }
 
-// describeKind returns the built-in description of a problem kind, and falls back to the node's
-// summary for unknown kinds. Advice never comes from the cluster, because users paste it into a
-// shell.
+// describeKind returns this program's description of a kind of problem. For an unknown kind, it
+// uses the summary that the node sent. It never takes advice text from a node, because users paste
+// the commands in it into a shell.
 func describeKind(t health.Tally) health.Description {
 	known := health.Kinds()
 	if i := slices.IndexFunc(known, func(d health.Description) bool { return d.Kind == t.Kind }); i >= 0 {

@@ -78,8 +78,8 @@ func (d *Decision) addRules(own rules, from netip.Addr, op kmsg.ACLOperation) (d
 	return false
 }
 
-// implies reports whether permission for the first operation includes permission for op. It applies
-// only to ALLOW ACLs: denying Read does not deny Describe.
+// implies reports whether permission for the first operation includes the second, as Read includes
+// Describe. This holds only for ALLOW ACLs: denying Read does not deny Describe.
 func implies(has, op kmsg.ACLOperation) bool {
 	if has == op || has == kmsg.ACLOperationAll {
 		return true

@@ -13,9 +13,10 @@ import (
 // Filter selects ACLs for DescribeAcls and DeleteAcls. A nil string or the enum value Any matches
 // everything.
 type Filter struct {
-	ResourceType   kmsg.ACLResourceType
-	ResourceName   *string
-	PatternType    kmsg.ACLResourcePatternType // Match selects all patterns that apply to ResourceName
+	ResourceType kmsg.ACLResourceType
+	ResourceName *string
+	// If PatternType is MATCH, the filter selects all patterns that apply to ResourceName.
+	PatternType    kmsg.ACLResourcePatternType
 	Principal      *string
 	Host           *string
 	Operation      kmsg.ACLOperation

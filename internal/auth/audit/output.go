@@ -49,7 +49,7 @@ type output struct {
 	written atomic.Int64
 	faults  health.Board
 
-	// Set by start.
+	// The remaining fields are unset until output.start is called.
 	node        int32
 	destination Destination
 	cancel      context.CancelFunc
@@ -86,7 +86,8 @@ func (o *output) drain(ctx context.Context) {
 		if len(batch) == 0 {
 			return
 		}
-		// Mark the destination as failing in advance, so that a write that hangs is reported too.
+		// Set the health problem before the write, in case the write hangs. A successful write
+		// clears it.
 		if retries.Failures() == 0 {
 			o.faults.Set(health.AuditLogFailing, o.name, "the destination does not answer")
 		}
@@ -155,7 +156,8 @@ func (o *output) close(ctx context.Context) {
 	}
 	select {
 	case <-o.ended:
-	case <-time.After(stopTimeout): // a write to an unread stdout cannot be interrupted
+	// Give up waiting: a write to stdout blocks forever if nobody reads the output.
+	case <-time.After(stopTimeout):
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 	"strings"
 )
 
-// maxChain is the length of the longest chain that is built. Java's peers accept ten certificates.
+// maxChain limits the length of a certificate chain. It is well above the ten certificates that
+// Java peers accept.
 const maxChain = 32
 
 var errNoCertificate = errors.New("it is not a certificate")
@@ -28,8 +29,8 @@ type certificate struct {
 	parsed          *x509.Certificate // nil if parsing failed with err
 	err             error
 
-	// notForServers and notForClients are the restrictions from an openssl TRUSTED CERTIFICATE
-	// block.
+	// An OpenSSL TRUSTED CERTIFICATE block can forbid using the certificate to verify servers or
+	// clients. These fields record that.
 	notForServers, notForClients bool
 }
 
@@ -83,12 +84,11 @@ func readName(der []byte) (text, canonical string) {
 }
 
 // parseWithAnySerial is like x509.ParseCertificate, but accepts a negative serial number.
-// crypto/x509 accepts one only with GODEBUG x509negativeserial=1, which gregor's main module sets,
-// but a program that embeds a broker may not.
+// crypto/x509 needs GODEBUG x509negativeserial=1 for that. The gregor binary sets it, but a program
+// that embeds a broker may not.
 //
-// It parses a copy in which the first byte of the serial number is made positive, and then restores
-// that byte. The Raw fields of the result point into the copy, so they contain the signed bytes
-// again.
+// It changes one byte in a copy of der to make the number positive, parses the copy, and restores
+// the byte. The Raw fields of the result point into the copy, so the signature still verifies.
 func parseWithAnySerial(der []byte) (*x509.Certificate, error) {
 	var (
 		parts  outline
@@ -119,8 +119,8 @@ func (c *certificate) isFor(key crypto.Signer) bool {
 	return ok && c.parsed != nil && public.Equal(c.parsed.PublicKey)
 }
 
-// isChain reports whether each certificate is followed by its issuer, judged by name, and is not
-// immediately repeated.
+// isChain reports whether each certificate's issuer is the subject of the next one. It does not
+// verify signatures. It returns false if a certificate occurs twice in a row.
 func isChain(certs []*certificate) bool {
 	for i := 1; i < len(certs); i++ {
 		if certs[i-1].issuer != certs[i].subject || bytes.Equal(certs[i-1].raw, certs[i].raw) {

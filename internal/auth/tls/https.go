@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// HTTPS returns the configuration for an HTTP server. It offers HTTP/2, and follows changes of the
-// settings and stores.
+// HTTPS returns the TLS configuration for an HTTP server, with support for HTTP/2. Each new
+// connection uses the current settings, key store and trust store.
 func (s *Server) HTTPS() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		current, err := s.outer.GetConfigForClient(hello)
@@ -19,8 +19,8 @@ func (s *Server) HTTPS() *tls.Config {
 			return nil, err
 		}
 		config := current.Clone()
-		// HTTP/2 closes a connection that uses a cipher suite which it forbids. So if
-		// ssl.cipher.suites contains such a suite, offer only HTTP/1.1.
+		// HTTP/2 forbids some cipher suites, and closes connections that use them. If
+		// ssl.cipher.suites contains one of them, offer only HTTP/1.1.
 		if !slices.ContainsFunc(config.CipherSuites, forbiddenInHTTP2) && slices.Contains(hello.SupportedProtos, "h2") {
 			config.NextProtos = []string{"h2"}
 		}

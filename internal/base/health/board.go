@@ -18,8 +18,8 @@ type Problem struct {
 	// Detail describes the cause, with figures. It must not contain secrets or the contents of
 	// records.
 	Detail string
-	// Since is when the problem began. If it is zero, the age is unknown, and the problem is shown
-	// without a grace period.
+	// Since is when the problem began, or zero if that is unknown. A problem of unknown age is
+	// shown at once, even if its Kind is normally shown only after a delay.
 	Since time.Time
 }
 
@@ -109,9 +109,9 @@ func (b *Board) Watch(look func(Report)) (stop func()) {
 // Include makes b also report the current and future problems of other.
 func (b *Board) Include(other *Board) { b.Watch(other.ReportTo) }
 
-// Problems returns all problems, including those still in their grace period, sorted by kind and
-// subject. If a problem is reported twice, the report with the earlier start wins. Problems may
-// block for a second.
+// Problems returns all problems, however recent, sorted by kind and subject. Of two reports of the
+// same problem, it keeps the one that began earlier. It runs the callbacks of [Board.Watch], each
+// of which may block for a second.
 func (b *Board) Problems() []Problem {
 	if b == nil {
 		return nil
@@ -130,9 +130,9 @@ func (b *Board) Problems() []Problem {
 	return slices.CompactFunc(all, func(p, q Problem) bool { return p.Kind == q.Kind && p.Subject == q.Subject })
 }
 
-// ReportTo calls report for each problem of b. A component can keep its own Board and pass this
-// method to Watch of the node's Board. All problems of the component then disappear together when
-// the watch stops.
+// ReportTo calls report for each problem of b. Pass it to [Board.Watch] to show the problems of a
+// component's Board on the node's Board. They all disappear from the node's Board when the watch
+// stops.
 func (b *Board) ReportTo(report Report) {
 	for _, p := range b.Problems() {
 		report(p)

@@ -63,9 +63,9 @@ func GroupOptions(props map[string]string) ([]kgo.Opt, error) {
 	}, map[string]string{"session.timeout.ms": "45000", "heartbeat.interval.ms": "3000", "max.poll.interval.ms": "300000"})
 }
 
-// appendNumbers translates numeric properties into client options, and appends them to opts. The
-// map named known has the option constructor for each property. Values come from props, or else
-// from defaults. A property without a value is skipped.
+// appendNumbers appends a client option to opts for each numeric property. known[name] builds the
+// option for a property. Values come from props, or else from defaults. A property without a value
+// is skipped.
 func appendNumbers(
 	opts []kgo.Opt, props map[string]string, known map[string]func(int64) kgo.Opt, defaults map[string]string,
 ) ([]kgo.Opt, error) {

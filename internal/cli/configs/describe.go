@@ -51,7 +51,8 @@ func (f *options) runDescribe(ctx context.Context, c *configsClient, entities []
 			return err
 		}
 	} else if e.name != "" && (e.kind == topicEntities || !f.all.Seen()) {
-		// --all shows defaults even for a nonexistent group.
+		// Check that the entity exists. With --all, only topics are checked: a nonexistent group,
+		// for example, is shown with the defaults.
 		known, err := c.exists(ctx, e)
 		if err != nil {
 			return err
@@ -130,7 +131,9 @@ func (c *configsClient) entityNames(ctx context.Context, kind string) ([]string,
 
 func (c *configsClient) exists(ctx context.Context, e configEntity) (bool, error) {
 	if c.cluster.Direct {
-		return true, nil // The controller's DescribeConfigs response reports a missing entity.
+		// With --bootstrap-controller, assume that the entity exists. If it does not,
+		// DescribeConfigs reports that later.
+		return true, nil
 	}
 	if e.kind == topicEntities {
 		topics, err := c.ListTopicsWithInternal(ctx, e.name)

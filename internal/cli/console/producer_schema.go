@@ -101,9 +101,9 @@ func (c schemaChoice) encoder(ctx context.Context) (encoder, error) {
 	return e.Encode, nil
 }
 
-// registeringEncoder returns an encoder that delays registering the schema until an input line is
-// valid under it. If a faulty schema were registered right away, the compatibility check could
-// reject its corrected version.
+// registeringEncoder returns an encoder that registers the schema only when the first input line
+// matches it. This keeps a mistyped schema out of the registry, where it could make the corrected
+// schema fail the compatibility check.
 func (c schemaChoice) registeringEncoder(
 	ctx context.Context, subject string, given registry.Schema, parsed schema.Parsed, s serializerSettings,
 ) encoder {

@@ -12,8 +12,8 @@ import (
 	"gregor/internal/coordinator/recordjson"
 )
 
-// printer formats a dump. For each file the dumper calls begin, then the methods for the content in
-// file order, then finish. It calls end after the last file.
+// printer formats a dump. The output for each file starts with a call of begin() and ends with
+// finish(). The content is passed in file order. end() is called once, after the last file.
 type printer interface {
 	begin(file string)
 	title(line string)

@@ -29,8 +29,8 @@ var (
 // partitionMove lists the brokers that send and receive a partition's data during a reassignment.
 type partitionMove struct{ sources, destinations []int32 }
 
-// movesOf returns all moves that will be running once the proposed assignment starts. A partition
-// that is already moving keeps the sources of its running move.
+// movesOf combines the running reassignments with the proposed ones. If a partition is in both, the
+// source brokers come from the running reassignment, and the destinations from the proposed one.
 func movesOf(
 	running map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, proposed, current assignment,
 ) map[ident.TopicPartition]partitionMove {

@@ -62,7 +62,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	return b.run(ctx, io, serve)
 }
 
-// broker is a node that a command is about to run.
+// broker contains what a command needs to start a node.
 type broker struct {
 	command  string // the prefix of error messages
 	values   *config.Values
@@ -171,7 +171,8 @@ func Properties(file string, overrides []string) (map[string]string, error) {
 	return props, err
 }
 
-// ServeUntil waits until the context ends or the node fails, and closes the node.
+// ServeUntil waits until ctx ends or the node fails. It then closes the node and returns the exit
+// code.
 func ServeUntil(ctx context.Context, n *node.Node, io tool.IO) int {
 	code := 0
 	select {

@@ -84,7 +84,8 @@ func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredent
 	if err != nil {
 		return nil, err
 	}
-	// A salted password without an explicit count was computed with Kafka's default count.
+	// If the password is already salted, assume that it was hashed with Kafka's default number of
+	// iterations.
 	iterations := int64(sasl.MinIterations)
 	if _, hasPassword := given["password"]; hasPassword {
 		iterations = int64(defaultIterations)

@@ -182,7 +182,8 @@ func (t *tutorial) verdict(r result, failure error, interrupted bool) {
 	}
 }
 
-// lookAt says where to look for the reason of a failure, with the last lines of output.
+// lookAt prints the last output lines of the commands involved in a failure, and the paths of their
+// log files.
 func (t *tutorial) lookAt(failure error) {
 	var f *finding
 	var logs []string
@@ -205,8 +206,8 @@ func (t *tutorial) lookAt(failure error) {
 	t.say.text("Look at: %s", strings.Join(logs, ", "))
 }
 
-// sweep removes what the brokers have written to a ZooKeeper server that the tutorial did not
-// start.
+// sweep deletes the znodes of the tutorial's cluster from a ZooKeeper server that the user
+// provided.
 func (t *tutorial) sweep() {
 	server, node, _ := strings.Cut(t.stage.zookeeper, "/")
 	if o, err := t.ask(context.Background(), "zookeeper-shell.sh", server, "deleteall", "/"+node); err != nil || o.code != 0 {

@@ -18,7 +18,8 @@ type keyboard struct {
 	unread []byte
 }
 
-// newKeyboard reads until the input ends, or until Ctrl-C, at which it calls interrupt.
+// newKeyboard starts a goroutine that reads the terminal until its input ends. On Ctrl-C, the
+// goroutine calls interrupt and exits.
 func newKeyboard(terminal io.Reader, interrupt func()) *keyboard {
 	k := &keyboard{typed: make(chan []byte, maxTypedAhead)}
 	go func() {

@@ -160,7 +160,7 @@ type SnapshotID struct {
 type Quorum interface {
 	// Describe returns the voters, the leader and the progress of all nodes.
 	Describe() QuorumState
-	// Voters returns the voters of the newest change in the log, even if it is not committed.
+	// Voters returns the newest voter set in the log, even if it is not committed.
 	Voters() []Voter
 	// ReadLog reads committed batches for an observer. The caller must check whether this node is
 	// the leader.

@@ -26,11 +26,12 @@ import (
 // resolved. Further heartbeats are refused, and their clients retry.
 const maxHeldHeartbeats = 10_000
 
-// regexWork tracks a machine's unfinished work on regular expressions.
+// regexWork tracks the background jobs that match subscriptions by regular expression against the
+// topic names, and the heartbeats that wait for them.
 type regexWork struct {
-	// held contains, for each group id, the heartbeats that wait for a regular expression to be
-	// resolved. The group may not exist yet. A job is pending for the first heartbeat of each
-	// queue.
+	// held maps a group id to the heartbeats that wait for a regular expression to be matched
+	// against the topic names. The group need not exist yet. Only the first heartbeat of each queue
+	// has a background job.
 	held map[string][]*heldHeartbeat
 	// heldOf counts the waiting heartbeats of each member.
 	heldOf map[memberName]int
@@ -52,9 +53,9 @@ type heldHeartbeat struct {
 	request *kmsg.ConsumerGroupHeartbeatRequest
 }
 
-// holdHeartbeat queues a heartbeat that must wait until a regular expression is resolved. If the
-// group's queue is full, it refuses the heartbeat. It returns false if the heartbeat need not wait,
-// in which case the caller must answer it.
+// holdHeartbeat queues a heartbeat if it must wait for a regular expression to be matched against
+// the topic names. If the group's queue is full, it answers COORDINATOR_LOAD_IN_PROGRESS. If the
+// heartbeat need not wait, holdHeartbeat returns false, and the caller must answer it.
 func (m *Machine) holdHeartbeat(h heldHeartbeat) bool {
 	id := h.request.Group
 	queue := m.regexWork.held[id]
@@ -90,9 +91,9 @@ func (m *Machine) isHeld(group, member string) bool {
 	return m.regexWork.heldOf[memberName{group: group, member: member}] > 0
 }
 
-// resolveFirst starts the job that resolves the regular expression of the first heartbeat in a
-// group's queue. If there is nothing to resolve, it starts an empty job, so that the event loop
-// still handles each queued heartbeat as a separate event.
+// resolveFirst starts a background job for the first waiting heartbeat of a group, to match its
+// regular expression against the topic names. It starts the job even if there is nothing to match,
+// so that the event loop handles only one heartbeat per event.
 func (m *Machine) resolveFirst(group string) {
 	h := m.regexWork.held[group][0]
 	r := m.resolutionFor(h)
@@ -105,8 +106,8 @@ func (m *Machine) resolveFirst(group string) {
 	}
 }
 
-// resolution is both the input and the result of the job that resolves the regular expression of a
-// held heartbeat.
+// resolution holds the input and the result of a background job that matches a heartbeat's regular
+// expression against the topic names. The heartbeat is answered after the job.
 type resolution struct {
 	heartbeat heldHeartbeat
 	cluster   Cluster
@@ -127,8 +128,8 @@ type resolution struct {
 	err        error // why the expression is refused
 }
 
-// resolutionFor prepares the job that resolves the regular expression of a heartbeat. It returns
-// nil if the heartbeat can be answered without such a job.
+// resolutionFor prepares a background job that matches a heartbeat's regular expression against the
+// topic names. It returns nil if the heartbeat can be answered without one.
 func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	req := h.request
 	g, _ := m.find(req.Group, Consumer)
@@ -186,9 +187,9 @@ func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	return &regexView{regex: regex, access: now, checkedMs: m.now, checked: &topicList{}}
 }
 
-// shortJobCost estimates the cost of the first attempt to resolve a heartbeat's regular expression.
-// Cheap jobs run first. So matching a few new topics does not have to wait for new expressions to
-// be compiled.
+// shortJobCost estimates the cost of the first attempt to match a heartbeat's regular expression
+// against the topic names. Cheap jobs run first, so a job that checks a few new topics does not
+// wait behind jobs that compile new expressions.
 func (r *resolution) shortJobCost() int64 {
 	if r.matching.regex == "" {
 		return 1
@@ -236,7 +237,8 @@ func (r *resolution) apply(m *Machine) {
 	work := &m.regexWork
 	group := r.heartbeat.request.Group
 	if r.matching.regex == "" && m.resolutionFor(&r.heartbeat) != nil {
-		// There was nothing to resolve when the job was queued, but now there is.
+		// The heartbeat needed no matching of topic names when this job was queued, but it does
+		// now. Start a new job.
 		m.resolveFirst(group)
 		return
 	}
@@ -270,8 +272,8 @@ type serialJobs struct {
 	waiting []func() bool
 }
 
-// add queues a job. It calls the start callback once all earlier jobs have finished. The callback
-// reports whether it has really started a job. If so, l.finished must be called when that job ends.
+// add queues a job, and calls start() once all earlier jobs have finished. If start() returns true,
+// the job is running, and l.finished must be called when it ends.
 func (l *serialJobs) add(start func() bool) {
 	l.waiting = append(l.waiting, start)
 	if !l.running {

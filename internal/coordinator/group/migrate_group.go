@@ -32,7 +32,9 @@ func (m *Machine) endClassicGroup(g *group) {
 // carried out only if the heartbeat that triggered it is accepted.
 type conversion struct {
 	classic *group
-	records []records.Record // already applied to the new epoch group, but not yet appended
+	// records describe the converted group. They are applied in memory, but not yet appended to
+	// __consumer_offsets.
+	records []records.Record
 }
 
 // convert replaces a classic group by g.
@@ -93,9 +95,9 @@ func (m *Machine) planUpgrade(old *group, b *memberHeartbeat) (*epochGroup, *fai
 	return g, nil
 }
 
-// lastAssignments returns a function that looks up the last assignment of a member. It falls back
-// to the stored assignment, because an interrupted rebalance clears member.assignment while a
-// cooperative consumer still reads those partitions.
+// lastAssignments returns a function that looks up the last assignment of a member. An interrupted
+// rebalance clears member.assignment, although a cooperative consumer still reads those partitions.
+// The function then returns the assignment stored in __consumer_offsets.
 func (g *group) lastAssignments() func(*member) []byte {
 	stored := map[string][]byte{}
 	if g.stored != nil {
@@ -111,9 +113,10 @@ func (g *group) lastAssignments() func(*member) []byte {
 	}
 }
 
-// unusedGenerations is added to a group's generation in order to store a generation that no member
-// has. The members cannot catch up with it: they gain only one generation per rebalance, and the
-// stored record is replaced long before this many rebalances.
+// unusedGenerations is added to the generation that is stored when a consumer group becomes a
+// classic group. If another coordinator loads that record, no member has its generation, so all
+// must rejoin. The real generation never catches up, because the record is replaced long before
+// this many rebalances.
 const unusedGenerations = 1000
 
 // downgrade converts a consumer group that has only classic members into a classic group, and
@@ -138,10 +141,10 @@ func (m *Machine) downgrade(g *epochGroup) bool {
 	}
 	l.protocol = new(l.selectProtocol())
 	l.topics = l.subscribedTopics()
-	// The stored assignment lacks the partitions of the member that left. If a failover interrupted
-	// the rebalance below, the next coordinator would load the group as Stable, and nobody would
-	// read those partitions. So store a generation that no member has, which forces all members to
-	// rejoin in that case.
+	// The last member with the consumer protocol has left, and its partitions are unassigned until
+	// the rebalance below. If a failover interrupted that rebalance, the next coordinator would
+	// load the group as Stable, and nobody would read those partitions. So store a generation that
+	// no member has, which forces all members to rejoin after a failover.
 	l.generation += unusedGenerations
 	record := groupRecord(g.id, l)
 	l.generation = g.epoch

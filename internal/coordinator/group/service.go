@@ -126,10 +126,10 @@ func (s *Service) PartitionFor(group string) int32 {
 	return coordinator.PartitionOf(group, n)
 }
 
-// OnTopicsDeleted deletes the offsets of the named topics. trashed lists the topics that went to
-// the trash and can still be restored; their offsets are kept under another name. OnTopicsDeleted
-// must also be called, without names, when a topic leaves the trash or the trash changes in any
-// other way.
+// OnTopicsDeleted deletes the committed offsets of the named topics. The topics in the trashed map
+// can still be restored from the trash, so their offsets are saved for that case.
+//
+// Call it also after any other change to the trash, with no names.
 func (s *Service) OnTopicsDeleted(names []string, trashed map[string]metadata.UUID) {
 	for _, p := range s.runtime.Partitions() {
 		s.runtime.Submit(p, Event{DeletedTopics: names, Trashed: trashed}, func(kmsg.Response, error) {})

@@ -4,8 +4,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// replaceStatic replaces a static member by a new process with the same instance id (KIP-345). In a
-// stable group, if the choice of protocol does not change, the other members do not notice.
+// replaceStatic handles a static member that rejoins under a new member id, as after a restart
+// (KIP-345). A stable group does not rebalance, unless the join changes the group's selected
+// protocol.
 func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string) {
 	l := g.live
 	formerLeader := l.leader
@@ -43,10 +44,10 @@ func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string
 				r.Members, r.SkipAssignment = l.memberList(), true
 			}
 		} else {
-			// The restarted member must not compute a new assignment, even if it is the group
-			// leader. This JoinGroup version lacks SkipAssignment, so send the member id that the
-			// leader had before the restart. The member has a new id now, and so never takes itself
-			// for the leader.
+			// The restarted member must not compute a new assignment, even if it leads the group.
+			// This JoinGroup version lacks SkipAssignment, so send the leader's id from before the
+			// restart. A static member gets a new member id when it restarts, so it will conclude
+			// that it is not the leader.
 			r.LeaderID = formerLeader
 		}
 		m.answerJoin(g, mb, r)

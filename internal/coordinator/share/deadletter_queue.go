@@ -39,7 +39,9 @@ type queue struct {
 	maxBytes  int // maximum size of a batch
 	copies    bool
 	compacted bool
-	aheadMs   int64 // added to the timestamps of dead letters; see timestampAheadMs
+	// aheadMs is added to the timestamps of dead letters, so that a small
+	// message.timestamp.before.max.ms does not reject them as too old.
+	aheadMs int64
 }
 
 // queue looks up the dead-letter queue of p. If the topic is missing and the settings allow it,

@@ -17,8 +17,8 @@ func (m *Manager) ListOffsets(ctx context.Context, topics []string, timestamp in
 	return m.ListOffsetsWith(ctx, m.o.Send, topics, timestamp)
 }
 
-// ListOffsetsWith is like ListOffsets, but sends its requests with send. A caller can thus use
-// separate connections, on which the requests do not delay acknowledgements.
+// ListOffsetsWith is like ListOffsets, but uses the given SendFunc. This lets the caller use
+// separate connections, so that the lookups do not delay the acknowledgements of share consumers.
 func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []string, timestamp int64) map[string][]int64 {
 	image := m.o.Image()
 	offsets := make(map[string][]int64, len(topics))

@@ -103,7 +103,9 @@ func (p *partition) firstOffset() (int64, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, remoteTimeout)
 	defer cancel()
 	found, err := p.replica.ListOffsetWaiting(ctx, timestamp, isolation, replica.NoEpoch)
-	if err != nil && ctx.Err() != nil { // the next request tries again
+	// The lookup has timed out or was cancelled. With errStale, the next request loads the share
+	// partition again.
+	if err != nil && ctx.Err() != nil {
 		return 0, errStale
 	}
 	if err == nil && found.Offset < 0 {
@@ -148,8 +150,8 @@ func (p *partition) store(r round) error {
 	return nil
 }
 
-// compareSummary returns errStale if the coordinator has another state epoch or start offset, or no
-// state.
+// compareSummary checks that the share coordinator still has the state epoch and start offset in
+// p.stored. It returns errStale if they differ, or if the state is gone.
 func (p *partition) compareSummary() error {
 	s, err := p.ask(sharestate.Summarize, p.leaderEpoch, sharestate.State{})
 	if err != nil {

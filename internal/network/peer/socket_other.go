@@ -7,6 +7,6 @@ import (
 	"time"
 )
 
-// limitUnacknowledged does nothing on this system: only Linux has such a limit. Keep-alive probes
-// detect a silent connection.
+// limitUnacknowledged does nothing, because TCP_USER_TIMEOUT exists only on Linux. Keep-alive
+// probes still detect a dead connection.
 func limitUnacknowledged(*net.TCPConn, time.Duration) {}

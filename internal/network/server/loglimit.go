@@ -12,9 +12,9 @@ func (s *Server) MayLog(source logging.Source, class, text string) (times int, o
 // message must be a fixed text.
 func (c *Conn) Warn(message string, args ...any) { c.warn(message, "", message, args...) }
 
-// warn logs a warning at most once a minute for each address, class and text. The line's
-// "occurrences" attribute counts the warnings since the previous line. Any goroutine may call warn,
-// so it must not read c.principal, which a login changes.
+// warn logs a warning at most once a minute for each combination of client host, class and text.
+// The "occurrences" attribute counts the warnings since the previous line. Any goroutine may call
+// warn, so reading c.principal here would race with a login.
 func (c *Conn) warn(class, text, message string, args ...any) {
 	if times, ok := c.server.logLimit.Allow(logging.SourceOf("", c.host), class, c.host+" "+text); ok {
 		c.server.log.Warn(message,

@@ -3,12 +3,12 @@ package server
 // workers is a pool of goroutines that complete waiting requests, mostly long-polling fetches. One
 // produced record can wake hundreds of fetches.
 //
-// Idle goroutines are reused, because a new one must grow its stack, which takes a tenth of the
-// time spent on a response. The number of busy goroutines is unlimited, because each may block on a
-// slow client.
+// Idle goroutines are reused, because growing the stack of a new one costs a tenth of a response's
+// time. Any number may be busy, because each may block on a slow client.
 type workers struct {
 	next chan Task // tasks for idle workers
-	idle int       // number of idle workers that have no task in next; guarded by Server.mu
+	// idle counts the waiting workers to which no task has been sent yet. Server.mu guards it.
+	idle int
 }
 
 // Task is a unit of work that [Server.Do] runs on a worker goroutine.
@@ -37,7 +37,8 @@ func (s *Server) Do(t Task) bool {
 	}
 	if s.workers.idle > 0 {
 		s.workers.idle--
-		s.workers.next <- t // never blocks: next has room for a task of each idle worker
+		// The send never blocks, because the channel has a slot for each idle worker.
+		s.workers.next <- t
 		return true
 	}
 	s.wg.Go(func() { s.work(t) })

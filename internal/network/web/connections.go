@@ -9,8 +9,8 @@ import (
 )
 
 // connections limits the number of HTTP connections. At the limit, it closes an old connection for
-// each new connection. If new connections had to wait instead, any 100 clients could make the
-// health checks fail, and a supervisor would restart a healthy node.
+// each new one. If new connections had to wait instead, idle clients could lock out the health
+// checks, and a supervisor would restart a healthy node.
 type connections struct {
 	limit int
 

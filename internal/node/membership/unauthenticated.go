@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// unauthenticatedConn is the login state of a connection to the startup server. On a SASL listener,
-// the client must log in before Hello is answered.
+// unauthenticatedConn is the login state of a connection to the temporary server that answers while
+// the node starts. On a SASL listener, the client must log in before it may ask for the node's
+// identity.
 type unauthenticatedConn struct {
 	rules     *login.Listener // nil if the listener has no SASL
 	mechanism string

@@ -97,7 +97,9 @@ func otherRegistry(v *config.Values, transport *http.Transport) (*console.Regist
 		return nil, fmt.Errorf("%sssl.*: %w", registryPrefix, err)
 	}
 	transport.DialTLSContext = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, registryDialTimeout) // net/http lets a dial outlive its request.
+		// The dial needs its own timeout, because net/http does not cancel it when the request
+		// ends.
+		ctx, cancel := context.WithTimeout(ctx, registryDialTimeout)
 		defer cancel()
 		return listeners.WithTLS(peer.DialTCP, trust)(ctx, addr)
 	}

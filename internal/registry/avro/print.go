@@ -21,16 +21,16 @@ const (
 // used.
 type printer struct {
 	form form
-	// newProperties overrides the properties of some types and fields. WithTags uses it because the
-	// schema itself is immutable.
+	// newProperties replaces the properties of some types and fields in the output. This lets
+	// WithTags print changed tags without modifying the schema.
 	newProperties map[*annotations]*jsontree.Value
 
 	defined map[name]bool
 	err     error
 }
 
-// newPrinter returns a printer for a single use. It prints the known types by name instead of
-// defining them.
+// newPrinter returns a single-use printer. The given types count as already defined, so only their
+// names are printed.
 func newPrinter(known []*node) *printer {
 	p := &printer{defined: map[name]bool{}}
 	for _, n := range known {

@@ -106,8 +106,8 @@ type opened struct {
 	usesHidden bool
 }
 
-// open resolves the references of s, and charges the request's budget for it. The schema is parsed
-// only when it is first used.
+// open resolves the references of s. This counts toward the limit on work for one request. The
+// schema is parsed only when it is first used.
 func (d Decider) open(subject string, s subjects.Schema, how strictness) (o opened, err error) {
 	if err := d.checkTextSize(subject, s); err != nil {
 		return o, err
@@ -162,8 +162,8 @@ func (d Decider) Formatted(v *subjects.Version, format string) (string, error) {
 	format = strings.ToLower(format)
 	switch {
 	case v.Type == schema.Avro && format == "resolved":
-		// The resolved text includes the referenced schemas, so the client must be allowed to read
-		// them.
+		// The resolved text includes the referenced schemas. So use asImported, which checks that
+		// the client may read them.
 		how = asImported
 	case v.Type == schema.Protobuf && (format == "serialized" || format == "ignore_extensions"):
 		how = asStored

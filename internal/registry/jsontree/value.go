@@ -33,8 +33,8 @@ type Value struct {
 	Items   []*Value
 	Members []Member // the members of an Object; change the keys only with Set and Delete
 
-	// positions maps each key to its index in Members. It is nil until Set grows the object beyond
-	// searchedMembers.
+	// positions maps each key to its index in Members. Set builds it only when the object has more
+	// than searchedMembers keys.
 	positions map[string]int
 }
 

@@ -15,9 +15,10 @@ import (
 //go:embed testdata/*.txt
 var files embed.FS
 
-// Run runs all scenarios as subtests. Subject names derive from the test's name, so a test can run
-// them only once on each registry. Requests rotate through baseURLs, which must belong to one
+// Run runs all scenarios as subtests. Requests rotate through baseURLs, which must belong to one
 // registry. Some scenarios temporarily change the global config and mode.
+//
+// A test may call Run only once per registry, because subject names derive from the test's name.
 func Run(t *testing.T, baseURLs ...string) {
 	entries, err := files.ReadDir("testdata")
 	if err != nil {
@@ -43,9 +44,9 @@ func RunFile(t *testing.T, name string, baseURLs ...string) {
 	}
 }
 
-// Play runs one scenario. It extends the format described in confluent.txt: an expected field with
-// the value "<absent>" must be missing, and an expected string that begins with ~ matches as a
-// substring.
+// Play sends the requests of one scenario and checks the responses. The format is described in
+// testdata/confluent.txt, with two additions. A field that is expected as "<absent>" must be
+// missing. An expected string that begins with ~ matches as a substring.
 func Play(t testing.TB, client *http.Client, lines string, baseURLs ...string) {
 	t.Helper()
 	lines = strings.ReplaceAll(lines, "$S", fmt.Sprintf("s%08x", crc32.ChecksumIEEE([]byte(t.Name()))))

@@ -23,9 +23,9 @@ type parsed struct {
 	err    error
 }
 
-// recordName returns the record name that the subject name strategies use. data contains the bytes
-// after the schema id. For Protobuf, they begin with the message indexes, and rest is what follows
-// the indexes.
+// recordName returns the name of the record's type, as RecordNameStrategy and
+// TopicRecordNameStrategy use it. data is what follows the schema id. The second result is data
+// without Protobuf's leading message indexes.
 func (p parsed) recordName(data []byte) (name string, rest []byte, err error) {
 	switch {
 	case p.err != nil:
@@ -56,7 +56,8 @@ func newParsedSchemas() *parsedSchemas {
 	return &parsedSchemas{recent: lru.New[*subjects.Version, parsed](maxParsedBytes), parse: formats.Parse, parsing: make(chan struct{}, 1)}
 }
 
-// of returns the parsed schema of v. It waits for other parses only if v is not cached.
+// of returns the parsed schema of v. On a cache miss it may block, because only one schema is
+// parsed at a time.
 func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
 	if p, ok := c.recent.Get(v); ok {
 		return p

@@ -32,10 +32,13 @@ type damageState struct {
 	suspects atomic.Pointer[[]int64]
 	repairs  atomic.Int64 // number of damaged parts of the log that were repaired
 	rewrites atomic.Int64 // counts the finished truncations and repairs of the log
-	written  []int64      // written is the content of the file of damaged segments. Log.mu guards it.
+	// written holds the base offsets of the damaged segments, as last saved to disk. Log.mu guards
+	// it.
+	written []int64
 }
 
-// loadSuspects reads the file of damaged segments. names are the files in the log's directory.
+// loadSuspects reads logfile.DamagedFile, which lists the segments that an earlier process found
+// damaged. The caller passes the entries of the log's directory.
 func (l *Log) loadSuspects(names []fs.DirEntry) error {
 	if !hasFile(names, logfile.DamagedFile) {
 		return nil
@@ -71,11 +74,11 @@ func (l *Log) suspectSegments() (list []*segment) {
 	return list
 }
 
-// RememberDamage brings the file of damaged segments up to date.
+// RememberDamage saves the base offsets of the damaged segments in logfile.DamagedFile, so that
+// they are checked again after a restart.
 func (l Maintenance) RememberDamage() {
-	// Only package logdirs rechecks damaged segments after a restart, and it always sets the
-	// Damaged callback. Without the callback there is no point in saving the list of damaged
-	// segments.
+	// Without the Damaged callback, this log is not managed by package logdirs. Nobody would then
+	// check its damaged segments after a restart, so do not save their list.
 	if l.o.Damaged == nil {
 		return
 	}

@@ -42,8 +42,8 @@ func (l *Log) saveSuccessors() {
 		return
 	}
 	defer l.structure.Unlock()
-	// Do not update the successors file while segments are missing from the log. If the disk is
-	// full, the loss might not have been recorded anywhere else.
+	// If segments are missing from the log, leave logfile.SuccessorsFile as it is. On a full disk
+	// it may be the only record of the loss.
 	if l.checkUsable() != nil || l.hole.Load() != nil {
 		return
 	}
@@ -91,7 +91,8 @@ func (l *Log) missingSuccessors(list []*segment) (bases []int64) {
 	if len(list) < 2 {
 		return nil
 	}
-	text, _ := logio.ReadFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile)) // The file is only a hint.
+	// Ignore a read error, because the log can be opened without this file.
+	text, _ := logio.ReadFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile))
 	for line := range strings.Lines(string(text)) {
 		var base, size, next int64
 		var identity string

@@ -18,9 +18,13 @@ import (
 
 // SeenCopies is the result of a recent check that the object store has all local records below End.
 type SeenCopies struct {
-	End       int64
-	LastEpoch int32     // LastEpoch is the epoch of the record before End, to detect a truncation.
-	Until     time.Time // Until is when the check expires, compared with time.Now.
+	End int64
+	// LastEpoch is the leader epoch of the record at End-1. If the log now has another epoch there,
+	// it has been truncated since the check.
+	LastEpoch int32
+	// Until is when the segments must be checked again in the remote store. It is compared with
+	// time.Now.
+	Until time.Time
 }
 
 // DueEnd returns the offset below which local segments have expired and have been uploaded. They
@@ -39,14 +43,14 @@ func (l *Log) FirstSegmentEnd() int64 {
 }
 
 // DeleteSeen deletes up to deletionStep local segments that have exceeded local retention, and
-// returns their number. It deletes only segments that the caller has just found in the remote
-// store. The seen argument is the result of that check.
+// returns how many it deleted. The argument says which records the caller has just found in the
+// remote store. Only those may be deleted.
 func (l *Log) DeleteSeen(seen SeenCopies) (int, error) { return l.deleteOld(seen) }
 
-// deleteTiered implements deleteOld for a log that has tiered storage, or may have a remote part.
-// Log.structure is held.
+// deleteTiered applies local retention to a log that uses tiered storage, or may have segments in
+// the remote store. Log.structure is held.
 //
-// The deleted records remain part of the log, in the remote tier. So their leader epochs and
+// The deleted records remain part of the log, in the remote store. So their leader epochs and
 // producer state must survive a power failure, and the remaining local segments must stay
 // contiguous.
 func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
@@ -98,8 +102,9 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// Roll only if all sealed segments are uploaded. Otherwise a roll would free nothing, and would
-	// create small segments.
+	// If the active segment has expired, roll it so that it can be uploaded. But wait until all
+	// older segments are uploaded: an earlier roll would free no space, and would create small
+	// segments.
 	if sealed := l.Segments() - 1; n > sealed && l.countDispensable(cfg, l.Copied()) == sealed {
 		if _, err := l.roll(l.next, cfg); err != nil && !(logio.IsNoSpace(err) && sealed > 0) {
 			return 0, l.writeFailed(err)
@@ -120,10 +125,10 @@ func (l *Log) seenEnd(seen SeenCopies) int64 {
 	return min(seen.End, l.Copied())
 }
 
-// countDispensable returns how many of the oldest sealed segments can be deleted without making a
-// record unreadable. The stored argument is the offset below which the object store has all
-// records. A segment qualifies if it lies entirely below that offset, or below the log start
-// offset. mu is held.
+// countDispensable returns how many of the oldest sealed segments retention may delete locally. The
+// remote store has all records below the given offset. A segment qualifies if it lies entirely
+// below that offset, or below the log start offset. If uploads are disabled, all sealed segments
+// qualify. mu is held.
 func (l *Log) countDispensable(cfg *Config, stored int64) int {
 	list := *l.segments.Load()
 	if !cfg.Tiering.copies() {
@@ -196,7 +201,9 @@ func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64
 	if !cfg.Tiering.copies() {
 		l.moveStart(base)
 	}
-	l.flush.beginRemoval(list[:n]) // On a full disk, secureBoundaries may not have flushed these segments.
+	// If the disk is full, these segments may still be unsynced. Flushes must then wait until they
+	// are removed.
+	l.flush.beginRemoval(list[:n])
 	l.setSegments(list[n:])
 	return l.forgetSnapshots(func(offset int64) bool { return offset < base }), true
 }
@@ -219,12 +226,13 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return err
 	}
-	return l.refreshRemoteNote() // If the disk was full above, it may have room now.
+	// trySaveRemoteNote ignores a full disk. Try again, now that the deletion has freed space.
+	return l.refreshRemoteNote()
 }
 
 // ExpiredEnd returns the offset below which the local segments have expired under retention.ms and
-// retention.bytes. It assumes that all records below the from argument have expired. Only sealed
-// segments below the high watermark count.
+// retention.bytes. It starts at the given offset, and assumes that all earlier records have
+// expired. The active segment and segments that extend beyond the high watermark never expire.
 //
 // A segment whose age cannot be read does not expire by time. The read error is ignored here,
 // because uploading the segment will report it.

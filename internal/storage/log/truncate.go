@@ -11,16 +11,18 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// TruncateTo removes the records at and above offset, which a follower does when it has diverged
-// from its leader. If offset is inside a batch, the whole batch is removed. If the log ends at or
-// below offset, only leader epochs without records are removed. If offset is in the remote part,
-// the log becomes empty at its start offset.
+// TruncateTo removes the records at and above offset. A follower calls it when its log has diverged
+// from the leader's. There are three special cases:
+//   - If offset is inside a batch, the whole batch is removed.
+//   - If the log ends at or below offset, only leader epochs without records are removed.
+//   - If offset exists only in the remote store, the log is emptied, and continues at the log start
+//     offset.
 func (l *Log) TruncateTo(offset int64) error {
 	return l.truncateTo(offset, func(list []*segment) error { return l.truncateAndDrop(list, offset) })
 }
 
-// truncateTo locks the log, and calls remove with the segments if there are records at or above
-// offset.
+// truncateTo truncates the log to offset under the log's locks. If records must be removed, it
+// leaves that to the callback, which receives all segments.
 func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -62,9 +64,8 @@ func (l *Log) truncateAll(offset int64, drop func([]*segment) error) error {
 	return l.restartAt(offset, drop)
 }
 
-// truncate cuts list[i] at offset, and removes the later segments through drop. It first does the
-// steps that can fail without changing any record, so that a temporary error there leaves the log
-// in use. mu is held.
+// truncate cuts list[i] at offset, and calls drop() to remove the later segments. An error takes
+// the log offline, unless it is temporary and no record has been changed yet. mu is held.
 func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segment) error) error {
 	position, end, last, err := list[i].positionOf(offset)
 	if err == nil {
@@ -85,8 +86,8 @@ func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segmen
 	return l.truncateFailed(l.truncateSegments(list, i, position, end, drop))
 }
 
-// truncationNotBegun handles an error before a truncation has changed the log. After a temporary
-// one the log stays in use.
+// truncationNotBegun handles the failure of a truncation that has not changed the log yet. It takes
+// the log offline, unless the error is temporary.
 func (l *Log) truncationNotBegun(err error) error {
 	if logio.Retriable(err) {
 		return l.writeFailed(err)
@@ -118,7 +119,8 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 			return err
 		}
 	}
-	// Remove the last segment first, so that a kill leaves no hole.
+	// Remove the segments from newest to oldest, so that killing the process leaves no gap in the
+	// log.
 	later := slices.Clone(list[i+1:])
 	slices.Reverse(later)
 	if err := drop(later); err != nil {
@@ -305,8 +307,9 @@ func (l *Log) restoreProducers(end, highWatermark int64) error {
 	return l.replayProducers(from, end)
 }
 
-// findUnreplicated replays the log from an earlier snapshot to find the transactions that ended
-// between highWatermark and end, and adds them to the producer state.
+// findUnreplicated finds the transactions whose markers lie in [highWatermark, end), by replaying
+// the log from an earlier producer snapshot. It adds them to the producer state, because they still
+// hold back the last stable offset.
 func (l *Log) findUnreplicated(highWatermark, end int64) error {
 	state := l.producers
 	l.producers = producer.Table{}
@@ -343,8 +346,8 @@ func (l *Log) replayProducers(from, end int64) error {
 	return nil
 }
 
-// positionNear returns the position of a batch at or before an offset; 0 if the index is not in
-// memory.
+// positionNear uses the offset index to find the file position of a batch at or before offset. It
+// returns 0 if the index is not in memory.
 func (s *segment) positionNear(offset int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -354,9 +357,8 @@ func (s *segment) positionNear(offset int64) int64 {
 	return s.idx.Lookup(offset - s.base)
 }
 
-// walkBatches passes the header of each batch that overlaps the offsets [from, end) to the do
-// callback. The limit argument is the file position at which to stop. The caller need not hold
-// Log.mu.
+// walkBatches calls do() with the header of each batch that overlaps the offsets [from, end). It
+// reads only the first limit bytes of the segment. The caller need not hold Log.mu.
 //
 // The first batch may begin below the range. It is included because the log start offset may be
 // inside a batch whose transaction is still open.
@@ -378,7 +380,7 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 			return nil
 		}
 		if b.NextOffset() > from {
-			// These bytes are not verified yet, so check the checksum.
+			// Check the CRC if the batch lies in the part of the segment that is not verified yet.
 			if pos < own {
 				if b, _, err = w.Check(pos, limit); err != nil {
 					return corruptBatch(s, err)
@@ -405,13 +407,13 @@ func (l *Log) noteGap(from, to int64) {
 	l.gap.Store(&gap{from, to})
 }
 
-// beforeGap limits an offset that is saved for the next opening of the log. Usually it returns
-// the offset unchanged.
+// beforeGap adjusts an offset, such as the recovery point, before it is saved to disk. Usually it
+// returns the offset unchanged.
 //
-// The exception is a compacted log that was truncated inside a gap. Its records may end at 80, for
-// example, while the log end offset is 100. After a restart, appends would continue at 80. With a
-// recovery point of 100, the new records would wrongly count as flushed. So for an offset in the
-// gap, beforeGap returns 80.
+// The exception is a log that was truncated to an offset inside a gap left by compaction. For
+// example, its records end at 80, but the log end offset is 100. After a restart, appends would
+// continue at 80. With a recovery point of 100, the new records would wrongly count as flushed. So
+// for an offset in the gap, beforeGap returns 80.
 func (l *Log) beforeGap(offset int64) int64 {
 	if g := l.gap.Load(); g != nil && offset <= g.to {
 		return min(offset, g.from)

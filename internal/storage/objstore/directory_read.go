@@ -76,7 +76,8 @@ func (d *directory) open(path string) (vfs.File, int64, error) {
 	return file, size, nil
 }
 
-// copyRange writes exactly length bytes of a file.
+// copyRange copies length bytes from file to sink, starting at offset. It fails if the file ends
+// early.
 func (d *directory) copyRange(sink io.Writer, file vfs.File, offset, length int64) error {
 	copied, err := d.copy(sink, io.NewSectionReader(file, offset, length))
 	if err == nil && copied < length {
@@ -121,9 +122,9 @@ func (d *directory) ListAfter(ctx context.Context, prefix, after string) iter.Se
 	}
 }
 
-// walk visits the files whose keys begin with prefix, in the order of their keys, until visit
-// returns false. It begins at the root and follows only names that it has read, so no prefix leads
-// out of the root.
+// walk calls visit for each file whose key begins with prefix, in key order, until visit returns
+// false. It builds paths only from directory entries, so a prefix such as "../" cannot escape the
+// root.
 func (d *directory) walk(ctx context.Context, prefix string, visit func(Object) bool) error {
 	// The top of the stack is the next entry in key order. A directory's key ends with '/', and the
 	// root's key is empty.

@@ -40,9 +40,9 @@ func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
 
 func (t openTxn) precedes(leaderEpoch int32) bool { return t.firstEpoch < leaderEpoch }
 
-// entry converts t to the form in which the cluster metadata stores the open transactions of a
-// deleted topic. If t may have missed its marker even before the deletion, the producer epoch is
-// replaced with metadata.EpochInDoubt.
+// entry converts t to an entry in the metadata's list of open transactions for a deleted topic. If
+// t may have lost its marker even before the deletion, the entry has the producer epoch
+// metadata.EpochInDoubt, which means that its outcome is unknown.
 func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 	if t.precedes(c.DoubtedEpoch) {
 		return metadata.OpenTxn{ProducerID: t.ProducerID, ProducerEpoch: metadata.EpochInDoubt}
@@ -57,16 +57,15 @@ func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 // It must run before any client appends. Without the marker, a producer's new records would become
 // part of its old transaction.
 func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, error) {
-	// List the open transactions first, because that looks up the leader epochs in which they
-	// began. If the log has no records, AssignEpoch discards all earlier epochs.
+	// Call openTransactions first, because it looks up the leader epoch in which each transaction
+	// began. AssignEpoch discards those epochs if the log has no records.
 	open := openTransactions(l, mp)
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		return nil, err
 	}
 	if len(open) > 0 && p.waitFor(l, mp) != nil {
-		// Do not append the missing transaction markers yet, because the remote store may already
-		// have records at the next offsets. The new leader appends the markers after it has
-		// compared its log with the store.
+		// This leader must first compare its log with the remote store, which may already have
+		// records at the next offsets. The missing transaction markers are appended after that.
 		return nil, nil
 	}
 	return p.appendMissedMarkers(l, mp, open, mp.LeaderEpoch)

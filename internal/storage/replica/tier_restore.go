@@ -20,7 +20,8 @@ func (ld *leader) checkReadable(fromFollower bool) error {
 	return ld.p.beingRestored()
 }
 
-// checkWritable refuses records and deletions until the restore has ended.
+// checkWritable returns an error while the topic is being restored from the remote store. No
+// records may be produced or deleted during that time.
 func (p *Partition) checkWritable() error {
 	if p.config.Load().Restoring {
 		return p.beingRestored()

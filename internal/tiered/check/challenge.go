@@ -14,16 +14,16 @@ import (
 // remote store. A broker registers in the store's ownership object ([owner.Claim]).
 const writerTimeout = 4 * owner.DefaultLease
 
-// challengeOwner makes sure that the checked cluster is not a clone of the cluster that owns the
-// remote store. A clone does not know the owner's newest segments, so checking a clone would delete
-// them as orphans.
+// challengeOwner verifies that the checked cluster owns the remote store, and is not a clone that
+// runs on copies of the owner's disks. A clone does not know the owner's newest segments, so the
+// check would delete them as orphans.
 //
-// Through the store, challengeOwner asks the owner's brokers to write a new token: a random record
-// in their __remote_log_metadata. A clone lacks that record, so either this call or the next
+// It writes a request into the store. The owner's brokers respond by appending a random record to
+// their __remote_log_metadata. A clone lacks that record, so either this call or the next
 // checkOwner fails.
 //
-// If no broker reacts, challengeOwner returns an error, because the owner may just be stopped. The
-// exception is a checked cluster whose release is too old to react.
+// If no broker responds, challengeOwner fails, because the real owner may just be stopped. If the
+// checked cluster's release is too old to respond, checkRolledBack decides instead.
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerTimeout)
 	for {

@@ -11,24 +11,25 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// laterAborts caches the progress of a search for abort markers. If a transaction is still open at
-// the end of remote segment S, its marker is in a later segment. Each read of S resumes the search
-// where the previous read of S stopped. So each later segment is searched only once, even if it
-// does not stay in the cache.
+// laterAborts remembers how far a search for abort markers has come. If a transaction is still open
+// at the end of remote segment S, its marker is in a later segment. Each read of S resumes the
+// search where the previous read stopped, so that each later segment is searched only once.
 type laterAborts struct {
-	txns   []logfile.AbortedTxn // aborted transactions that begin below from; never modified in place
-	from   int64                // end offset of the segment
-	upTo   int64                // the markers in [from, upTo) have been searched
-	epoch  int32                // leader epoch at upTo-1, to detect that the log's history has changed
-	stable int64                // all transactions that begin below this offset end below upTo
+	// txns lists the aborted transactions that begin before the end of the segment. The slice is
+	// never modified in place.
+	txns   []logfile.AbortedTxn
+	from   int64 // end offset of the segment
+	upTo   int64 // the markers in [from, upTo) have been searched
+	epoch  int32 // leader epoch at upTo-1, to detect that the log's history has changed
+	stable int64 // all transactions that begin below this offset end below upTo
 }
 
-// abortedIn returns the aborted transactions that have records in [rd.Offset, end). A transaction
-// is indexed in the segment that contains its marker. If undecided is true, a transaction is still
-// open at end, so its marker may be in any later segment, remote or local.
+// abortedIn returns the aborted transactions that have records in [rd.Offset, end). The caller sets
+// undecided if a transaction is still open at the end of that range. Later segments, remote and
+// local, must then be searched too, because a transaction is indexed in the segment that contains
+// its abort marker.
 //
-// If such a segment cannot be read, the read fails, because it could otherwise expose aborted
-// records.
+// If such a segment cannot be read, abortedIn fails. Otherwise consumers could see aborted records.
 func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]logfile.AbortedTxn, log.Pending, error) {
 	txns, done := log.AppendAborted(nil, markersBetween(c.aborted, rd.Offset, rd.validEnd), rd.Offset, end)
 	if done || !undecided {
@@ -55,8 +56,9 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 		if err != nil {
 			return nil, nil, err
 		}
-		// Local retention may have deleted segments between the remote and the local search, so
-		// that both searches missed their markers. In that case search again.
+		// The search is complete if the local log still covers everything from later.upTo on.
+		// Otherwise local retention has just deleted segments that neither the remote nor the local
+		// search saw, so search again.
 		if rd.log.LocalStartOffset() <= later.upTo {
 			break
 		}
@@ -74,9 +76,9 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 	return txns, nil, nil
 }
 
-// searchLater looks for abort markers in the remote segments that follow the segment being read.
-// The end argument is an offset. The search stops once all transactions that begin below that
-// offset have ended, or when it reaches the start of the local log.
+// searchLater looks for abort markers in the remote segments after the one being read. It stops
+// once it knows the outcome of every transaction that begins below the given end offset, or when it
+// reaches the start of the local log.
 func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pending, error) {
 	// Read the local log start offset before the list of remote segments. A segment is listed as
 	// remote before it is deleted locally, so the list then covers all offsets below localStart.

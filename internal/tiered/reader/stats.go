@@ -7,7 +7,9 @@ type TopicStats struct {
 	FetchRequests int64 // reads that have returned records or failed
 	FetchErrors   int64
 	FetchBytes    int64
-	StateRequests int64 // calls of StateAt
+	// StateRequests counts the calls of [Reader.StateAt], which reads the producer state and the
+	// leader epochs from the remote store.
+	StateRequests int64
 	StateErrors   int64
 }
 
@@ -17,7 +19,8 @@ type Stats struct {
 
 	Threads     int // downloads that may run at once
 	Downloading int
-	Queued      int // queued open and download jobs
+	// Queued counts the jobs that wait to open or download a remote segment.
+	Queued int
 
 	CacheBytes    int64
 	IndexBytes    int64

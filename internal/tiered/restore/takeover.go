@@ -79,7 +79,7 @@ type place struct {
 	cluster owner.Cluster
 	say     func(string)
 
-	// check returns nil if the given ownership object names this cluster as the owner.
+	// check returns nil if the given content of owner.json names this cluster as the owner.
 	check    func(context.Context, owner.Claim) error
 	newToken func(context.Context) (catalog.Token, error)
 }
@@ -159,13 +159,13 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	return o, nil
 }
 
-// awaitStop returns nil if the cluster that owns the bucket prefix has stopped. Normally it checks
-// only that the owner writes no more backups. That is no proof, because the backups of a running
-// cluster may be failing.
+// awaitStop returns nil if the cluster that owns the bucket prefix appears to have stopped, because
+// it writes no more backups.
 //
-// If this cluster was started from copies of the owner's disks, an operator can easily confuse the
-// two clusters. In that case awaitStop also writes a request into the store, and fails if a broker
-// of the owner answers it ([owner.Challenge]).
+// A running cluster whose backups fail looks the same. So there is a second check if this cluster
+// was started from copies of the owner's disks, because an operator can easily confuse the two.
+// awaitStop then writes a request into the store, and fails if a broker of the owner answers it
+// ([owner.Challenge]).
 func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	err := p.awaitSilence(ctx, o)
 	if err != nil || !o.Behind {
@@ -221,13 +221,11 @@ func (p place) takeOver(ctx context.Context, force bool) (changed bool, err erro
 	if err != nil {
 		return false, err
 	}
-	// The former owner's brokers check only once per Claim.Lease whether their cluster still owns
-	// the store. Wait that long, because until then they could delete a segment that the restore
-	// needs.
+	// The former owner's brokers may take up to Claim.Lease to notice the takeover. Wait that long,
+	// because until then they could delete a segment that the restore needs.
 	//
 	// If this cluster is already the owner, an earlier restore may have been interrupted during
-	// this wait. Wait only for the remaining time. Claim.Lease is then still the former owner's
-	// interval.
+	// this wait. Wait for the rest of the former owner's lease, which Claim.Lease still holds.
 	wait := min(o.Claim.Lease-time.Since(o.Claim.Since), o.Claim.Lease)
 	if !o.Ours {
 		wait = o.Claim.Lease
@@ -250,9 +248,9 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 			return err
 		}
 	}
-	// Write a marker object which says that this cluster's backups may not list all topics. A later
-	// restore needs to know that. The marker must exist before this cluster owns the remote store.
-	// From then on its brokers write backups, even while some topics are not restored yet.
+	// Once this cluster owns the remote store, its brokers write backups, which lack the topics
+	// that are not restored yet. A later restore must know that these backups may be incomplete. So
+	// write a marker object before taking ownership.
 	err := p.mark(ctx, owner.RestoredName, "This cluster has taken the prefix over from another one.\n")
 	if err != nil {
 		return err
@@ -260,8 +258,9 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 	return p.writeClaim(ctx, o.Claim)
 }
 
-// writeClaim writes the object that names this cluster as the owner of the bucket prefix. The old
-// argument is that object as last read. writeClaim fails if another cluster has taken over since.
+// writeClaim rewrites owner.json to make this cluster the owner of the bucket prefix. The caller
+// passes the content that it last read. writeClaim fails if another cluster has taken over since
+// then.
 func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	token, err := p.newToken(ctx)
 	// The token is a record in __remote_log_metadata. It tells this cluster apart from a clone,
@@ -298,9 +297,9 @@ func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	return errors.Join(err, lost)
 }
 
-// stayReader keeps a cluster that is restored with --read-only from becoming the owner of the
-// bucket prefix. If the prefix has no owner, the brokers could take it as soon as the restore has
-// registered its segments. So stayReader writes a marker object that forbids this.
+// stayReader writes a marker object that forbids this cluster to become the owner of the bucket
+// prefix. It is used for a restore with --read-only. Without the marker, the brokers could claim an
+// unowned prefix as soon as the restore has registered its segments.
 func (p place) stayReader(ctx context.Context) error {
 	o, err := p.ownership(ctx)
 	if err != nil || !o.Claim.Free() {

@@ -63,8 +63,9 @@ func locateStore(plugins texts) (location, error) {
 	if err != nil {
 		return location{}, fmt.Errorf("%s: %w", config.StoreURLKey, err)
 	}
-	// Reject a location that is specified twice. If one value won silently, brokers with the same
-	// file could use different stores, or lose access to older segments.
+	// Refuse settings of Aiven's plugin that specify a part of the location which the URL already
+	// gives. If one value won silently, brokers with the same properties file could use different
+	// stores, or lose access to older segments.
 	for _, twice := range []struct {
 		key   string
 		inURL bool

@@ -16,13 +16,16 @@ type Origin struct {
 	Auth []proto.ID
 }
 
-// Decide returns the transaction for a write request (proto.Op.Writes). It does not change the
-// tree. A failed request becomes an error transaction or, for a multi, a transaction with an error
-// for each part. The transaction may refer to the memory of the request. The caller must Apply it
-// before the next Decide.
+// Decide validates a write request and returns its transaction, without changing the tree. The
+// caller must Apply the transaction before the next Decide. The transaction may share memory with
+// req.
 //
-// Requests of the server itself are also decided here: CreateSession with the new id in Origin,
-// CloseSession for an expired session, and DeleteContainer for the results of Expired.
+// A failed request becomes an error transaction. A failed multi becomes a transaction with an error
+// for each part.
+//
+// The server also calls Decide for its own requests: CreateSession with the new id in o.Session,
+// CloseSession for an expired session, and DeleteContainer for the znodes that [Tree.Expired]
+// returns.
 func (t *Tree) Decide(req proto.Request, o Origin) (proto.TxnHeader, proto.Txn) {
 	v := view{t: t, o: o}
 	op := req.Op()

@@ -66,8 +66,8 @@ const policyKey = "cleanup.policy"
 // harm returns the setting that makes it unsafe to move the topic between two brokers, or nil if
 // the move is safe.
 func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
-	// Require a remote store on the target even if the source has none, because a broker without a
-	// store cannot start with a tiered replica.
+	// For a tiered topic, the destination broker needs a remote store even if the source broker has
+	// none. A broker without one cannot start while it hosts a tiered replica.
 	lack := to.Store.Lacks(cmp.Or(from.Store, &setup.Identity{}))
 	if t.IsTiered() && lack != "" {
 		return &plan.Harm{Has: lack, Remedy: "Give all brokers the same settings for tiered storage, and restart those that you change."}
@@ -144,14 +144,15 @@ func SortedList(text, separator string) string {
 	return strings.Join(slices.Compact(items), separator)
 }
 
-// BrokerKey returns the broker setting with the highest precedence from which a topic setting is
-// inherited.
+// BrokerKey returns the name of the broker setting that provides the default for a topic setting,
+// such as log.retention.ms for retention.ms. If there are several, it returns the one with the
+// highest precedence.
 func BrokerKey(topicKey string) string {
 	return config.Lookup(config.ScopeTopic, topicKey).Inherits[0].Name
 }
 
-// Origin returns the broker setting from which a topic setting is inherited, with its value, such
-// as "log.retention.hours=168".
+// Origin returns the name and value of the broker setting that a topic setting inherits. For
+// retention.ms it may return "log.retention.hours=168".
 func Origin(topicKey string, broker map[string]string) string {
 	origin := ""
 	for _, inherited := range config.Lookup(config.ScopeTopic, topicKey).Inherits {

@@ -52,12 +52,11 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
 }
 
-// checkTrash is like CheckTrash, but retries after errors. The dir argument is the log directory
-// that is being decommissioned, or nil if whole nodes are.
+// checkTrash is like CheckTrash, but retries after errors.
 //
-// For a directory, it asks the directory's broker for the deleted topics in the trash. For whole
-// nodes, it asks an arbitrary broker. If that broker's release has no trash, it asks the nodes that
-// are being decommissioned.
+// If a single log directory is being decommissioned, it asks that directory's broker to list the
+// trash. If dir is nil, it asks any broker. If that broker does not support the trash, it asks the
+// nodes that are being decommissioned.
 func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
 	return t.retry(ctx, "list the trash", func() error {
 		if dir != nil {
@@ -107,11 +106,10 @@ func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir
 	return checkKeepers(topics, nodes)
 }
 
-// prepareTrash adds a warning if the decommissioning would remove the last copy of a deleted topic
-// that is still in the trash. Copies in an offline directory do not count.
+// prepareTrash adds a warning if the decommissioning cannot finish, because it would remove the
+// last copy of a deleted topic in the trash. Copies in an offline directory do not count.
 //
-// The decommissioning cannot finish in that case. prepareTrash still returns no error, because the
-// first two steps should run anyway:
+// This is not an error, because the first two steps should run anyway:
 //   - Cordon the nodes, so that they get no new topics, which could end up in the trash too.
 //   - Move the replicas of live topics away, because they may be at risk.
 func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {

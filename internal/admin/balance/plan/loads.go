@@ -31,7 +31,8 @@ func (l *Load) add(dir int16, bytes int64, leads bool) {
 		l.Leaders++
 	}
 	if len(l.Dirs) == 1 {
-		dir = 0 // With one directory, an Unknown directory must be that directory.
+		// A broker with one log directory stores every replica there, even if dir is Unknown.
+		dir = 0
 	}
 	if dir >= 0 && int(dir) < len(l.Dirs) {
 		l.Dirs[dir].Replicas++

@@ -30,7 +30,8 @@ func (m *model) refine() {
 		}
 	}
 	tries := min(triesPerPartition*len(changed), m.maxTries())
-	work := m.work // Restored below, because refine has its own limit.
+	// The search below has its own limit, so it must not count toward m.workLimit.
+	work := m.work
 	for ; tries > 0 && len(changed) > 0; tries-- {
 		i := m.draw(len(changed))
 		p := changed[i]
@@ -104,8 +105,8 @@ func isOnDisk(replicas []replica, d int32) bool {
 	return false
 }
 
-// drawReplica returns a random placed replica of a partition, with a bias towards replicas that are
-// being copied.
+// drawReplica picks a random replica of partition p that is assigned to a disk. It favors replicas
+// that the plan moves.
 func (m *model) drawReplica(p int32) int32 {
 	first := m.partitions[p].first
 	slots := int(m.partitions[p].slots)
@@ -157,9 +158,9 @@ func (m *model) takeShortcut(first step, changed []int32) int32 {
 		if !m.isCopy(r) {
 			continue
 		}
-		// The moves from disk A to B and from B to C are replaced by one move from A to C. Look for
-		// a replica whose size lies between those of the two replaced moves, so that the load of
-		// all three disks changes little.
+		// The plan moves one replica from disk A to B, and another from B to C. Try to move a
+		// single replica from A to C instead. Its size should lie between the sizes of the other
+		// two, so that the load of all three disks changes little.
 		one := m.partitionOf(first.replica).bytes
 		wanted := one + (m.partitions[p].bytes-one)*float64(m.draw(3))/2
 		direct, found := m.closest(&first.to.bin, &m.diskOf(r).bin, wanted, 0, math.Inf(1))
@@ -171,9 +172,8 @@ func (m *model) takeShortcut(first step, changed []int32) int32 {
 	return none
 }
 
-// drawSecondStep picks a random replica move to pair with the given first move. The second move
-// either refills the disk that the first one leaves, or takes a replica off the disk that the first
-// one fills.
+// drawSecondStep picks a random replica move to pair with a first move from disk A to disk B. The
+// second move puts a replica on A, takes one off B, or both.
 func (m *model) drawSecondStep(first step, changed []int32) step {
 	left := m.diskOf(first.replica)
 	switch m.draw(5) {
@@ -184,9 +184,8 @@ func (m *model) drawSecondStep(first step, changed []int32) step {
 	case 3:
 		return m.stepPreferringHome(m.drawMovable(first.to), m.drawOpenDisk(left))
 	}
-	// Look for a replica that is on the target disk of the first move, and belongs to a partition
-	// with a planned move. Few of the disk's replicas qualify. So sample the partitions with
-	// planned moves, and test whether they have a replica on that disk.
+	// Look on the disk first.to for a replica of a partition that the plan already changes. Few of
+	// the disk's replicas qualify, so sample the changed partitions instead of the disk.
 	for range m.sampleSize() {
 		p := changed[m.draw(len(changed))]
 		for i, r := range m.replicasOf(p) {
@@ -212,9 +211,9 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// stepPreferringHome returns a move of replica r to the given disk, or to another disk of the same
-// broker. It chooses another disk if that disk held the partition before the planned moves, because
-// no data has to be copied there.
+// stepPreferringHome returns a move of replica r to the given disk. If another disk of the
+// destination broker already stores the partition, it uses that disk instead, so that no data has
+// to be copied.
 func (m *model) stepPreferringHome(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}

@@ -22,15 +22,16 @@ type Client func(broker int32) kmsg.Requestor
 const AnyBroker int32 = -1
 
 const (
-	// anyBrokerTimeout leaves a Client the time to give up on a silent broker, and to ask another.
+	// anyBrokerTimeout limits a request to AnyBroker. It is long, so that the Client can give up on
+	// an unresponsive broker and try another.
 	anyBrokerTimeout = 2 * time.Minute
 	oneBrokerTimeout = 20 * time.Second
 	// controllerTimeoutMs is how long a broker may wait for the controller.
 	controllerTimeoutMs = 15_000
 	// brokersAtOnce is the number of brokers that are asked at the same time.
 	brokersAtOnce = 32
-	// batchSize is the maximum number of topics or partitions per request. The controller writes at
-	// most 10,000 records per request.
+	// batchSize is the maximum number of topics or partitions per request. It stays well below the
+	// controller's limit of 10,000 metadata records per request.
 	batchSize = 1000
 )
 
@@ -48,7 +49,8 @@ func needing(operation string) request.ErrorFunc {
 	return func(code int16, message *string) error { return answer(code, message, Denied{Operation: operation}) }
 }
 
-// answer turns an error code into an error. needs is the permission that the request needs.
+// answer converts the error code of a response to an error. For an authorization failure it returns
+// its last argument, which names the missing permission.
 func answer(code int16, message *string, needs Denied) error {
 	if code == kerr.ClusterAuthorizationFailed.Code || code == kerr.TopicAuthorizationFailed.Code {
 		return &needs

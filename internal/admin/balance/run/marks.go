@@ -10,14 +10,15 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// markPrefix starts the name of every mark. A mark is a cluster-wide dynamic setting that brokers
-// ignore. All its data is in its name, because brokers hide the values of unknown settings. One
-// request can read all marks, or change several marks atomically.
+// markPrefix is the prefix of the cluster-wide dynamic settings in which a balancing run stores its
+// state. These settings are called marks, and brokers ignore them. All data of a mark is in its
+// name, because brokers hide the values of unknown settings. One request can read all marks, or
+// change several marks atomically.
 //
 //	gregor.balance.run.GENERATION.ID.ROLE
-//	    a run claims the cluster
+//	    a run asks for the exclusive right to move replicas
 //	gregor.balance.stamp.ID.COUNT
-//	    a run's last write; a broker that shows it has applied all earlier changes
+//	    once a broker reports this mark, it has applied the run's earlier changes
 //	gregor.balance.rate.BROKER.KIND.EARLIER.SET
 //	    a run has replaced the rate EARLIER with the rate SET
 //	gregor.balance.move.TOPIC.PARTITION.from-1-2.to-1-3.dirs.leader-1-2.follower-3
@@ -49,15 +50,18 @@ type role string
 const (
 	// While an ordinary run is active, later runs are refused.
 	ordinary role = "ordinary"
-	// A yielding run stops when a run with another role starts.
+	// A yielding run, started with Options.Yield, stops as soon as an ordinary or cancelling run
+	// starts.
 	yielding role = "yielding"
 	// A run that cancels moves takes over from any other run.
 	cancelling role = "cancelling"
 )
 
-// claim is a run's request for the exclusive right to move replicas.
+// claim is a balancing run's request for the cluster-wide lock. Only the holder of that lock may
+// move replicas.
 type claim struct {
-	// generation is higher than that of any other lock request that the run has seen.
+	// generation orders the claims: the lowest holds the lock. A run picks a generation above those
+	// of all claims that it has seen.
 	generation int64
 	id         string
 	role       role
@@ -118,9 +122,8 @@ func formatBrokers(label string, brokers []int32) string {
 }
 
 // parseMarks extracts the state of balancing runs from the names of the cluster-wide settings. It
-// accepts a name only if formatting the parsed value reproduces that name. This check skips the
-// formats of later releases. It also ensures that the name can be rebuilt when the setting must be
-// deleted.
+// skips any name that does not survive a round trip through parsing and formatting, such as one
+// from a later release. The exact name is needed to delete the setting.
 func parseMarks(shared settings) *marks {
 	m := &marks{}
 	for _, name := range sortedKeys(shared) {
@@ -176,8 +179,8 @@ func parseMove(fields []string) *move {
 		adopted:         true,
 		marked:          true,
 	}
-	// The setting does not record how large the ISR was before the move. That size helps to decide
-	// whether the move can be cancelled safely, and a full ISR is the most cautious assumption.
+	// The ISR size before the move was not stored, but is needed to decide whether the move can be
+	// cancelled safely. Assume a full ISR, which is the most cautious choice.
 	m.inSyncBefore = len(m.from)
 	return m
 }
@@ -196,8 +199,8 @@ func number(text string) int64 {
 	return n
 }
 
-// belongToOther reports whether another run has locked the cluster, and so is responsible for the
-// moves.
+// belongToOther reports whether another balancing run has locked the cluster and taken over the
+// replica moves. A run that only cancels moves does not count.
 func (m *marks) belongToOther(own claim) bool {
 	return len(m.claims) > 0 && m.claims[0] != own && m.claims[0].role != cancelling
 }

@@ -12,13 +12,14 @@ import (
 // brokers, so the result is cached until the metadata changes. The zero value is ready for use.
 type Watcher struct {
 	mu sync.Mutex
-	// image is the image for which found was computed. The pointer is weak, so that the cache does
-	// not keep an old image in memory.
+	// image is the metadata from which Watcher.found was computed. The pointer is weak, so that
+	// this cache does not keep old metadata in memory.
 	image weak.Pointer[metadata.Image]
 	found []health.Problem
 }
 
-// Report calls report for each problem that broker self is responsible for reporting.
+// Report reports an unbalanced cluster, and harmful differences between the brokers' settings. It
+// includes only the problems for which this broker, whose id is self, is responsible.
 func (w *Watcher) Report(image *metadata.Image, self int32, report health.Report) {
 	for _, p := range w.find(image, self) {
 		report(p)

@@ -55,7 +55,8 @@ func floatOf(data []byte) float64 {
 // their bytes are read as a float.
 func isOrdinary(f float64) bool { return math.Abs(f) >= 1e-6 && math.Abs(f) < 1e15 }
 
-// EncodeNumber writes a number in one of the formats of Numbers.
+// EncodeNumber parses text as a number and returns its big-endian encoding. format is one of
+// [Numbers], such as "long".
 func EncodeNumber(format, text string) ([]byte, error) {
 	size := sizeOf(format)
 	if format != "float" && format != "double" {
@@ -81,8 +82,8 @@ func decodeUUID(data []byte) (string, error) {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:]), nil
 }
 
-// guessByLength returns the name of a decoder that fits the length of data, or "". It never guesses
-// a short, because two bytes could be anything.
+// guessByLength returns the name of a decoder that fits the length of data, or "". It never returns
+// "short", because two bytes could be anything.
 func guessByLength(data []byte) string {
 	// The bytes of an integer around a billion also form a plausible float, but one with many
 	// digits. So guess "float" only for a number that prints as briefly as this example.

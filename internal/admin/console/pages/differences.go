@@ -17,8 +17,7 @@ import (
 	"gregor/internal/registry/client"
 )
 
-// maxComparedLines bounds the memory needed to diff two schemas. The diff takes O(n log n) time for
-// any input.
+// maxComparedLines limits the length of the schemas to diff, and so the memory that the diff needs.
 const maxComparedLines = 200_000
 
 func differences(ctx context.Context, r *Request, p *view.Page) error {

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// settings is a kind of configurable resource: topic, group or broker.
+// settings says whose settings a page shows: those of a topic, a group or a broker.
 type settings string
 
 const (
@@ -159,7 +159,9 @@ func (s settings) confirmChange(ctx context.Context, r *Request, key string, val
 		return unconfirmed
 	case !config.IsCleanupKey(key):
 		return nil
-	case value == nil: // The inherited value is unknown, because it can differ per broker.
+	// The topic will inherit the brokers' value, which may differ per broker. Its effect is
+	// unknown, so require confirmation.
+	case value == nil:
 		return unconfirmed
 	}
 	values, err := topicValues(ctx, r)

@@ -34,8 +34,8 @@ func subjectPage(ctx context.Context, r *Request, p *view.Page) ([]int, error) {
 	return versions, nil
 }
 
-// version returns the version of the page's subject that text names, or the latest version if text
-// is empty.
+// version fetches a schema version of the subject that the page shows. text is the version number,
+// or "" for the latest.
 func (r *Request) version(ctx context.Context, text string) (client.Version, error) {
 	if text == "" {
 		return r.Schemas.latest(ctx, r.name())
@@ -68,7 +68,8 @@ func subject(ctx context.Context, r *Request, p *view.Page) error {
 		r.DownloadName = "schema.txt"
 		return nil
 	}
-	level, _ := r.Schemas.Level(ctx, r.name()) // The user may lack permission to read the level.
+	// Ignore the error, because the user may lack permission to read the compatibility level.
+	level, _ := r.Schemas.Level(ctx, r.name())
 	p.Add(view.Section{
 		Facts: []view.Fact{
 			view.NewFact("Version", markDeleted(view.Text(fmt.Sprint(v.Version, " of ", versions[0])), v)),
@@ -126,8 +127,8 @@ func referenceList(r *Request, v client.Version) view.Section {
 	return view.Section{Title: "Refers to", Table: table}
 }
 
-// referrerList lists the schemas that reference v, with one subject per schema id. Older registries
-// report no subject.
+// referrerList lists the schemas that reference v. Each row shows a schema id and, if the registry
+// reports them, one subject and version with that id.
 func referrerList(ctx context.Context, r *Request, v client.Version) view.Section {
 	section := view.Section{Title: "Used by"}
 	ids, err := r.Schemas.ReferencedBy(ctx, r.name(), v.Version)

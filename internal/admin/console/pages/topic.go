@@ -97,8 +97,8 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-// topicFacts returns the summary figures of a topic. Errors are ignored here, and shown on the
-// pages that the figures link to.
+// topicFacts returns the summary of a topic, such as its size and its consumer groups. It ignores
+// failures to fetch these, because the linked detail pages show the errors.
 func topicFacts(ctx context.Context, r *Request, t *cluster.Topic) []view.Fact {
 	sizes, _ := r.Kafka.Sizes(ctx, r.state)
 	readings, _ := r.Kafka.Readings(ctx, r.state)

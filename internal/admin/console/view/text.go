@@ -33,7 +33,7 @@ func visible(s string, maxBytes int, keep string) string {
 	return b.String()
 }
 
-// IsText reports whether bytes are UTF-8 without control characters.
+// IsText reports whether b is valid UTF-8 and has no control characters other than white space.
 func IsText(b []byte) bool {
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
 }
@@ -72,8 +72,8 @@ func Dump(b []byte) (kind, text string) {
 // Block is like Line, but keeps newlines and tabs.
 func Block(s string, maxBytes int) string { return visible(s, maxBytes, "\n\t") }
 
-// Indent returns JSON with a line for each value. Anything else, and JSON that would become too
-// large, is returned as it is.
+// Indent pretty-prints JSON. It returns b unchanged, and false, if b is not JSON or the result
+// would be too large.
 func Indent(b []byte) (text string, ok bool) {
 	const maxBytes = 4 << 20
 	var indented bytes.Buffer

@@ -71,8 +71,8 @@ func (e *eventLoop) announce(p *apacheVoter) {
 	})
 }
 
-// endEpoch sends EndQuorumEpoch to all voters that run Apache Kafka. The request makes the
-// successor campaign, and frees the other voters to vote for it.
+// endEpoch sends EndQuorumEpoch to all voters that run Apache Kafka. The successor then starts an
+// election, and the others may vote for it.
 func (e *eventLoop) endEpoch(successor *apacheVoter, epoch int32) {
 	end := kmsg.EndQuorumEpochRequestTopicPartition{LeaderID: e.o.NodeID, LeaderEpoch: epoch, PreferredSuccessors: []int32{successor.id}}
 	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{
@@ -142,7 +142,8 @@ func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.
 			return nil
 		}
 		if cs := m.Snapshot.Metadata.ConfState; len(cs.Voters) == 0 {
-			// Raft needs at least one voter. The real voter set is read from the snapshot file.
+			// The Raft library needs at least one voter, so use the leader as a placeholder. The
+			// real voter set is read from the snapshot file.
 			cs.Voters = []uint64{raftID(p.id)}
 		}
 		return e.handleUnnumbered(m)

@@ -23,8 +23,8 @@ type guard struct {
 	// seen is the newest batch of metadata records that is known to be committed. The local log may
 	// lack this batch while the voter catches up after a data loss.
 	seen journal.Mark
-	// committed is the offset before which the log was known to be committed at startup. Raft
-	// itself restarts with the commit index of the snapshot.
+	// committed is the end offset of the records that were known to be committed at startup. It can
+	// be ahead of the Raft library, whose commit index restarts at the snapshot.
 	committed int64
 	// uncertain is normally 0. If the node started without knowing how much of its log was
 	// committed, this field is the log end offset at startup. Any record below that offset might
@@ -40,9 +40,9 @@ type guard struct {
 	refused         map[int32]*refusedLeader
 	reports         map[int32]voterReport
 
-	// After a start, this node votes for a candidate only if it has all batches that other nodes
-	// report as committed. allHeardTicks limits how long this rule applies. It starts counting once
-	// every voter has been heard from, and the rule ends at the latest when it reaches deferTicks.
+	// After startup, this node refuses to vote for a candidate that lacks batches which other nodes
+	// report as committed. allHeardTicks counts the ticks since all voters have been heard from.
+	// When it reaches deferTicks, the node drops this restriction.
 	allHeardTicks int
 
 	// outsiderTerm suppresses repeated warnings about the leader of a separate quorum. It is that
@@ -78,10 +78,10 @@ type refusedLeader struct {
 const (
 	// refusalTicks is how long a leader stays refused after its last message.
 	refusalTicks = 2 * electionTicks
-	// reminderTicks is the interval at which a warning is repeated.
+	// reminderTicks is the interval between repeated warnings about a refused or missing leader.
 	reminderTicks = 30 * electionTicks
-	// deferTicks is how long a restarted voter refuses to vote for candidates that lack records
-	// which another node reports as committed.
+	// deferTicks limits an extra check in elections after a restart. During this time, a candidate
+	// gets this node's vote only if it has all records that other nodes report as committed.
 	deferTicks = 5 * electionTicks
 	// idleHeartbeats is the number of consecutive heartbeats after which a follower assumes that it
 	// has the leader's whole log. A leader with more entries would have sent an append instead.
@@ -104,10 +104,9 @@ func (e *eventLoop) openGuard() error {
 		seen: seen, committed: l.ProvenEnd(seen), handlerLeader: -1, leaderCommitted: -1,
 		refused: map[int32]*refusedLeader{}, reports: map[int32]voterReport{},
 	}
-	// The variable seen identifies the newest batch that this node is known to have applied. It is
-	// saved in the background, so after gregor recover has replaced the log, it may still name a
-	// batch of the old log. Ignore it in that case. Otherwise voters whose logs differed before the
-	// recovery would reject each other.
+	// e.guard.seen identifies the newest batch that this node is known to have applied. It is saved
+	// in the background, so it may refer to a log that `gregor recover` has since replaced. Clear
+	// it in that case, or voters whose old logs differed would reject each other.
 	if seen.Offset < l.Snapshot().End && int64(l.Snapshot().Epoch)-int64(seen.Epoch) >= metalog.RecoveryEpochGap {
 		e.guard.seen = journal.Mark{}
 	}
@@ -119,7 +118,7 @@ func (e *eventLoop) openGuard() error {
 	return nil
 }
 
-// committedEnd returns the offset before which this log is known to be committed.
+// committedEnd returns the end offset of the part of the local log that is known to be committed.
 func (e *eventLoop) committedEnd() int64 { return max(e.guard.committed, e.log.OffsetAfter(e.applied)) }
 
 // requiredEnd returns the end offset of the batches that this node knows to be committed. The log
@@ -198,7 +197,9 @@ func (e *eventLoop) isOutsider(m *pb.Message) bool {
 		return false
 	}
 	if m.GetTerm()+metalog.RecoveryEpochGap <= uint64(e.log.Snapshot().Epoch) {
-		return true // MessageResponse.VotersOffset tells the sender that it is not a voter.
+		// The sender's epoch dates from before `gregor recover`. The response tells the sender that
+		// it is not a voter, in MessageResponse.VotersOffset.
+		return true
 	}
 	if !e.isOnlyVoter() || !e.isLeader {
 		return false
@@ -261,8 +262,8 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.contradicts(last) {
 		return false, e.refuse(m, differsAt(last))
 	}
-	// The message refers to one batch of the sender's log, here called last. Decide whether the
-	// sender's log and the local log agree up to that batch. They do in two cases:
+	// Check whether the sender's log and the local log agree up to last.End, the end of the batch
+	// that the message refers to. They do in two cases:
 	//   - The local log has a batch with the same end offset and epoch.
 	//   - The batch is in the range that this node knows to be committed. The checks above have
 	//     found no conflict in that range.
@@ -339,9 +340,8 @@ func (e *eventLoop) tickGuard() {
 	}
 }
 
-// noteLeader records the leader's term and high watermark from a message that has passed the
-// guard's checks. The confirms argument is true if the message proves that the leader has every
-// batch that this node knows to be committed.
+// noteLeader records the leader's term and high watermark from an accepted message. The last
+// argument says whether the message proves that the leader has all batches known to be committed.
 func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	l := &e.guard.leader
 	if m.GetTerm() != l.term {
@@ -397,9 +397,9 @@ func (e *eventLoop) leaderCommitted() int64 {
 	return e.guard.leaderCommitted
 }
 
-// publishLeader passes the current leader to the handler, and updates the status. This normally
-// happens when the Raft library produces a Ready. But even without a Ready, a message can prove the
-// leader's log valid, or raise its high watermark. publishLeader covers these cases.
+// publishLeader updates the handler and the status after a message from the leader. The message may
+// have shown that the leader has all committed batches, or raised its high watermark. The Raft
+// library does not always produce a Ready in these cases, so the usual update would be missed.
 func (e *eventLoop) publishLeader() {
 	if !e.isLeader && e.visibleLeader() != e.guard.handlerLeader {
 		e.revokeLead()
@@ -414,8 +414,9 @@ func (e *eventLoop) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	epoch := int32(m.GetLogTerm())
 	behind := epoch < e.log.LastEpoch() || epoch == e.log.LastEpoch() && at.End >= 0 && at.End < e.log.EndOffset()
 	// Raft compares the candidate's log only with the local log. That is not enough if this voter
-	// has lost records that it acknowledged. So mayVoteFor also uses what is known about committed
-	// batches from other sources. Two cases need no such check:
+	// has lost records that it acknowledged. So mayVoteFor also requires the batches that this node
+	// remembers as committed, or that other nodes report as committed. Two cases need no such
+	// check:
 	//   - The candidate's log is behind the local log, so Raft rejects the request.
 	//   - This voter is still joining the quorum, so mayHandle drops the request.
 	if behind || e.join != nil || e.mayVoteFor(m, at) {
@@ -430,8 +431,8 @@ func (e *eventLoop) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	return false, e.sendOne(&pb.Message{Type: new(pb.MsgPreVoteResp), From: m.To, To: m.From, Term: &term, Reject: new(true)})
 }
 
-// mayVoteFor reports whether the candidate's log can contain every batch that this node knows to be
-// committed.
+// mayVoteFor reports whether this node may vote for the sender of m. It may not if the sender's log
+// lacks or contradicts a batch that is known to be committed.
 func (e *eventLoop) mayVoteFor(m *pb.Message, at Offsets) bool {
 	switch {
 	case m.GetLogTerm() == 0 && e.awaitsLog():

@@ -46,7 +46,8 @@ type eventLoop struct {
 	leader int32
 	// isLeader is true while Raft has this node in the leader state.
 	isLeader bool
-	// handlerLeads is true between a call of Handler.Lead and the loop's next call of Follow.
+	// handlerLeads is true while this node is the active controller: from the call of Handler.Lead
+	// until the next call of Handler.Follow.
 	handlerLeads bool
 	// tail is the offset of the next batch to propose. It is valid while handlerLeads is true.
 	tail int64
@@ -60,8 +61,8 @@ type eventLoop struct {
 	join       *joining
 	guard      guard
 	leaderless leaderless
-	// silentTicks counts the ticks without a message from a leader while this node may not
-	// campaign.
+	// silentTicks counts the ticks since the last message from a leader. It advances only while
+	// this node is not allowed to start an election.
 	silentTicks int
 
 	// fetch is the running download of a leader's snapshot, or nil.
@@ -104,8 +105,8 @@ func (e *eventLoop) run() {
 	}
 }
 
-// isOnlyVoter reports whether this node is the only voter and is not joining, so that it can elect
-// itself.
+// isOnlyVoter reports whether this node can elect itself: it is the only voter, and does not have
+// to catch up before it may vote.
 func (e *eventLoop) isOnlyVoter() bool {
 	return len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && e.join == nil
 }
@@ -170,8 +171,8 @@ func (e *eventLoop) work(queue []func(*eventLoop) error) (err error) {
 	return e.serveApache()
 }
 
-// drain runs step until Raft has no more work. The caller must let an error stop the engine,
-// because Raft's state is then ahead of the disk.
+// drain calls e.step until Raft has no more work. If it fails, the caller must stop the engine,
+// because Raft's state in memory is ahead of the disk.
 func (e *eventLoop) drain() error {
 	for e.node.HasReady() {
 		if err := e.step(); err != nil {
@@ -321,8 +322,8 @@ func (e *eventLoop) saveQuorum() error {
 }
 
 // batchesToStore returns the record batches of the new entries in rd, and checks that their offsets
-// continue the log. For the empty entry that begins this node's term it creates a LeaderChange
-// batch.
+// continue the log. A Raft leader begins its term with an empty entry, which is stored as a
+// LeaderChange batch.
 func (e *eventLoop) batchesToStore(rd etcd.Ready) ([]record.Batch, error) {
 	entries := rd.Entries
 	if len(entries) == 0 {
@@ -438,7 +439,8 @@ func (e *eventLoop) grantLead() {
 	e.handler.Lead(epoch, next)
 }
 
-// revokeLead rejects further appends, and calls Handler.Follow with the current leader.
+// revokeLead stops this node from acting as the active controller. It rejects further appends, and
+// calls Handler.Follow with the current leader.
 func (e *eventLoop) revokeLead() {
 	e.handlerLeads = false
 	e.shared.mu.Lock()

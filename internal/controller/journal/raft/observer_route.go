@@ -21,11 +21,12 @@ import (
 // route is the state of an observer's search for the leader. The observer tries the known
 // controllers in turn, until a controller leads or names the leader.
 type route struct {
-	conn  *peer.Conn // conn is nil while the observer is not connected.
-	to    target
-	last  int32 // last is the previous leader, which is tried first, or -1.
-	next  int   // next selects the next element of Observer.candidates.
-	tried int   // tried counts the attempts since a leader last responded.
+	conn *peer.Conn // conn is nil while the observer is not connected.
+	to   target
+	last int32 // last is the previous leader, which is tried first, or -1.
+	// next is the round-robin position in the list of controllers to try.
+	next  int
+	tried int // tried counts the attempts since a leader last responded.
 	// slow is the address of a controller that timed out at slowAt and is skipped for now, or "".
 	// avoided counts the connection attempts since that timeout.
 	slow    string
@@ -75,10 +76,9 @@ func (e *Observer) connect() {
 	})
 }
 
-// countAttempt counts an attempt to connect to a controller. A controller that has timed out is
-// skipped, but not for ever, because it may have recovered and may be the leader. countAttempt ends
-// the skipping after a few passes over all controllers, or after maxAvoidance. The time limit
-// matters in a long outage, when attempts are far apart.
+// countAttempt counts a connection attempt, and decides when to retry r.slow, the controller that
+// timed out. That controller may have recovered and become the leader. It is retried after a few
+// passes over all controllers or, if attempts are far apart, after maxAvoidance.
 func (r *route) countAttempt(candidates int) {
 	r.avoided++
 	if r.avoided > 4*candidates || time.Since(r.slowAt) >= maxAvoidance {

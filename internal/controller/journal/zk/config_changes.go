@@ -44,8 +44,9 @@ type ConfigStore struct {
 	CheckBroker func(values map[string]string, perBroker bool) error
 }
 
-// AwaitConfigChanges waits briefly until the changes that kafka-configs --zookeeper made before
-// this broker started are applied. It returns at once unless this node is the active controller.
+// AwaitConfigChanges waits briefly for the controller to apply pending config changes. These were
+// made with kafka-configs --zookeeper before this broker started. It returns at once unless this
+// node is the active controller.
 func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	if m.e.leading() != nil {
 		awaitBriefly(ctx, m.changesApplied)
@@ -54,10 +55,10 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 
 // takeChanges applies the new config change notifications below the znode /config/changes.
 func (m *Mirror) takeChanges(f *fence) error {
-	// Build the baselines first. A baseline notes the values that the controller already knows in a
-	// config znode, and so shows what a tool has changed. It can be built only while the znode
-	// matches the metadata. That may no longer hold after the steps below, which a wrong ACL can
-	// block for a long time.
+	// To see what a tool has changed in a config znode, the controller needs a baseline: a record
+	// of the values that it already knows. A baseline can be built only while the znode matches the
+	// metadata. So build them first, because a wrong ACL can hold up the rest of this function for
+	// a long time.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
 		m.ordering.Lock()
 		err := m.ensureBaselines(f)
@@ -81,9 +82,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
 	}
-	// List /config/changes although its watch has not fired. ZooKeeper silently drops a watch if an
-	// ACL makes the znode unreadable at the moment of a change. If the controller missed a
-	// notification, it would overwrite the tool's change when it next copies the metadata to
+	// The watch has not fired, but list /config/changes anyway. ZooKeeper silently drops a watch if
+	// an ACL makes the znode unreadable at the moment of a change. If the controller missed a
+	// change by kafka-configs, it would overwrite that change when it next copies the metadata to
 	// /config.
 	names, err := f.s.list(m.ctx, changesPath)
 	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
@@ -98,9 +99,10 @@ func (m *Mirror) takeChanges(f *fence) error {
 }
 
 // checkConfigs restores the ACL of /config if somebody has loosened it, and schedules the next
-// check. Call it after listing /config/changes, but before reading the listed notifications. The
-// check then covers every listed notification, and any that an unauthorized client may have written
-// are dropped unread.
+// check.
+//
+// Call it between listing /config/changes and reading the notifications. This order ensures that a
+// notification is dropped unread if an unauthorized client could have written it.
 func (m *Mirror) checkConfigs(f *fence) error {
 	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
 	if err != nil {
@@ -108,7 +110,8 @@ func (m *Mirror) checkConfigs(f *fence) error {
 	}
 	if closingZxid != m.closingZxid {
 		m.closingZxid = closingZxid
-		// Unauthorized clients may have changed the mirrored znodes.
+		// The ACLs of the config znodes had to be restricted. Unauthorized clients may have changed
+		// the znodes before that, so write them again from the metadata.
 		m.rewrite()
 	}
 	m.nextPoll = time.After(retryAfter)
@@ -124,10 +127,9 @@ func announcementPaths(names []string) []string {
 	return paths
 }
 
-// applyChanges applies all change notifications below /config/changes in order, schedules their
-// deletion, and watches for new notifications. A retry after a failure sets another watch, because
-// ZooKeeper may have dropped the previous watch. Surplus watches end when the next notification
-// fires them.
+// applyChanges applies all notifications below /config/changes in order, schedules their deletion,
+// and watches for new ones. Each call sets a new watch, even on a retry, because ZooKeeper may have
+// dropped the previous one. Duplicate watches are harmless, and end with the next notification.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -201,9 +203,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 	return nil
 }
 
-// skipAnnouncement marks a config change notification so that it is never applied. It is called for
-// a notification that cannot be applied now. Newer changes go ahead without it, so applying it
-// later could undo them.
+// skipAnnouncement permanently skips a config change notification that cannot be applied now.
+// Applying it later could undo newer changes.
 func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	if m.entities.stuck[r] {
 		return nil
@@ -216,8 +217,8 @@ func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	return nil
 }
 
-// emptyChange is a config change notification that changes nothing. It also has no effect on older
-// releases of gregor, or on Apache Kafka's brokers.
+// emptyChange replaces the data of a config change notification once it has been applied. Applying
+// emptyChange has no effect, even on older releases of gregor or on Apache Kafka's brokers.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
 // checkDeletable tests whether the znode p can be deleted, without deleting it. It returns the
@@ -288,8 +289,8 @@ func (m *Mirror) logOutcome(change *announcedChange, changed bool, refusal error
 	}
 }
 
-// activePollInterval is the pause between attempts to write while this node leads the log, but its
-// controller is not active yet.
+// activePollInterval is the pause between attempts to write to the metadata log. Writes fail after
+// this node has won the election, until its controller becomes active.
 const activePollInterval = 20 * time.Millisecond
 
 func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record) error {

@@ -12,7 +12,8 @@ import (
 //
 // Apache Kafka's kafka-configs reads a znode, modifies the data, and writes it back. If a removal
 // happens in between, the tool brings the credential back by accident. So the controller ignores a
-// credential that is in this map. A new credential is never in the map, because its salt is random.
+// credential that is in this map. Setting the same password again still works, because it gets a
+// new random salt.
 type erasedCredentials map[erasedCredential]time.Time
 
 type erasedCredential struct{ path, fingerprint string }

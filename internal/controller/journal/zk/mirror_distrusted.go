@@ -6,9 +6,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// reclaimDistrusted resets the ACLs of znodes that have locked the brokers out at some time. It
-// runs before the data of these znodes is compared with the metadata. A znode whose ACL cannot be
-// reset is left out of that comparison.
+// reclaimDistrusted resets the ACLs of znodes to which the brokers were once denied access. Call it
+// before comparing these znodes with the metadata. A znode whose ACL cannot be reset is left out of
+// the comparison.
 //
 // If the cluster does not use ZooKeeper ACLs, nothing is reset, because a reset would open the
 // znodes to everybody.
@@ -60,9 +60,9 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 // distrustAfterCorrection is the minimum time for which a znode stays untrusted after the
 // controller has corrected it.
 //
-// If a znode's ACL has locked the brokers out, its values may be forged. So the controller
-// overwrites them with the values from the metadata. But Apache Kafka's kafka-configs may have read
-// the forged values just before, and may still write them back.
+// If a znode's ACL has locked the brokers out, its values may be forged, so the controller
+// overwrites them from the metadata. The delay is needed because kafka-configs may have read the
+// forged values just before, and may still write them back.
 const distrustAfterCorrection = 3 * time.Second
 
 // correction records when an untrusted znode was first overwritten with the correct data from the
@@ -87,7 +87,8 @@ func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	e := &w.m.entities
 	earlier := e.corrected
 	e.corrected = map[string]correction{}
-	// A tool wrote these znodes concurrently, so their correction has failed.
+	// A tool wrote these znodes while the controller was correcting them, so they must stay
+	// untrusted. Exclude them from the loop below, which restores the trust.
 	for p := range e.touched {
 		delete(distrusted, p)
 		delete(distrusted, kindOf(p))

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// Certificates adds the expiry times of a process's certificates to the page. Like Problems, it
-// needs no running node.
+// Certificates adds the expiry time of each certificate to the metrics page. It works without a
+// running node.
 func Certificates(page *metrics.Page, certificates []tls.Used) {
 	if len(certificates) == 0 {
 		return

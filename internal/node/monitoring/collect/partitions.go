@@ -51,8 +51,8 @@ func (s *scrape) topics() {
 	}
 }
 
-// exportedPartitions are the per-partition metrics with kafka_exporter's names that can be computed
-// from the metadata alone.
+// exportedPartitions holds the per-partition metrics that are compatible with kafka_exporter. They
+// are computed from the metadata alone.
 type exportedPartitions struct {
 	leader, replicas, inSync, underReplicated, preferred *metrics.Family
 }

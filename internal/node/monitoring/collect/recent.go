@@ -53,7 +53,8 @@ func addQuantiles(f *metrics.Family, l metrics.Labels, c timing.Counts) {
 	}
 }
 
-// quantileMs estimates a quantile as if the times in its bucket were spread evenly.
+// quantileMs estimates quantile q of a histogram, in milliseconds. It interpolates linearly within
+// the bucket.
 func quantileMs(c timing.Counts, q float64) float64 {
 	rank, below, from := q*float64(c.Total()), 0.0, 0.0
 	for i, n := range c.UpTo {

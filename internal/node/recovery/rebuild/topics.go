@@ -10,7 +10,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// topic is a topic of the new metadata.
+// topic is a topic in the metadata that the recovery builds.
 type topic struct {
 	name       string
 	id         metadata.UUID
@@ -28,7 +28,7 @@ type topic struct {
 	pins map[string]string
 }
 
-// located is a replica with its directory.
+// located is a replica together with the log directory in which it was found.
 type located struct {
 	Replica
 	dir *Directory
@@ -49,8 +49,8 @@ func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
 	return t
 }
 
-// mergeTopics combines the topics of the chosen metadata with the partitions that were found in the
-// directories.
+// mergeTopics builds the topics of the recovered cluster. It starts with the topics in the metadata
+// b.base, and adds the partitions that were found in the log directories.
 func (b *builder) mergeTopics() error {
 	for t := range b.base.Topics() {
 		b.topics[t.Name] = topicOf(b.base, t)
@@ -207,9 +207,9 @@ func whereAre(logs []located) string {
 }
 
 // deletedTopics returns the topics that are known to be deleted. There are two kinds of evidence:
-//   - Any of the metadata sources that were found records the deletion.
-//   - The metadata chosen for the recovery lacks the topic, but an older state of the same metadata
-//     has it.
+//   - Some copy of the metadata records the deletion.
+//   - The topic is missing from the metadata that the recovery starts from, but exists in an older
+//     copy of it.
 func (b *builder) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, c := range b.ranked {
@@ -237,10 +237,9 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	inBase := newest
 	for _, id := range sortedIDs(logs) {
 		for _, l := range logs[id] {
-			// The metadata that the recovery starts from may have a different id for this topic
-			// name than the log has. One of the two topics has then replaced the other. The log's
-			// topic is the older one if that metadata includes everything that the log's broker had
-			// seen.
+			// If the log and the recovered metadata have different ids for this name, the topic was
+			// deleted and created again. The log belongs to the deleted topic if the metadata is at
+			// least as new as what the log's broker had seen, or if the log is a stray.
 			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
 			servedMs := l.CreatedMs
 			if !l.Stray && !l.dir.Seen.IsZero() {
@@ -254,9 +253,9 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	return newest
 }
 
-// addTopic adds a topic that has logs on disk, but is missing from the chosen metadata. It takes
-// the definition from another copy of the metadata or from the trash if possible. Otherwise it
-// creates empty partitions, which placeReplicas fills.
+// addTopic adds a topic that has logs on disk, but is missing from the metadata that the recovery
+// starts from. If possible, it copies the topic's settings and replicas from another copy of the
+// metadata or from the trash. Otherwise placeReplicas later assigns the replicas.
 func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	b.Differs = true
 	if old := b.topics[name]; old != nil {
@@ -296,16 +295,15 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 }
 
 // internalPartitions estimates how many partitions an internal topic originally had. The count must
-// not change, because it determines where a group or a transaction is stored. The found argument is
-// the count that the log directories show.
+// not change, because it determines where a group or a transaction is stored. The last two
+// arguments are the partition count and the logs that were found on disk.
 //
-// The configured count is normally right. But the setting may have changed since the topic was
-// created, or may be set only on the brokers. So the count from the directories wins if it is far
-// lower and the partition numbers have no gaps.
+// It normally returns the configured count, or the count on disk if that is higher. But the topic
+// may have been created with a lower setting. So a far lower count on disk wins, unless the setting
+// is explicit and the partition numbers on disk have gaps.
 func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
-	// The disks may show fewer partitions than are configured, because the highest-numbered
-	// partitions are on brokers whose directories were not read. The constant near is how many
-	// partitions can plausibly be missing for this reason.
+	// The highest-numbered partitions may be on brokers whose directories were not read. Up to this
+	// many can plausibly be missing for that reason.
 	const near = 10
 	present := map[int32]bool{}
 	for _, l := range logs {
@@ -322,8 +320,9 @@ func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
 func (b *builder) placeReplicas(t *topic) {
 	isNew := len(t.partitions) == 0 || t.partitions[0] == nil
 	before := len(t.partitions)
-	// Sort the most complete log of each partition first. It becomes the preferred leader of a new
-	// partition, and wins if a broker has two logs of the partition.
+	// Put the most complete log of each partition first. If the metadata lacks the partition, that
+	// log's broker becomes the preferred leader. If a broker has two logs of the partition, the
+	// first is used.
 	slices.SortStableFunc(t.logs, func(x, y located) int {
 		return cmp.Or(cmp.Compare(x.Partition, y.Partition),
 			cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
@@ -351,8 +350,9 @@ func (b *builder) placeReplicas(t *topic) {
 	}
 }
 
-// place adds the broker that has the log l to the replicas of l's partition, or updates the
-// directory of that replica.
+// place makes the metadata of a partition agree with a log that was found on disk. It adds the
+// log's broker to the replicas. If the broker is a replica already, it updates the replica's
+// directory.
 func (b *builder) place(t *topic, l located, isNew bool) {
 	p := metadata.Partition{Leader: metadata.NoLeader}
 	if old := t.partitions[l.Partition]; old != nil {
@@ -375,7 +375,9 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 			b.change("Add broker %d to the replicas of %s-%d, because %s has its records up to offset %d.",
 				l.dir.NodeID, t.name, l.Partition, l.dir.Path, l.EndOffset)
 		}
-	case l.EndOffset > 0: // An empty log may only be a replacement for a log on a missing disk.
+	// Do not point the replica at an empty log. The real log may be on a missing disk, and this one
+	// only its replacement.
+	case l.EndOffset > 0:
 		dirs[i] = l.dir.ID
 	}
 	p.Dirs = dirs
@@ -392,7 +394,7 @@ func (b *builder) withoutLog(t *topic) *metadata.Partition {
 	if len(b.Unseen) > 0 {
 		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}
 	}
-	// Use the topic id as a dummy directory id. It matches no directory, so the broker considers
-	// the replica lost.
+	// The broker must treat the replica as lost, so assign it to a directory that does not exist.
+	// The topic id serves as that directory's id.
 	return &metadata.Partition{Leader: metadata.NoLeader, Replicas: []int32{t.logs[0].dir.NodeID}, Dirs: []metadata.UUID{t.id}}
 }

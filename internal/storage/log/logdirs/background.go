@@ -26,7 +26,8 @@ type background struct {
 	mu      sync.Mutex
 	stopped bool
 
-	flushMs  atomic.Bool  // flushMs is true once any log has had a flush.ms, and enables flushDue.
+	// flushMs is set once any log has had the setting flush.ms. Until then, flushDue does nothing.
+	flushMs  atomic.Bool
 	sweeping atomic.Int32 // sweeping counts the directories that are closing idle files right now.
 
 	// periodic holds the tasks that a simulation runs through Dirs.Step. It is used only with
@@ -44,8 +45,8 @@ type dirWork struct {
 
 	wakeRemover, wakeFlusher, wakeSweeper chan struct{}
 
-	// provisional is the number of logs that lacked their topic's settings at the last retention
-	// check. Only that check uses it.
+	// provisional counts the logs that the last retention check skipped, because their topics'
+	// settings were not known yet. It keeps the same count from being logged again.
 	provisional int
 }
 
@@ -125,8 +126,8 @@ func (b *background) beginIn(dir *logDir) {
 	b.every(dir, o.ProducerCheckInterval, func() { b.eachLog(dir, func(l *log.Log) { l.Maintenance().ExpireProducers() }) })
 }
 
-// awaitBegin waits until Open has finished, and reports whether it succeeded. With Options.Stepped
-// it returns true at once, because the task runs on the goroutine of Open itself.
+// awaitBegin waits until Open has finished, and reports whether it succeeded. In a simulation
+// (Options.Stepped), background tasks run inside Open, so it returns true without waiting.
 func (b *background) awaitBegin() bool {
 	if b.d.o.Stepped {
 		return true
@@ -143,7 +144,7 @@ func (b *background) awaitBegin() bool {
 	}
 }
 
-// run starts a goroutine that stop waits for. After stop it does nothing.
+// run starts a background goroutine, which b.stop waits for. It does nothing once b is stopped.
 func (b *background) run(do func()) { b.runAmong(&b.wg, do) }
 
 func (b *background) runAmong(wg *sync.WaitGroup, do func()) {
@@ -158,12 +159,12 @@ func (b *background) runAmong(wg *sync.WaitGroup, do func()) {
 	}
 }
 
-// runIn is like run, but for work that touches only one directory. Close waits for such work
-// separately for each directory.
+// runIn starts a goroutine for work on one log directory. Close waits for each directory's
+// goroutines separately.
 func (b *background) runIn(dir *logDir, do func()) { b.runAmong(&dir.work.wg, do) }
 
-// inTurn is like runIn, but runs only one such function at a time in each directory. It is meant
-// for work that reads a lot. work must return when its context ends.
+// inTurn runs a read-heavy task in the background. Each log directory runs only one such task at a
+// time. The task must return when its context ends.
 func (b *background) inTurn(dir *logDir, work func(context.Context)) {
 	b.runIn(dir, func() {
 		select {
@@ -191,7 +192,7 @@ func (b *background) stop() {
 	}
 }
 
-// every calls do once per interval. dir may be nil only with Options.Stepped.
+// every runs a task once per interval. dir must not be nil, unless Options.Stepped is set.
 func (b *background) every(dir *logDir, interval time.Duration, do func()) {
 	b.repeat(dir, interval, func() time.Duration {
 		do()
@@ -199,8 +200,8 @@ func (b *background) every(dir *logDir, interval time.Duration, do func()) {
 	})
 }
 
-// repeat runs a task periodically. The argument named first is the initial delay. Each run of the
-// task returns the interval from its own start to the start of the next run.
+// repeat runs a task periodically, after an initial delay. The task returns the interval until its
+// next run, measured from the start of this run.
 func (b *background) repeat(dir *logDir, first time.Duration, do func() time.Duration) {
 	if b.d.o.Stepped {
 		b.periodic = append(b.periodic, &periodic{b.d.o.Clock().Add(first), do})
@@ -288,8 +289,8 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 // verified again on its next read.
 const minIdle = 10 * time.Second
 
-// releaseIdle closes the files and unloads the indexes of the segments that were not used since its
-// last call.
+// releaseIdle closes the files and unloads the indexes of idle segments. A segment is idle if it
+// has not been used since the previous call.
 func (b *background) releaseIdle(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false)) })
 }
@@ -309,9 +310,9 @@ func (b *background) sweeper(dir *logDir) {
 		for round := 0; round < 2 && files.NearLimit(); round++ {
 			b.sweep(dir)
 		}
-		// Some goroutines may be waiting to open a file. Wake them only if the limit on open files
-		// allows that now, or if no other log directory is still closing files. Otherwise they
-		// would fail, wake this sweeper again, and spin until the slower disk has closed its files.
+		// Wake the goroutines that wait to open a file, but only if there is room below the
+		// open-file limit or this is the last sweeper to finish. If woken earlier, they would
+		// busy-loop until a slower disk has closed its files.
 		if b.sweeping.Add(-1) == 0 || !files.Full() {
 			files.Swept()
 		}
@@ -388,7 +389,7 @@ func (b *background) removeDue(dir *logDir) time.Duration {
 	return next.Sub(b.d.o.Clock())
 }
 
-// flushSoon schedules a flush of a log up to an offset, because segments below it were rolled.
+// flushSoon schedules a background flush of l up to offset, for example after a segment roll.
 func (b *background) flushSoon(dir *logDir, l *log.Log, offset int64) {
 	b.mu.Lock()
 	dir.work.flushes[l] = max(dir.work.flushes[l], offset)
@@ -396,7 +397,8 @@ func (b *background) flushSoon(dir *logDir, l *log.Log, offset int64) {
 	wake.Up(dir.work.wakeFlusher)
 }
 
-// flusher flushes the rolled segments of one directory, so that a slow disk holds up no other.
+// flusher flushes the rolled segments of one log directory. Each directory has its own flusher, so
+// a slow disk does not delay the others.
 func (b *background) flusher(dir *logDir) {
 	for {
 		select {

@@ -36,8 +36,8 @@ type AsideRule struct {
 	Copies RemoteCopies
 }
 
-// AsideRules returns the current rule for removing a partition's data that was moved aside instead
-// of being deleted. It may be called on any goroutine, and must not block.
+// AsideRules is a function that returns the current AsideRule for a partition. It may be called on
+// any goroutine, and must not block.
 type AsideRules func(topicID [16]byte, partition int32) AsideRule
 
 // asideReview is the state of the periodic cleanup of set-aside data in one log directory.
@@ -90,7 +90,8 @@ func (d *Dirs) review(dir *logDir) {
 	if dir.offline() != nil {
 		return
 	}
-	paths, _ := logfile.SetAsidePaths(d.fs, dir.path) // If the disk has failed, the next write detects that.
+	// Ignore the error. If the disk has failed, the next write to it will detect that.
+	paths, _ := logfile.SetAsidePaths(d.fs, dir.path)
 	known := make(map[string]*asideRecords, len(paths))
 	for _, path := range paths {
 		if d.background.ctx.Err() != nil {
@@ -101,7 +102,8 @@ func (d *Dirs) review(dir *logDir) {
 			known[path] = &asideRecords{}
 		}
 		err := d.reviewOne(dir, path, known[path])
-		// A missing directory has been restored, or removed by the operator.
+		// A missing directory is no failure: it has just been restored, or the operator has removed
+		// it.
 		if err != nil && !logio.IsNotExist(err) && !errors.Is(err, logfile.ErrNotFound) {
 			d.noteFailure(dir.path, err)
 		}
@@ -136,7 +138,8 @@ func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
 		isReplaced = false
 	}
 	why, err := d.removalReason(path, isReplaced, rule, known)
-	// Reading the records may have taken long, so check that the rule has not changed.
+	// The cluster metadata may have changed while the records were read. Remove the directory only
+	// if the same rule still applies to it.
 	if err != nil || why == "" || rules(id, note.Partition) != rule {
 		return err
 	}
@@ -179,7 +182,8 @@ func (d *Dirs) isReplaced(path string, note logfile.AsideNote, rule AsideRule, k
 	return awaitsCopies || s.Bytes == 0 || rule.MovedFrom <= s.LastEpoch && s.LastEpoch < rule.MovedTo, nil
 }
 
-// removalReason says why a directory may be removed, or returns "".
+// removalReason returns why a set-aside partition directory may be deleted, or "" if it must be
+// kept.
 func (d *Dirs) removalReason(path string, isReplaced bool, rule AsideRule, known *asideRecords) (string, error) {
 	if rule.Deleted {
 		return "the topic was deleted", nil
@@ -207,8 +211,8 @@ func (d *Dirs) removalReason(path string, isReplaced bool, rule AsideRule, known
 	return "the records are older than the topic's retention", nil
 }
 
-// ageOfFile returns the largest timestamp in a segment file. The time of the file stands in for
-// timestamps that are missing or damaged.
+// ageOfFile returns the largest record timestamp in a segment file. If the file is damaged or has
+// no timestamps, the result is at least its modification time.
 func (d *Dirs) ageOfFile(path string) (newestMs int64, err error) {
 	info, err := d.fs.Stat(path)
 	if err != nil {
@@ -229,14 +233,14 @@ func (d *Dirs) ageOfFile(path string) (newestMs int64, err error) {
 // this log could be the last copy of older ones. Until the check has passed, the log is only moved
 // aside, and it stays there across restarts.
 
-// ReasonAwaitsCopies is a reason for [Dirs.SetAside]. A log with this reason is removed as soon as
-// its uploaded segments have been found in the remote store.
+// ReasonAwaitsCopies is passed to [Dirs.SetAside] for a tiered log that this broker no longer
+// needs. The log is kept until its uploaded segments have been found in the remote store.
 const ReasonAwaitsCopies = "the replica was moved away or copied again, and the remote store has not shown all copies of its records"
 
 // RemoteCopies checks segments in the object store. Implementations must be comparable with ==.
 type RemoteCopies interface {
-	// CheckCopies returns nil if the object store contains every segment that the catalog lists for
-	// the offsets [from, end).
+	// CheckCopies returns nil if the object store contains every segment that the remote log
+	// metadata lists for the offsets [from, end).
 	CheckCopies(ctx context.Context, topicID [16]byte, partition int32, from, end int64) error
 }
 

@@ -62,13 +62,13 @@ func LastBatchOf(fsys vfs.FS, path string) (end int64, epoch int32, err error) {
 	return end, epoch, err
 }
 
-// ReadTopicID returns the topic id of a partition's directory; zero if it has none that can be
-// decoded.
+// ReadTopicID returns the topic id in a partition's partition.metadata file. The id is zero if the
+// file is missing or cannot be decoded.
 func ReadTopicID(fsys vfs.FS, dir string) ([16]byte, error) {
 	return inspectFile(fsys, filepath.Join(dir, PartitionMetadataFile), DecodePartitionMetadata)
 }
 
-// SizeOf returns the bytes of the files in a directory.
+// SizeOf returns the total size of the files in dir, not counting subdirectories.
 func SizeOf(fsys vfs.FS, dir string) (bytes int64, err error) {
 	names, err := fsys.ReadDir(dir)
 	for _, e := range names {

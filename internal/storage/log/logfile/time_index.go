@@ -50,7 +50,8 @@ func (x *TimeIndex) Add(timestampMs int64, offset int32) {
 	x.Entries = append(x.Entries, TimeEntry{timestampMs, offset})
 }
 
-// Entry returns the last entry at or before a time; timestamp -1 if there is none.
+// Entry returns the last entry whose timestamp is at most timestampMs. If there is none, the result
+// has the timestamp -1.
 func (x *TimeIndex) Entry(timestampMs int64) TimeEntry {
 	i := sort.Search(len(x.Entries), func(i int) bool { return x.Entries[i].TimestampMs > timestampMs })
 	if i == 0 {
@@ -87,7 +88,8 @@ func (x *TimeIndex) Encode(dst []byte, i int) []byte {
 	return dst
 }
 
-// DecodeTimeIndex decodes a file's content. Error: ErrCorrupt if the entries do not increase.
+// DecodeTimeIndex decodes the content of a .timeindex file. It returns ErrCorrupt if an entry is
+// incomplete, negative or out of order.
 func DecodeTimeIndex(path string, b []byte) (TimeIndex, error) {
 	if len(b)%TimeEntrySize != 0 {
 		return TimeIndex{}, logio.Corruptf(path, "%d bytes are not a multiple of %d", len(b), TimeEntrySize)

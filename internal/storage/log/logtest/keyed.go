@@ -22,7 +22,8 @@ type Keyed struct {
 
 func (r *Keyed) open(end int64) bool { return r.Producer > 0 && (r.decided == 0 || r.decided >= end) }
 
-// KeyedLog is the model of a compacted log. It keeps every record that was appended.
+// KeyedLog is an in-memory model against which tests check a compacted log. The model itself is
+// never compacted.
 type KeyedLog struct {
 	records []Keyed
 	Start   int64
@@ -130,7 +131,8 @@ func contiguous(fsys vfs.FS, dir string, logStart int64) error {
 		if suffix != logfile.LogSuffix {
 			continue
 		}
-		// Below the log start, a power failure may bring back only some of the deleted segments.
+		// Gaps below the log start offset are allowed, because a power failure may undo the
+		// deletion of some segments and not of others.
 		if end >= 0 && end != base && base > logStart {
 			return fmt.Errorf("a segment ends at %d, and the next begins at %d", end, base)
 		}

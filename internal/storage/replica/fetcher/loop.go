@@ -14,9 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// loop runs one Machine over a connection. Its goroutine handles connecting, timers and changes of
-// the partitions. Ordinary responses are handled directly on the connection's goroutine, which also
-// sends the next fetch, because a goroutine switch would add latency to requests with acks=all.
+// loop connects a Machine to the leader from which it fetches. The loop's goroutine handles
+// connecting, timers, and added or removed partitions. The connection's goroutine handles ordinary
+// responses and sends the next fetch, because a goroutine switch would add latency to produce
+// requests with acks=all.
 type loop struct {
 	o       *Options
 	machine *Machine
@@ -118,7 +119,7 @@ func (l *loop) handleNow(r fetchReply) bool {
 	return true
 }
 
-// hasQueuedEvents reports whether the fetcher's goroutine has something to handle first.
+// hasQueuedEvents reports whether any partition changes or responses wait for the loop's goroutine.
 func (l *loop) hasQueuedEvents() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -175,7 +176,7 @@ func (l *loop) applyChanges() {
 	}
 }
 
-// drain handles all queued changes and responses. driving is held.
+// drain handles all queued partition changes and responses. The caller holds l.driving.
 func (l *loop) drain() {
 	l.applyChanges()
 	l.mu.Lock()
@@ -217,8 +218,8 @@ func (l *loop) closeIfBroken() {
 // minConnectPause is the first pause after a connection failed.
 const minConnectPause = 20 * time.Millisecond
 
-// connectTimeout limits one connection attempt, because the broker may have restarted with another
-// address in the meantime.
+// connectTimeout limits one attempt to connect to the leader. A long attempt could be stuck on an
+// old address after the leader has restarted with a new one.
 const connectTimeout = 5 * time.Second
 
 // drive connects if there is something to fetch, and sends requests. It returns the time at which

@@ -24,7 +24,8 @@ func usedSchemaIDs(image *metadata.Image) map[string]int32 {
 	return used
 }
 
-// observeSchemas adds the schema registry's topic to s, if this broker leads that topic.
+// observeSchemas adds the schema registry's topic to the state that is backed up. It does nothing
+// if another broker leads the topic, or if the topic uses tiered storage.
 func (b Broker) observeSchemas(image *metadata.Image, s *backup.Observation) error {
 	topic := image.Topic(s.SchemasTopic)
 	leads := topic != nil && len(topic.Partitions) > 0 && topic.Partitions[0].Leader == b.ID
@@ -98,7 +99,9 @@ func readBatches(ctx context.Context, partition *replica.Partition, epoch int32,
 			return nil, 0, err
 		}
 		if err != nil {
-			return batches[:size], next, nil // the next read begins with this batch
+			// Return the valid batches so far. The next call starts here, and fails if this batch
+			// is damaged.
+			return batches[:size], next, nil
 		}
 		size += len(batch)
 		next = batch.NextOffset()

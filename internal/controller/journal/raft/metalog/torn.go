@@ -66,12 +66,11 @@ func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 	return farther, err
 }
 
-// lostSector reports whether a disk sector between the file positions pos and next contains only
-// zeros.
+// lostSector reports whether a disk sector in the file range [pos, next) contains only zeros, as
+// after a torn write.
 //
-// The first sector is examined only from pos on, which may be just a few bytes. A batch should
-// start at pos, beginning with its base offset in big-endian order. The leading bytes of that
-// offset are normally zero, so they do not count as a lost sector.
+// The first sector is examined only from pos on, which may be just a few bytes. These do not count
+// if they are the leading zeros of the base offset that is expected at pos.
 func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	var zeros, sector [sectorBytes]byte
 	begin := binary.BigEndian.AppendUint64(nil, uint64(offset))
