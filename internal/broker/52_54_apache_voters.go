@@ -20,8 +20,9 @@ type ApacheVoters interface {
 	AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Response
 }
 
-// Vote: versions 0-2, BeginQuorumEpoch and EndQuorumEpoch: versions 0-1, on controller listeners
-// (KIP-595, KIP-853 directory ids, KIP-996 pre-vote). Only Apache Kafka's voters send them.
+// serveApacheVoter serves Vote (versions 0-2), BeginQuorumEpoch and EndQuorumEpoch (versions 0-1)
+// on controller listeners. Only Apache Kafka's voters send these requests. See KIP-595, KIP-853
+// (directory ids) and KIP-996 (pre-vote).
 func (l *ControllerListener) serveApacheVoter(ctx context.Context, r *server.Request) {
 	l.answerApacheVoter(ctx, r, r.Park())
 }

@@ -8,9 +8,11 @@ import (
 	"gregor/internal/network/server"
 )
 
-// InitializeShareGroupState, ReadShareGroupState, DeleteShareGroupState: version 0.
-// WriteShareGroupState, ReadShareGroupStateSummary: versions 0-1 (KIP-932; KIP-1226 count of
-// completed deliveries in 1). Other brokers send these requests to this broker's share coordinator.
+// shareGroupState serves the requests that other brokers send to this broker's share coordinator
+// (KIP-932):
+//   - InitializeShareGroupState, ReadShareGroupState and DeleteShareGroupState, version 0.
+//   - WriteShareGroupState and ReadShareGroupStateSummary, versions 0-1. Version 1 adds the count
+//     of completed deliveries (KIP-1226).
 func (b *Broker) shareGroupState(_ context.Context, r *server.Request) {
 	b.answerOnWorker(r, func() kmsg.Response { return b.shares.Coordinate(r.Body) })
 }

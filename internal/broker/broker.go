@@ -27,9 +27,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion,
-// CheckSecurity, ControlPlane, Logins, Ready, Authorizer, Denials, Audit, Logger and Now are
-// required.
+// Options configures a Broker. Groups, Txns, Shares, Private, ControlPlane, Logger and Now are
+// optional. So is each field whose comment allows nil or names a default. The rest are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -56,12 +55,15 @@ type Options struct {
 	// Logins is the login state that all servers of the node share. If it is nil, each listener
 	// loads its own keys when a login needs them.
 	Logins *login.Shared
-	// ControlPlane is set if the metadata is in ZooKeeper: then the broker also serves requests to
-	// the active controller.
+	// ControlPlane is set if the metadata is in ZooKeeper. Any broker can then become the
+	// controller, so the broker also serves the controller's APIs.
 	ControlPlane *ControlPlane
-	// Ready is closed when the broker may serve clients. Until then it answers only ApiVersions
-	// from other nodes, logins, private APIs and requests to the active controller, and all other
-	// requests wait. If Ready is nil, the broker serves at once.
+	// Ready is closed when the broker may serve clients. If it is nil, the broker serves at once.
+	// Until it is closed, all requests wait except:
+	//   - logins
+	//   - ApiVersions from other nodes
+	//   - gregor's private APIs
+	//   - requests for the active controller
 	Ready <-chan struct{}
 	// Authorizer decides what clients may do. If it is nil, everything is allowed.
 	Authorizer *acl.Authorizer

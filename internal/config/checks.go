@@ -35,7 +35,8 @@ func checkLog(v *Values) error {
 		return conflictError(v, "log.cleaner.dedupe.buffer.size",
 			"must be more than 1048576 for each of the %d log.cleaner.threads", threads)
 	}
-	defaults, err := Topic(v, nil) // the values that topics inherit must be consistent
+	// Validate the defaults that topics inherit, as if for a topic without overrides.
+	defaults, err := Topic(v, nil)
 	if err != nil || !v.HasTiering() {
 		return err
 	}
@@ -67,7 +68,8 @@ func checkRequests(v *Values) error {
 	return nil
 }
 
-// ConnectionsPerIP parses max.connections.per.ip.overrides: host:count, ...
+// ConnectionsPerIP parses max.connections.per.ip.overrides, a comma-separated list of host:count
+// pairs.
 func (v *Values) ConnectionsPerIP() (map[string]int, error) {
 	const key = "max.connections.per.ip.overrides"
 	m := map[string]int{}

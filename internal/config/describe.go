@@ -29,7 +29,7 @@ type Synonym struct {
 }
 
 // DescribeBroker describes the documented keys of a running broker, and its unknown properties. It
-// omits gregor's own keys, unless they are set or are named in asked.
+// includes a gregor-specific key only if the key is set, or is passed as an argument.
 func (l *Live) DescribeBroker(asked ...string) []Entry {
 	v := l.Load()
 	var entries []Entry
@@ -61,14 +61,15 @@ func (l *Live) DescribeBroker(asked ...string) []Entry {
 		if Lookup(ScopeBroker, name) != nil || mayBeSecret(name, others[name]) && v.synonyms(name)[0].Source == SourceStatic {
 			continue
 		}
-		synonyms := v.synonyms(name) // without values, because an unknown property may be a secret
+		// The entry and its synonyms carry no values, because an unknown property may be a secret.
+		synonyms := v.synonyms(name)
 		source := synonyms[0].Source
 		entries = append(entries, Entry{Name: name, Source: source, Sensitive: true, ReadOnly: source == SourceStatic, Synonyms: synonyms})
 	}
 	return entries
 }
 
-// DescribeDefaults describes the settings changed at run time for all brokers.
+// DescribeDefaults describes the dynamic cluster-wide defaults of the broker settings.
 func (l *Live) DescribeDefaults() []Entry {
 	v := l.Load()
 	var entries []Entry
@@ -126,8 +127,8 @@ func (v *Values) Describe() []Entry {
 	return entries
 }
 
-// dynamicOnly reports whether a key exists only at run time, not in properties files: the
-// replication throttles.
+// dynamicOnly reports whether a key can be set only at run time, not in a properties file. Only the
+// replication throttles are such keys.
 func (k *Key) dynamicOnly() bool {
 	return strings.HasSuffix(k.Name, "replication.throttled.rate") || k.Name == "replica.alter.log.dirs.io.max.bytes.per.second"
 }

@@ -68,13 +68,16 @@ func (v *Values) listenerWarning(name string) string {
 		return "this setting is ignored, so it protects nothing: write " + meant
 	}
 	if !v.Roles().Broker {
-		return "" // Controllers often share their properties file with the brokers.
+		// A controller often shares its properties file with the brokers, so the setting may be for
+		// one of their listeners.
+		return ""
 	}
 	return "this setting is ignored, so it protects nothing: this node has no such listener; the prefix has the name of a listener, not its protocol"
 }
 
-// hasOtherListener reports whether a setting that seems to have the prefix of l really belongs to
-// another listener, whose name is longer.
+// hasOtherListener reports whether a setting with l's prefix is meant for a listener with a longer
+// name. For example, a setting that begins with listener.name.sasl.ssl. may be meant for SASL_SSL
+// rather than SASL.
 func hasOtherListener(known []Listener, name string, l Listener) bool {
 	return slices.ContainsFunc(known, func(other Listener) bool {
 		dotted := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(other.Name))

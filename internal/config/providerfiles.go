@@ -35,8 +35,8 @@ func readOwnFile(path string, regularOnly bool) ([]byte, error) {
 	return properties.ReadFile(path, maxProvidedBytes)
 }
 
-// providerFiles reads files for the providers during one resolution. It parses each properties file
-// only once, however many references point to it.
+// providerFiles reads files for the config providers while the ${...} references of one
+// configuration are resolved. It parses each properties file only once.
 type providerFiles struct {
 	bytes  readFunc
 	parsed map[string]map[string]string

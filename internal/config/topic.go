@@ -36,8 +36,9 @@ func ValidateTopic(broker *Values, overrides map[string]string) error {
 	return checkTieredTopic(v)
 }
 
-// ValidateTopicChange checks changed overrides of a topic. Existing unknown names may stay, for
-// example message.format.version from releases before 4.0. They have no effect.
+// ValidateTopicChange checks a change to a topic's settings. It accepts an unknown setting if the
+// topic already had it with the same value. An example is message.format.version, which Kafka 4.0
+// removed. Such settings have no effect.
 func ValidateTopicChange(broker *Values, old, next map[string]string) error {
 	known := maps.Clone(next)
 	maps.DeleteFunc(known, func(name, value string) bool {

@@ -16,7 +16,7 @@ type Values struct {
 	source map[string]Source
 	parent *Values // parent is the broker's configuration, from which a topic or group inherits.
 
-	references map[Source]references // references describes the dynamic settings that contain a ${...}.
+	references map[Source]references // the dynamic settings whose values contain a ${...}
 }
 
 // layer is a set of properties from one source.

@@ -365,7 +365,8 @@ func (m *machine) placeable() []*metadata.Broker {
 	return brokers
 }
 
-// configError returns the error for the client, without the prefix that internal/config adds.
+// configError converts an error of package config to a Kafka error for the client. It strips that
+// package's own prefix from the message.
 func configError(err error) *apiError {
 	text := err.Error()
 	for _, kind := range []error{config.ErrUnknownKey, config.ErrNotDynamic} {

@@ -17,9 +17,9 @@ import (
 // if the previous controller has just been upgraded. Its old registration is still there, because
 // no controller has been active to replace it.
 
-// markMissedDepartures makes up for a previous controller that ran Apache Kafka or an older
-// release. Those do not record when a replica outside the ISR misses commits. The returned records
-// set that flag, Departure.Behind, on every replica that might have missed some.
+// markMissedDepartures returns records that set Departure.Behind on every replica outside the ISR
+// that might have missed commits. It does so only if the previous controller may have run Apache
+// Kafka or an older gregor release, which never set that flag.
 func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	if allKeepDepartures(m.hard.image) {
 		return nil
@@ -56,8 +56,8 @@ func allKeepDepartures(image *metadata.Image) bool {
 			return false
 		}
 	}
-	// The loop over the controllers has seen only the registered ones. Apache Kafka's controllers
-	// register only since the release that added directory ids. With an older metadata.version, one
-	// of them could have been missed, so return false.
+	// Apache Kafka's controllers register only if metadata.version is new enough to support
+	// directory ids. With an older version, the first loop may have missed such a controller, so
+	// the result is false.
 	return image.HasDirectories()
 }

@@ -88,8 +88,8 @@ func (l *loader) Lead(epoch int32, nextOffset int64) {
 	t := l.tenures.begin(epoch, nextOffset)
 	l.enqueue(func() error {
 		image := l.image.Load()
-		// The records of an open transaction are not in the image, but they occupy offsets. Advance
-		// the image's offset to the end of the log.
+		// The records of an open metadata transaction (KIP-868) are in the log, but not in the
+		// image. Advance the image's offset past them, to the end of the log.
 		if l.inTxn {
 			image = metadata.NewDelta(image).Image(l.last.LastOffset, l.last.Epoch)
 		}
@@ -100,8 +100,8 @@ func (l *loader) Lead(epoch int32, nextOffset int64) {
 
 // Follow implements journal.Handler.
 func (l *loader) Follow(epoch int32, leader int32) {
-	// Revoke the right to append now, and not only when the event loop handles this event.
-	// Otherwise the state machine could still append after this node has lost the leadership.
+	// Revoke the right to append immediately. If that waited for the queued call, the controller
+	// could still append after this node has lost the leadership.
 	l.tenures.end()
 	l.enqueue(func() error { l.onFollow(epoch, leader); return nil })
 }

@@ -1,8 +1,8 @@
 package controller
 
-// maxPostponeMs is how long a request for an unclean election waits for the running brokers to
-// report the state of their replicas. That takes one round trip after the partition has lost its
-// leader, and up to a second after a failover of the controller.
+// maxPostponeMs limits how long a request for an unclean election waits for the running brokers to
+// report the state of their replicas. The reports normally arrive within one round trip after the
+// leader is lost, or within a second after a controller failover.
 const maxPostponeMs = 3000
 
 // postponed is a request for an unclean election that waits until the brokers have told the

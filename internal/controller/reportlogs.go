@@ -49,9 +49,9 @@ func (r *reports) add(broker int32, next report) {
 		r.partitions.add(key.TopicID, key.Partition)
 	}
 	if old, ok := r.logs[key][broker]; ok && old.Log == next.Log && old.brokerEpoch == next.brokerEpoch {
-		// The broker has reported the same state of its replica before. Keep the time of the first
-		// report. A leader election waits a limited time for the other replicas, and may count from
-		// that first report. A repeat must not restart the wait.
+		// The report is a repeat, so keep the first one with its timestamp. An election may measure
+		// its wait for the other replicas from that timestamp, and a repeat must not restart the
+		// wait.
 		return
 	}
 	r.logs[key][broker] = next
@@ -71,9 +71,8 @@ func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	return sinceMs + e.config.Int64("broker.session.timeout.ms") - e.nowMs
 }
 
-// forget discards what a broker has told the controller about its logs. It covers only the given
-// replicas, which are the broker's current ones. What the broker has said about former replicas
-// stays in memory, but is ignored once its broker epoch changes.
+// forget discards a broker's log reports for the given replicas, which are its current ones.
+// Reports about its former replicas stay in memory, but are ignored once its broker epoch changes.
 func (r *reports) forget(broker int32, replicas partitionSet) {
 	for topic, ids := range r.partitions.intersection(replicas) {
 		for id := range ids.all() {
@@ -185,7 +184,8 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	return d
 }
 
-// reportedPartition returns the partition of a report, or false if the broker has no such replica.
+// reportedPartition looks up the partition to which a broker's reported log l belongs. It returns
+// false if the metadata assigns no such replica to the broker.
 func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (partitionAt, bool) {
 	topic := m.hard.image.TopicByID(l.TopicID)
 	if topic == nil {
@@ -196,13 +196,13 @@ func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (parti
 }
 
 // afterReport returns the change to a partition after a broker has reported the state of its
-// replica. The controller normally keeps the reported state only in memory. In two cases the change
-// writes it to the metadata:
+// replica. The controller normally keeps such reports only in memory. It writes to the metadata in
+// two cases:
 //   - The replica's log is lost. After a failover, the next controller must know of the loss before
 //     it unfences the broker.
-//   - The replica has all records, and its broker is shutting down. The change stores the replica's
-//     end offset. If the broker's disk never returns, that offset shows whether another replica has
-//     all records.
+//   - The replica has all records, and its broker is shutting down. The controller stores the
+//     replica's end offset. If the broker's disk never returns, that offset shows whether another
+//     replica has all records.
 func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logreport.Log) *partitionChange {
 	if l.State == logreport.Lost {
 		c := m.withoutReplica(e, at, b.ID)
@@ -251,8 +251,8 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 }
 
 // reportedPerMs limits how often the controller scans all leaderless partitions to retry their
-// elections. The pause between two scans is at least (number of partitions / reportedPerMs)
-// milliseconds. Deadlines that are close together thus share one scan.
+// elections. Between two scans it pauses for at least one millisecond per reportedPerMs partitions.
+// Retries that become due during the pause share one scan.
 const reportedPerMs = 100
 
 // errReportsMissing postpones an unclean election until running brokers have reported their logs.

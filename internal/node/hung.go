@@ -50,8 +50,8 @@ const handoverTime = 5 * time.Second
 type stopper struct {
 	node *Node
 	ctx  context.Context
-	// metadata detects a hung metadata directory. It is nil unless that directory is separate from
-	// the log directories.
+	// This watchdog detects a hung metadata directory. It is nil unless that directory is separate
+	// from the log directories.
 	metadata *vfs.Watchdog
 	ended    chan struct{}
 	watching sync.WaitGroup

@@ -66,7 +66,8 @@ func readSettings(configs []request.Config) settings {
 
 const hidden = "[hidden]"
 
-// looksSecret finds secrets that a broker does not mark, such as a URL with a login or a token.
+// looksSecret guesses whether a setting contains a secret, even if the broker does not mark it as
+// sensitive. An example is a URL with a password or a token.
 func looksSecret(name, value string) bool {
 	for _, end := range []string{"password", "secret", ".key", ".token", "jaas.config"} {
 		if strings.HasSuffix(strings.ToLower(name), end) {

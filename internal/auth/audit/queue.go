@@ -172,12 +172,12 @@ func (q *queue) remove(n int) {
 	q.progress = make(chan struct{})
 }
 
-// reject takes out the oldest entry, which the destination will never accept.
+// reject drops the oldest entry, e, because it is too large for the audit log's destination.
 func (q *queue) reject(e entry) {
 	q.mu.Lock()
 	q.dropped++
-	// Counting the event leads to a notice in the audit log that events were dropped. Do not count
-	// an event that is itself a notice, because the next notice would be rejected too.
+	// countLocked leads to an "events were dropped" notice in the audit log. Skip it if the
+	// rejected event is itself a notice. Otherwise each rejected notice would cause another.
 	if e.account.lane != notes {
 		q.countLocked(dropKey{e.account.source, laneNames[e.account.lane], tooLarge}, 1)
 	}
@@ -222,7 +222,7 @@ func (q *queue) totals() (taken, dropped int64) {
 	return q.removed + int64(len(q.entries)), q.dropped
 }
 
-// oldest returns when the first entry was recorded, or the present time if there is none.
+// oldest returns the time of the oldest queued event, or the current time if the queue is empty.
 func (q *queue) oldest() time.Time {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -20,7 +20,7 @@ const (
 	oidEC     = "1.2.840.10045.2.1"
 )
 
-// minRSABits is the size below which crypto/rsa does not sign.
+// minRSABits is the smallest key size with which crypto/rsa signs.
 const minRSABits = 1024
 
 var errNoKey = errors.New("it is damaged, or not a private key")
@@ -141,7 +141,8 @@ func parseRSA(der []byte) (crypto.Signer, error) {
 	return key, nil
 }
 
-// checkCurve returns an EC key if TLS can use it. The key is nil if crypto/x509 could not parse it.
+// checkCurve returns the EC key if TLS can use it, and otherwise an error that explains why not.
+// Pass a nil key if crypto/x509 could not parse it.
 func checkCurve(key *ecdsa.PrivateKey, parameters []byte) (crypto.Signer, error) {
 	if key != nil && key.Params().BitSize >= 256 {
 		return key, nil

@@ -132,8 +132,9 @@ func takeCertificates(encoded []byte) (bare []byte, enclosed []*x509.Certificate
 	return bare, enclosed, err
 }
 
-// isAbout reports whether the chosen response names q's issuer. Package ocsp picks the first
-// response with a matching serial number, but serial numbers are unique only within one issuer.
+// isAbout reports whether an OCSP response refers to the issuer of q.cert. Package ocsp picks the
+// first response with a matching serial number, but serial numbers are unique only within one
+// issuer.
 func (d *responseData) isAbout(q *question, chosen *ocsp.Response) bool {
 	encoded, err := ocsp.CreateRequest(q.cert, q.issuer, &ocsp.RequestOptions{Hash: chosen.IssuerHash})
 	if err != nil {

@@ -109,10 +109,9 @@ func (c *Checker) download(ctx context.Context, q *question, address string, bef
 	return d, nil
 }
 
-// conditionFor returns the headers for a conditional GET, given the previous response's headers.
-// Servers derive both Last-Modified and ETag from the file's time in whole seconds. So neither is
-// used if the file was just written, because a second change within that second would never be
-// noticed.
+// conditionFor returns the headers for a conditional GET, given the previous response's headers. It
+// returns none if the file had only just been modified. Servers derive both Last-Modified and ETag
+// from a time in whole seconds, so another change in the same second would never be noticed.
 func conditionFor(answer http.Header) http.Header {
 	condition := http.Header{}
 	modified, err := http.ParseTime(answer.Get("Last-Modified"))

@@ -54,9 +54,8 @@ func Doubled[T ~int | ~int64](first, limit T, n int) T {
 	return first << n
 }
 
-// Retry calls the attempt function until it succeeds. After each failure, the callback named
-// "again" decides from the error whether to retry. Retry returns the result of the last attempt, or
-// the error of ctx if ctx ends during a pause.
+// Retry repeats an attempt, with pauses, until it succeeds or again(err) is false. It returns the
+// result of the last attempt, or the error of ctx if ctx ends during a pause.
 func Retry(ctx context.Context, pauses Backoff, again func(error) bool, attempt func() error) error {
 	for {
 		err := attempt()

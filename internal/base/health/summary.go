@@ -10,9 +10,10 @@ import (
 
 // These limits keep a summary small even if each of 100,000 replicas has a problem.
 const (
-	MaxExamples     = 20
-	maxDetailBytes  = 1000
-	maxSubjectBytes = 400 // A subject may be a group id of up to 32 KB.
+	MaxExamples    = 20
+	maxDetailBytes = 1000
+	// A problem's subject needs a limit too, because it may be a group id of up to 32 KB.
+	maxSubjectBytes = 400
 )
 
 // Tally summarizes the problems of one kind on one node.
@@ -27,8 +28,8 @@ type Tally struct {
 	Examples []Example `json:"examples"`
 }
 
-// Example is a problem in the form that is sent to other processes. It carries an age instead of a
-// start time, because the receiver's clock may differ.
+// Example is one of the problems that a [Tally] counts. It is sent to other processes, whose clocks
+// may differ, so it carries an age instead of a start time.
 type Example struct {
 	Subject    string `json:"subject"`
 	Detail     string `json:"detail"`

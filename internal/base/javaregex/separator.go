@@ -32,8 +32,8 @@ func CompileSeparator(text string) (*Separator, error) {
 	return s, err
 }
 
-// Split cuts the text where the pattern matches, as Pattern.split does: without the empty parts at
-// the end.
+// Split splits text around the matches of the pattern. Like Java's Pattern.split, it drops trailing
+// empty strings.
 func (s *Separator) Split(text string) ([]string, error) {
 	cuts, err := s.find(text)
 	if err != nil {

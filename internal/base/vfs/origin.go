@@ -6,14 +6,14 @@ package vfs
 type Origin struct {
 	Inode uint64
 	// BornNs is the creation time in Unix nanoseconds. It is 0 if the system does not report that
-	// time, or lets programs set it.
+	// time. It is also 0 if programs can set it, because a copy could then have the same time.
 	BornNs int64
 	// Device is the device number. It may change with each mount, so Same ignores it.
 	Device uint64
 }
 
-// OriginOf returns the origin of a file. It does not open the file on Unix, where closing it would
-// release the locks of this process.
+// OriginOf returns the origin of a file. On Unix it avoids opening the file, because closing any
+// descriptor of a file releases the process's fcntl locks on it.
 func OriginOf(fsys FS, name string) (Origin, error) {
 	info, err := fsys.Stat(name)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// noAccessTime is a flag that only Linux has.
+// noAccessTime stands in for O_NOATIME, which only Linux has.
 const noAccessTime = 0
 
 func datasync(f *os.File) error { return f.Sync() }

@@ -61,7 +61,7 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 		defer close(s.closed)
 		giveUp(s.awaitTimeout())
 		abort(cl)
-		// Only closing the client fails all buffered records, which unblocks ProduceSync.
+		// Close the client to unblock ProduceSync. Nothing else makes all buffered records fail.
 		cl.Close()
 	}()
 	return s, nil
@@ -110,8 +110,8 @@ func (s *Sender) WatchAccess(warnings io.Writer) {
 // Ended reports whether the tool must send no more: it was interrupted, or the Sender has given up.
 func (s *Sender) Ended() bool { return s.tool.Err() != nil || s.sending.Err() != nil }
 
-// Send queues a record, and blocks while the client's buffer is full. done is called with the
-// result later, unless the Sender gives up first.
+// Send queues a record, and blocks while the client's buffer is full. It calls done with the result
+// later. If the Sender times out or is closed first, done may never be called.
 func (s *Sender) Send(r *kgo.Record, done func(*kgo.Record, error)) {
 	s.calls.Add(1)
 	defer s.calls.Add(1)
@@ -156,7 +156,8 @@ func (s *Sender) Flush() error {
 	return fmt.Errorf("%d of %d records were not acknowledged, and may be missing from the topic: %w", missing, s.sent, err)
 }
 
-// Close closes the client, and drops the records that Flush has not waited for.
+// Close closes the client, and drops any records that are still buffered. Call Flush first to
+// deliver them.
 func (s *Sender) Close() {
 	s.stop()
 	<-s.closed

@@ -16,8 +16,8 @@ import (
 // ErrCodePage is returned on Windows if the executable's path cannot be encoded in a batch file.
 var ErrCodePage = errors.New("the path has characters that the code page of batch files lacks")
 
-// LinksCommand returns the command `gregor links`. scripts returns the file names of Kafka's
-// scripts.
+// LinksCommand returns the command `gregor links`. The scripts argument supplies the file names of
+// Kafka's scripts.
 func LinksCommand(scripts func() []string) tool.Command {
 	return tool.Command{
 		Name: "links", Summary: "Create links to this program under the names of Kafka's scripts.", NoArgs: true,

@@ -3,7 +3,7 @@ package metashell
 import "strings"
 
 // visit calls do for each node that matches a target, or for the working directory if there are no
-// targets. missing is the format of the message for a target without matches.
+// targets. If a target matches nothing, visit prints it with the given format string.
 func (s *shell) visit(targets []string, missing string, do func(target string, m match)) {
 	if len(targets) == 0 {
 		targets = []string{"."}

@@ -54,7 +54,8 @@ func (o *options) goal() (goal, error) {
 	return g, nil
 }
 
-// open parses the options into a goal and the connections to the cluster. The caller must close n.
+// open parses the options. It returns the goal of the migration, and the clients for the cluster's
+// nodes. The caller must close n.
 func (o *options) open() (g goal, n *nodes, err error) {
 	if err := tool.Require(o.connection.Bootstrap); err != nil {
 		return g, nil, err

@@ -12,7 +12,7 @@ import (
 // ctx.
 func AcceptStop(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
 
-// Signal sends a signal to a server. It is no error if the server has ended.
+// Signal sends a signal to a process. It returns nil if the process has already exited.
 func Signal(pid int, signal os.Signal) error {
 	p, err := os.FindProcess(pid)
 	if err == nil {

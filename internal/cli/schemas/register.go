@@ -77,7 +77,7 @@ func (s *session) explain(ctx context.Context, verdict registry.Verdict) error {
 		return tool.Exit(exitIncompatible)
 	}
 	if _, err := s.registry.Versions(ctx, s.subject, false); registry.IsNotFound(err) {
-		// The subject may be misspelled.
+		// Do not print "compatible", which would hide a misspelled subject.
 		s.say("The subject %s does not exist, so there is nothing to compare the schema with.", s.subject)
 		return nil
 	}

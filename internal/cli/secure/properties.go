@@ -30,7 +30,8 @@ type Place struct {
 	Clients, Brokers, Controllers int
 }
 
-// Places assigns three consecutive ports to each node, starting at first on each host.
+// Places assigns three consecutive ports to each node. On each host, the ports count up from the
+// given first port.
 func Places(hosts []string, first int) (places []Place) {
 	used := map[string]int{}
 	for _, host := range hosts {
@@ -41,8 +42,9 @@ func Places(hosts []string, first int) (places []Place) {
 	return places
 }
 
-// New builds the description of a cluster in memory. Each node gets a log directory under data. The
-// node files refer to key stores, but contain no secrets themselves.
+// New builds the description of a cluster in memory. Each node gets a log directory inside the
+// given data directory. The nodes' properties files refer to key stores, but contain no secrets
+// themselves.
 func New(dir, data string, places []Place) *Cluster {
 	c := &Cluster{Cluster: &clusterdir.Cluster{Dir: dir, Kind: clusterdir.Secured}}
 	var controllers []clusterdir.Listener

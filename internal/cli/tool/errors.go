@@ -21,7 +21,8 @@ var (
 	ErrVersion = errors.New("version asked for")
 )
 
-// UsageError is a wrong command line: its message is printed with the tool's usage; exit code 1.
+// UsageError reports an invalid command line. The tool prints the message and its usage, and exits
+// with code 1.
 type UsageError struct{ Message string }
 
 func (e *UsageError) Error() string { return e.Message }
@@ -47,7 +48,8 @@ func (e *ExitError) Error() string {
 
 func (e *ExitError) Unwrap() error { return e.Err }
 
-// Exit ends a tool with this exit code. The tool has already printed why.
+// Exit returns an error that makes the tool exit with the given code, without a message. The caller
+// must already have printed the reason.
 func Exit(code int) error { return &ExitError{Code: code} }
 
 // completeError is an error whose message already tells the user what is wrong and what to do.
@@ -133,7 +135,8 @@ func explainShards(failed []kadm.ShardError) string {
 	return text
 }
 
-// Failure prints an error where Kafka's admin tools print it, and ends the tool with code 1.
+// Failure prints err to the stream that Kafka's admin tools use for errors, and returns Exit(1). If
+// err is nil or a [UsageError], it just returns err.
 func Failure(io IO, prefix string, err error) error {
 	var usage *UsageError
 	if err == nil || errors.As(err, &usage) {
@@ -146,8 +149,8 @@ func Failure(io IO, prefix string, err error) error {
 // Interrupted is the exit code of a program that Ctrl-C ended.
 const Interrupted = 130
 
-// OrInterrupted returns err, which may be nil. If ctx has ended, the result has the exit code
-// Interrupted.
+// OrInterrupted returns err unchanged while ctx is live. Once ctx has ended, it returns an
+// [ExitError] with the code Interrupted, even if err is nil.
 func OrInterrupted(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err

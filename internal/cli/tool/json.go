@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// PrintJSON writes v as indented JSON and a newline: the form of --output json.
+// PrintJSON writes v as indented JSON, followed by a newline. Tools use it for --output json.
 func PrintJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/config"
 )
 
-// LoadProperties reads a properties file as Java does. Settings of a client are read with
-// [config.ReadClientProperties].
+// LoadProperties reads a properties file as Java does. For a client's settings, use
+// [config.ReadClientProperties] instead.
 func LoadProperties(path string) (map[string]string, error) {
 	props, err := config.ReadProperties(path)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// clusterTimeout is how long up waits for the cluster to form before it prints a hint, and how long
-// it waits for the brokers to stop before it kills them.
+// clusterTimeout is how long `gregor up` waits for the cluster to form before it prints a hint. It
+// is also how long the brokers get to stop before they are killed.
 const clusterTimeout = 15 * time.Second
 
 // runCluster starts each broker as a child process, and displays the cluster's status until ctx
@@ -114,7 +114,7 @@ func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*brok
 	return code
 }
 
-// endCluster ends all brokers and waits for them.
+// endCluster stops all brokers, and kills any that have not exited within clusterTimeout.
 func endCluster(s *screen.Screen, nodes []*broker) {
 	var children []*process.Child
 	for _, n := range nodes {

@@ -21,9 +21,9 @@ type Direct struct {
 }
 
 // directTimeout caps the timeout of a request that a client sends directly to a controller. The
-// request waits for up to half of this time for the broker on the same node to apply the change.
-// The timeout is short, because operators need the controller when the broker's disk hangs, and
-// every request then waits the full half.
+// request waits for up to half of its timeout for the broker on the same node to apply the change.
+// If the broker's disk hangs, every request waits that long. The cap is low so that the controller
+// remains usable then.
 const directTimeout = 8 * time.Second
 
 // Do implements Controller.

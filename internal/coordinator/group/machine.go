@@ -19,7 +19,7 @@ import (
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
-	// countRebalance counts a rebalance for the metrics. No decision depends on it.
+	// countRebalance increments the rebalance metric.
 	countRebalance func(groupType string)
 
 	groups  map[string]*group
@@ -138,7 +138,8 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	g := m.groups[id]
 	if s == nil {
 		delete(m.groups, id)
-		// A classic group that was converted to a newer group type keeps its offsets.
+		// Converting a classic group to a newer group type also writes this tombstone. If the group
+		// still has offsets, create an empty group to hold them.
 		if g != nil && len(m.places(g, nil)) > 0 {
 			m.create(id)
 		}

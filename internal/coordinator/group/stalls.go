@@ -11,8 +11,7 @@ package group
 // it wakes up every clockCheckMs while any member has a deadline.
 const (
 	clockCheckMs = 500
-	// maxGapMs is the longest time between two events for which the event loop does not count as
-	// stalled.
+	// A gap of more than maxGapMs between two events counts as a stall.
 	maxGapMs = clockCheckMs + 250
 	// stallSeriesMs makes sure that dead members expire even if the event loop stalls again and
 	// again.
@@ -26,7 +25,7 @@ const (
 // stalls measures for how long the coordinator's event loop was unable to run. All times come from
 // a monotonic clock.
 type stalls struct {
-	lostMs int64 // total duration of the stalls since the election
+	lostMs int64 // total duration of the stalls since this broker became the coordinator
 	// decidedMs is when the event loop last processed an event.
 	decidedMs int64
 	lastEndMs int64 // end of the last stall; 0: none

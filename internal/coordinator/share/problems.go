@@ -24,8 +24,7 @@ func (p *partition) subject() string {
 	return fmt.Sprintf("%s on %s-%d", p.key.Group, p.replica.Topic(), p.key.Partition)
 }
 
-// noteBlocked reports the health problem that the partition cannot make progress until a retry
-// succeeds.
+// noteBlocked raises a health warning that the share partition is stuck. The detail says why.
 func (p *partition) noteBlocked(detail string) {
 	p.m.blocked.Note(health.GroupBlocked, p.subject(), detail)
 }

@@ -135,7 +135,8 @@ func (p *Process) adopt(tcp net.Conn, to *Machine) (net.Conn, error) {
 	return c, nil
 }
 
-// conn is a TCP connection of a process. It hides the socket, so that all writes pass through it.
+// conn is a TCP connection of a Process. It does not expose the underlying socket, so that no write
+// can bypass its Write method.
 type conn struct {
 	net.Conn
 	process *Process

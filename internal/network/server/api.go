@@ -17,8 +17,8 @@ type API struct {
 	// requests of the connection wait. ctx ends with the connection.
 	Serve func(ctx context.Context, r *Request)
 	// Pooled is set if the request's buffer is reused after the request ends. Strings in the
-	// decoded body point into that buffer, so the handler must not retain them. Only the data path
-	// sets Pooled; all other handlers may retain the body.
+	// decoded body point into that buffer, so the handler must not retain them. Only Produce and
+	// Fetch set Pooled.
 	Pooled bool
 	// Parks is set if a request may wait for other clients, as JoinGroup does. A shutdown does not
 	// wait for such a request.
@@ -47,8 +47,8 @@ type SelfDecoder interface {
 	// Decode decodes body, and charges the memory of the decoded request to frame, so that it
 	// counts against queued.max.request.bytes.
 	Decode(body []byte, frame *wire.Frame) error
-	// Carrier returns the [Request] that is stored inside the SelfDecoder. The server sets its Body
-	// to the SelfDecoder.
+	// Carrier returns a [Request] that is stored inside the SelfDecoder, so that the server need
+	// not allocate one. The server sets its Body to the SelfDecoder.
 	Carrier() *Request
 }
 

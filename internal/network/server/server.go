@@ -75,7 +75,7 @@ type Server struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // readers, closeIdleLoop, and tasks of [Server.Start]
+	wg     sync.WaitGroup // connection readers, closeIdleLoop, and tasks of [Server.Start]
 
 	mu              sync.Mutex
 	closing         bool
@@ -97,7 +97,7 @@ type limits struct {
 	requestMaxBytes int           // socket.request.max.bytes
 	queuedMaxBytes  int64         // queued.max.request.bytes, -1: no limit
 	idle            time.Duration // connections.max.idle.ms
-	frameGrace      time.Duration // time to receive a request, plus more for its size
+	frameGrace      time.Duration // base timeout for receiving a request; see limitFrameTime
 	sendBuffer      int           // socket.send.buffer.bytes, -1: the system's default
 	receiveBuffer   int           // socket.receive.buffer.bytes, -1: the system's default
 
@@ -178,8 +178,8 @@ func (s *Server) Serve(name string, l net.Listener) error {
 			if s.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return nil
 			}
-			// The process has too many open files, or the connection was closed before it was
-			// accepted. The listener still works.
+			// Retry only after a temporary error, such as too many open files, or a connection that
+			// was closed before it was accepted.
 			if !isTemporary(err) {
 				return err
 			}

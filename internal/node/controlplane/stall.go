@@ -7,9 +7,9 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// publishTimeout is how long the broker may take to apply one metadata change before the broker
-// counts as stalled. Applying a change can include a limited wait for a hung data disk, so this
-// timeout is much longer than that wait.
+// publishTimeout is how long the broker may take to apply one metadata change before it counts as
+// stalled. The value is generous, because a working broker may wait a while for a hung data disk
+// before it moves on.
 const publishTimeout = 15 * time.Second
 
 // Stall implements Plane.

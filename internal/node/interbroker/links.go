@@ -74,7 +74,7 @@ func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, er
 	}
 }
 
-// To returns a requestor that sends to one broker, and waits for its answers.
+// To returns a [kmsg.Requestor] that sends its requests to the given broker.
 func (l *Links) To(broker int32) kmsg.Requestor {
 	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		if ctx.Err() != nil {

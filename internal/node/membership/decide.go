@@ -76,8 +76,9 @@ var cases = []startCase{
 	{"a log directory is empty or gone", Serve, logDirectoryMissing},
 }
 
-// casesAfterStart are the startup checks that a node repeats while it runs. They depend on
-// responses from the other controllers, for which an ordinary restart does not wait.
+// casesAfterStart are the startup checks that a node repeats while it runs. They need responses
+// from the other controllers, and a restarted node usually begins to serve without waiting for
+// those.
 var casesAfterStart = []startCase{
 	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
 	{"a controller is not the one that the settings name", Serve, someControllersForeign},
@@ -118,7 +119,7 @@ type Decision struct {
 	Verdict  Verdict
 	Finding            // why the node waits or refuses
 	Warnings []Finding // problems that do not keep the node from serving
-	Plan     Plan      // the next steps, as far as the facts determine them
+	Plan     Plan      // how the startup proceeds, as far as that is already known
 	Ask      []Peer    // the nodes whose responses to Hello may change the decision
 }
 

@@ -60,7 +60,8 @@ func (s *situation) bootstrapsFromItself() bool {
 	return ok && who.Process == s.Process
 }
 
-// onlyVoter reports whether this node would lead the metadata log without the vote of another.
+// onlyVoter reports whether this node can become the leader of the metadata log with just its own
+// vote.
 func (s *situation) onlyVoter() bool {
 	if voters := s.own.MetadataLog.Voters; len(voters) > 0 {
 		return len(voters) == 1 && s.isDynamicVoter()
@@ -122,7 +123,8 @@ func (s *situation) isOtherCluster(id string) bool {
 	return id != "" && s.clusterID != "" && id != s.clusterID
 }
 
-// matchingControllers returns the answers of the controllers that match the settings.
+// matchingControllers returns the identities of the controllers that have responded with the
+// expected cluster id, node id and role.
 func (s *situation) matchingControllers() (matching []peer.Identity) {
 	for _, p := range s.controllers() {
 		if who, ok := s.heard(p.Addr); ok && s.mismatch(p) == "" {
@@ -182,7 +184,7 @@ func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 		return voters[i], s.ownAddressMustMatch() || s.Settings.Callable && s.own.hasMetadata()
 	}
 	if q := s.Settings.Quorum; len(q.Bootstrap) == 1 && !s.Settings.Alone && (s.own.Meta == nil || s.lostLogOfOnlyVoter()) {
-		// The response shows whether the only bootstrap server is this node itself.
+		// The only bootstrap server may be this node itself. Contact it to find out.
 		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true
 	}
 	return own, false
@@ -233,8 +235,8 @@ func ownAddressUnreachable(s *situation) *Finding {
 		advise("correct the address, unless only other machines can use it")
 }
 
-// foreignControllers returns the controller addresses at which a node with an unexpected cluster,
-// id or role responds.
+// foreignControllers returns the controller addresses at which the wrong node responds. A node is
+// wrong if its cluster id, node id or role is not the expected one.
 func (s *situation) foreignControllers() []Peer {
 	return slices.DeleteFunc(s.controllers(), func(p Peer) bool { return s.mismatch(p) == "" })
 }

@@ -17,8 +17,8 @@ var (
 		"the disk of a log directory does not answer, and the controller cannot move the leaderships of a single disk")
 )
 
-// hungDisks adds the hung and full log directories to heartbeats. Its zero value reports no
-// directories.
+// hungDisks reports in this broker's heartbeats which log directories are hung or full. The zero
+// value reports none.
 type hungDisks struct {
 	// dirs is a *logdirs.Dirs, except in tests.
 	dirs interface {
@@ -54,9 +54,11 @@ func (h *hungDisks) answered(req *kmsg.BrokerHeartbeatRequest, resp *kmsg.Broker
 	}
 }
 
-// disksNeedFence returns an error if this broker must ask to be fenced because of hung disks. That
-// is so if no disk works, or if the controller has ignored a reported hung disk for
-// log.dir.failure.timeout.ms. Every controller supports fencing.
+// disksNeedFence returns an error if this broker must ask to be fenced because of hung disks. There
+// are two cases:
+//   - No disk works.
+//   - The broker has reported a hung disk, and the controller has ignored the report for
+//     log.dir.failure.timeout.ms. Even such a controller honors a request to be fenced.
 //
 // Apache Kafka's broker exits after that timeout. A fenced broker can instead resume when its disk
 // responds again.

@@ -88,7 +88,8 @@ func failsRevocation(err error) bool {
 	return errors.As(err, new(*revocation.RevokedError)) || errors.As(err, new(*revocation.UnknownError))
 }
 
-// judgeAnswer warns or stops the node, depending on which process answers at an advertised address.
+// judgeAnswer handles the result of this node's test connection to its own advertised address. If
+// the connection failed or reached another process, it logs a warning or stops the node.
 func (m *Member) judgeAnswer(l config.Listener, who peer.Identity, err error) {
 	setting := "advertised.listeners"
 	if !m.o.Live.Load().Has(setting) {

@@ -41,7 +41,7 @@ type stateWriter struct {
 	m *Member
 
 	// The following fields are set during the start, before the background goroutine runs.
-	metadataDir logdirs.Dir          // the path is "" on ZooKeeper
+	metadataDir logdirs.Dir          // its path is "" if the metadata is in ZooKeeper
 	logDirs     func() []logdirs.Dir // nil until the logs are open, and on a node that is not a broker
 	image       func() *metadata.Image
 	copier      *copier // nil unless the metadata is in ZooKeeper
@@ -158,7 +158,8 @@ func (w *stateWriter) registering(incarnation ID) {
 	}
 }
 
-// registered records a registration that the controller has accepted.
+// registered is called when the controller has accepted this broker's registration. It records the
+// registration for gregor-node.json, and schedules a write of that file.
 func (w *stateWriter) registered(r KnownRegistration) {
 	online := w.logDirs()
 	w.change(func(m *NodeState) {
@@ -210,9 +211,8 @@ func (w *stateWriter) close() {
 	}
 	for _, d := range w.m.facts.Disks {
 		if d.ForLogs && d.LockedBy > 0 {
-			// The start was aborted, so put the previous process id back into the lock file. Ignore
-			// the error: at worst, the next start fails to detect that the directory was restored
-			// from a backup.
+			// Ignore the error. At worst, the next start fails to detect that the directory was
+			// restored from a backup, because that check compares the process ids.
 			_ = vfs.RestoreOwner(w.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy)
 		}
 	}
@@ -302,8 +302,8 @@ func (w *stateWriter) refresh(dirs []logdirs.Dir) NodeState {
 		m.Seen = latest
 	}
 	m.NextProducerID = max(m.NextProducerID, image.NextProducerID())
-	// Record the list of voters only once it has elected a leader that has committed a record. A
-	// mistaken list that elects no leader must not replace the last list that worked.
+	// Record the voters only after they have elected a leader and committed a record. A
+	// misconfigured list of voters must not replace the last list that worked.
 	if !m.ZooKeeper && status.LeaderCommitted >= 0 && len(voters) > 0 {
 		m.Voters, m.VotersEpoch = voters, status.Epoch
 		m.Voter = w.m.facts.Settings.Roles.Controller && slices.Contains(status.Voters, m.NodeID)

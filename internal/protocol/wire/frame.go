@@ -35,12 +35,12 @@ const firstChunk = 64 << 10
 // what a peer announces.
 type Budget interface {
 	// Acquire waits until n bytes are available, and reserves them. It returns the amount to pass
-	// to Release: n, or 0 if the budget does not count the memory. After an error the reader gives
-	// up.
+	// to Release: n, or 0 if the budget does not count the memory. If Acquire fails, reading the
+	// frame fails too.
 	//
-	// The more argument is true if the frame already has a reservation and needs to grow. Even an
-	// exhausted budget must let one such frame proceed. Otherwise partly read frames could wait for
-	// each other for ever.
+	// The flag is true if the frame already has a reservation and needs to grow. Even an exhausted
+	// budget must let one such frame proceed. Otherwise partly read frames could wait for each
+	// other for ever.
 	Acquire(n int, more bool) (held int, err error)
 	// Charge reserves n bytes without waiting, even if that exceeds the budget.
 	Charge(n int)
@@ -76,7 +76,8 @@ func (f *Frame) Abandon() {
 	}
 }
 
-// Own copies the bytes into the frame's own memory if necessary, so that the reader can continue.
+// Own copies f.Bytes out of the FrameReader's buffer, if they point into it. The frame then stays
+// valid while further frames are read.
 func (f *Frame) Own() {
 	if f.borrowed {
 		b := f.pool.Get(len(f.Bytes))

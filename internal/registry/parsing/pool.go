@@ -83,12 +83,12 @@ func (j *Job) Spend(steps int) error {
 	return j.budget.Err()
 }
 
-// Spent returns the steps that the job has used so far, excluding comparisons.
+// Spent returns how much of its budget the job has used so far, not counting schema comparisons.
 func (j *Job) Spent() int { return j.spent }
 
-// Open returns a Schema that is parsed on demand, and charges the job an estimate based on the
-// length of the source. If parsing costs more, the difference is charged when the Schema is first
-// used.
+// Open returns a Schema that is parsed on first use. It estimates the cost of parsing from the
+// length of the source, and deducts it from the job's budget. If parsing turns out to cost more,
+// the difference is deducted then.
 func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 	s := &Schema{job: j, schemaType: t, source: source}
 	hash := sha256.New()
@@ -109,9 +109,9 @@ func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 	return s, j.chargeUpTo(s.digest, stepsPerParse+s.sizeBytes/parsedBytesPerStep)
 }
 
-// chargeUpTo charges the job for parsing a schema source. steps is the total cost, from which
-// earlier charges for the same source are deducted. It is also called on cache hits, so that the
-// outcome of a request does not depend on the cache.
+// chargeUpTo deducts the cost of parsing a schema from the job's budget, minus what the job has
+// already paid for that schema. Cache hits are charged too, so that the outcome of a request does
+// not depend on the cache.
 func (j *Job) chargeUpTo(source digest, steps int) error {
 	owed := max(0, steps-j.charged[source])
 	j.charged[source] += owed

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/base/words"
 )
 
-// recordFile returns the file in which the message types of records are looked up. If the schema
-// consists of a single public import, that is the imported file.
+// recordFile returns the .proto file in which to look up the message type of a Kafka record. That
+// is the schema's own file, unless the schema consists of a single public import. Then it is the
+// imported file.
 func (p *parsed) recordFile() *file {
 	f := p.file
 	if len(f.publicImports) == 1 && len(f.imports)+len(f.messages)+len(f.enums)+len(f.extends)+len(f.services) == 0 {

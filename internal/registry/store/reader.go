@@ -45,13 +45,12 @@ type reader struct {
 	// hasOtherWriter is true if another program has written to the topic since a broker last
 	// confirmed that no other schema registry is active.
 	hasOtherWriter bool
-	// skippedFor is the leader epoch of the last unclean election of the schemas topic that the
-	// reader has handled. After each unclean election, the registry skips a range of schema ids,
-	// because lost records may have used them.
+	// After each unclean election of the schemas topic, the registry skips a range of schema ids,
+	// because lost records may have used them. skippedFor is the leader epoch of the last election
+	// for which it has done so.
 	skippedFor int32
-	// The cluster metadata has a slice of the highest schema ids, which the reader checks against
-	// the schemas topic. To avoid checking the same slice twice, the reader keeps the address of
-	// its first element in this field.
+	// This field points to the first element of the slice that reserveSaved last checked. It lets
+	// reserveSaved skip the check while the schema ids in the cluster metadata are unchanged.
 	compared *metadata.SchemaID
 
 	// state is the registry's content as of the last time that the reader reached the end of the
@@ -59,14 +58,14 @@ type reader struct {
 	state      *subjects.State
 	stateEnd   int64
 	leadership Leadership
-	// hasLostIDs is true if schemas have disappeared from the schemas topic, and their ids are so
-	// far reserved only in memory. The reservation, which prevents reuse of the ids, must still be
-	// written to the topic.
+	// hasLostIDs is true if schemas have disappeared from the schemas topic, and the records that
+	// prevent reuse of their ids are not written yet. Until then the ids are reserved only in
+	// memory.
 	hasLostIDs bool
 }
 
-// noTopic resets the reader to an empty state, because the topic does not exist. Ids seen earlier
-// stay reserved.
+// noTopic empties the reader's state when the schemas topic does not exist. Schema ids that the
+// reader saw earlier are still never reused.
 func (r *reader) noTopic() {
 	if r.leadership.exists() {
 		r.reportLoss("the topic was deleted")

@@ -39,7 +39,8 @@ func (s *State) put(v *Version) error {
 	return nil
 }
 
-// remove deletes v, which may be nil, and retires its id if no other version uses the id.
+// remove deletes v, which may be nil. If no other version uses v's schema id, it marks the id as
+// retired, so that no different schema gets it.
 func (s *State) remove(v *Version) {
 	if v == nil {
 		return

@@ -47,7 +47,9 @@ type keyFields struct {
 	Version int32  `json:"version"`
 	Magic   int    `json:"magic"`
 	Context string `json:"context"`
-	Seq     *int64 `json:"seq"` // the offset at which Redpanda expected the record
+	// Seq is written only by Redpanda's schema registry. It is the offset that the writer expected
+	// this record to get.
+	Seq *int64 `json:"seq"`
 }
 
 func (k *keyFields) entry() (entry, error) {

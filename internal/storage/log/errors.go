@@ -15,8 +15,8 @@ var (
 	// (OFFSET_OUT_OF_RANGE).
 	ErrOffsetOutOfRange = errors.New("offset out of range")
 
-	// ErrNotLocal means that the offset is in the log, but only the remote tier has it (for a
-	// follower OFFSET_MOVED_TO_TIERED_STORAGE).
+	// ErrNotLocal means that the offset is in the log, but only the remote tier has it. A follower
+	// gets OFFSET_MOVED_TO_TIERED_STORAGE.
 	ErrNotLocal = errors.New("offset is in the remote tier")
 
 	// ErrCorrupt means that a checksum or a length is wrong, in a request (CORRUPT_MESSAGE) or in a
@@ -56,8 +56,8 @@ var (
 	// (KAFKA_STORAGE_ERROR).
 	ErrDirOffline = errors.New("log directory offline")
 
-	// errOutOfService means that one log has failed while its directory still works. It matches
-	// ErrDirOffline.
+	// errOutOfService means that one log has failed while its directory still works. errors.Is
+	// treats it as ErrDirOffline, so clients get the same error code.
 	errOutOfService error = outOfService{}
 
 	// ErrClosed means that the log was closed or deleted (NOT_LEADER_OR_FOLLOWER).

@@ -25,8 +25,9 @@ type OpenFiles struct {
 	freed chan struct{}
 }
 
-// await waits until the number of open files is below the limit. It returns ErrTooManyFiles after a
-// few seconds, which makes the client retry. The caller must hold no lock of a log.
+// await waits until the number of open files is below the limit. If that takes more than a few
+// seconds, it returns ErrTooManyFiles, which makes the client retry. The caller must not hold any
+// log's lock.
 func (o *OpenFiles) await() error {
 	timer := time.NewTimer(logio.RetryTimeout)
 	defer timer.Stop()
@@ -61,8 +62,8 @@ func (o *OpenFiles) Swept() {
 	}
 }
 
-// awaitDescriptor waits until the limit allows opening the segment's file. It returns at once if
-// the file is already open.
+// awaitDescriptor waits until the number of open segment files is below its limit. It returns at
+// once if this segment's file is already open.
 func (s *segment) awaitDescriptor() error {
 	if !s.files.Full() {
 		return nil
@@ -102,7 +103,8 @@ func (o *OpenFiles) failed(err error) error {
 // NearLimit reports whether more than three quarters of the limit are in use.
 func (o *OpenFiles) NearLimit() bool { return o.n.Load() > o.Limit*3/4 }
 
-// IdleFile is the open file of an active segment that was not used since the last sweep.
+// IdleFile is the open file of an active segment that has been idle since the previous
+// [Maintenance.Sweep].
 type IdleFile struct {
 	Log     *Log
 	s       *segment

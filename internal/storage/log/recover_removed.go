@@ -51,8 +51,8 @@ func (l *Log) ForgetHole() error {
 	return l.missNothingBelow(math.MaxInt64)
 }
 
-// setMissing replaces the missing ranges in memory. Log.structure is held, or the log is being
-// opened.
+// setMissing sets the offset ranges that are missing from the log. It writes nothing to disk. The
+// caller must hold l.structure, unless the log is still being opened.
 func (l *Log) setMissing(ranges []Hole) {
 	l.refill.ranges = ranges
 	if len(ranges) == 0 {
@@ -62,7 +62,8 @@ func (l *Log) setMissing(ranges []Hole) {
 	l.hole.Store(&Hole{ranges[0].From, ranges[len(ranges)-1].To})
 }
 
-// saveMissing stores the missing ranges for the next start. Log.structure is held.
+// saveMissing writes the log's missing offset ranges to disk, for the next start. The caller must
+// hold l.structure.
 func (l *Log) saveMissing(ranges []Hole) error {
 	if len(ranges) == 0 {
 		// Save the leader epoch checkpoint first. After a crash, Open infers the log start offset
@@ -89,9 +90,9 @@ func (l *Log) removeHoleFile() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// missingIn returns the offset ranges whose segments have disappeared. The had argument contains
-// the earlier segments, and the list argument the current segments. Segments missing at the end are
-// not reported; they only make the log shorter.
+// missingIn compares a log's earlier segments (had) with its current ones (list), and returns the
+// offset ranges that have disappeared. It ignores segments missing at the end, which only make the
+// log shorter.
 func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 	if had.Start < list[0].base {
 		ranges = append(ranges, Hole{had.Start, list[0].base})
@@ -162,8 +163,8 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 		return base >= h.To || i >= 0 && list[i].base == base
 	})
 	err := logfile.WriteHoleFile(l.fs, l.dir, l.Name().String(), had)
-	// The disk may be too full to record which segments are missing. In that case, keep the segment
-	// files that were truncated to zero bytes, so that the next Open detects the loss again.
+	// The disk may be too full to record which segments are missing. Then do not delete the segment
+	// files that were found empty, so that the next Open detects the loss again.
 	if logio.IsNoSpace(err) {
 		return nil
 	}
@@ -185,8 +186,9 @@ func (l *Log) restoreStart(start, firstBase int64) {
 	}
 }
 
-// segmentsAtStop returns the start offset and, if known, the segments that the log had when the
-// previous process ended. It returns false if there is no evidence.
+// segmentsAtStop returns the start offset that the log had when the previous process ended. The
+// result also lists the segments of that time, if they were recorded. It returns false if even the
+// start offset is unknown.
 func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 	if had := l.o.AtStop; len(had.Bases) > 0 {
 		// If a segment on disk is not in the list saved at shutdown, the list does not describe

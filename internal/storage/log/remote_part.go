@@ -29,17 +29,19 @@ type remotePart struct {
 	// have live records below it.
 	doubted atomic.Bool
 	// Both Kafka's checkpoint files and the file gregor-remote-part store a log start offset. If
-	// the log was opened with the offset from gregor-remote-part because it was lower, overruled is
-	// the offset from the checkpoint files. See OverruledStart.
+	// Open has preferred a lower offset from gregor-remote-part, this field keeps the higher one
+	// from the checkpoint files. See OverruledStart.
 	overruled atomic.Int64
 
-	// The noting mutex guards the noted field and the file gregor-remote-part. It is taken after
-	// Log.mu.
+	// This mutex guards the file gregor-remote-part and its cached content in the next field. It is
+	// taken after Log.mu.
 	noting sync.Mutex
 	// noted is the content of the file gregor-remote-part, or nil if there is no such file.
 	noted []byte
 
-	epochsIncomplete bool // epochsIncomplete tells recover to rebuild the epochs of the local records.
+	// epochsIncomplete is true if log recovery must rebuild the leader epochs from the local
+	// records.
+	epochsIncomplete bool
 }
 
 // HasRemotePart reports whether the log has records that are only in the remote tier.

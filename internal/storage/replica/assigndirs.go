@@ -143,7 +143,8 @@ func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartitio
 			d = len(req.Directories)
 			req.Directories = append(req.Directories, kmsg.AssignReplicasToDirsRequestDirectory{ID: asked[key]})
 		}
-		// The keys are sorted by topic, so only the directory's last topic can match.
+		// The keys are sorted by topic. So if the directory already has an entry for this topic, it
+		// is the last one.
 		dir := &req.Directories[d]
 		if n := len(dir.Topics); n == 0 || dir.Topics[n-1].TopicID != key.TopicID {
 			dir.Topics = append(dir.Topics, kmsg.AssignReplicasToDirsRequestDirectoryTopic{TopicID: key.TopicID})

@@ -69,7 +69,8 @@ type step struct {
 	to *metadata.Partition // to is the partition's new metadata, or nil for a removal.
 }
 
-// prepare brings the lists of replicas up to date, and returns the replicas that have changed.
+// prepare adds and removes this broker's replicas in memory, according to a metadata delta. It
+// returns the new or changed replicas, and the removed ones.
 func (m *Manager) prepare(delta *metadata.Delta) (steps, removed []*step) {
 	for td := range delta.Topics() {
 		if td.Deleted() {
@@ -139,8 +140,9 @@ func (m *Manager) deleteTopic(mt *metadata.Topic) (removed []*step) {
 	return removed
 }
 
-// addRemovals adds the jobs that delete the logs of removed replicas, or move them to the trash.
-// The replicas of a disk share a job, because each deletion rewrites the checkpoint files.
+// addRemovals adds the jobs that delete the logs of removed replicas, or move them to the trash. It
+// batches the replicas of each disk, so that the checkpoint files are not rewritten for every
+// replica.
 func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, fromSnapshot bool) {
 	var trashed, others []*step
 	for _, s := range removed {
@@ -207,9 +209,8 @@ func (m *Manager) planDisk(s *step) {
 }
 
 // takeStep opens a replica's log, and makes the replica a leader or a follower. It uses the newest
-// metadata, so it never applies an outdated role. If the role has changed several times since the
-// last call, only the last change is applied. That is safe, because one metadata delta can combine
-// several changes in the same way.
+// metadata, so it never applies an outdated role. It may skip intermediate roles. That is safe,
+// because a metadata delta that combines several changes skips them too.
 func (m *Manager) takeStep(p *Partition) {
 	defer m.o.Dirs.Unplan(p.name())
 	// Clear stepQueued before reading the metadata, so that no update is missed. If Publish runs
@@ -247,7 +248,7 @@ func (m *Manager) metadataOf(p *Partition) *metadata.Partition {
 	return nil
 }
 
-// byDir groups steps by their log directories, in the same order in every run.
+// byDir groups replica changes by log directory. The order of the groups is deterministic.
 func byDir(steps []*step) iter.Seq2[metadata.UUID, []*step] {
 	return func(yield func(metadata.UUID, []*step) bool) {
 		groups := map[metadata.UUID][]*step{}

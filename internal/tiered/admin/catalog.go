@@ -28,8 +28,8 @@ const (
 type Catalog struct {
 	catalog.State
 	Cluster owner.Cluster
-	// Incomplete is non-nil if records of the topic were deleted or cannot be decoded. In that case
-	// State may lack segments that the cluster has copied.
+	// Incomplete is non-nil if records of __remote_log_metadata were lost or cannot be decoded.
+	// State may then lack segments that the cluster has uploaded.
 	Incomplete error
 
 	client     Client
@@ -39,7 +39,7 @@ type Catalog struct {
 	tokens     map[metadata.UUID]bool
 }
 
-// OpenCatalog reads the catalog of a cluster.
+// OpenCatalog reads a cluster's __remote_log_metadata from its start.
 func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	who, n, err := client.Identify(ctx)
 	if err != nil {
@@ -80,8 +80,8 @@ func (c *Catalog) Sync(ctx context.Context) error {
 	return nil
 }
 
-// applyBatch applies the unread records of a batch. Like a broker it skips unusable records, and it
-// notes them in Incomplete.
+// applyBatch applies the unread records of a batch. It skips an unusable record, as a broker does,
+// and stores the error in c.Incomplete.
 func (c *Catalog) applyBatch(p tiered.Partition, batch record.Batch) {
 	if batch.IsControl() {
 		return
@@ -122,9 +122,10 @@ func (c *Catalog) homeOf(p tiered.Partition) tiered.Partition {
 	return c.partitions[catalog.PartitionFor(p, int32(len(c.partitions)))]
 }
 
-// Record moves segments to a state, and returns once the change is committed and visible in c. The
-// state must be CopyFinished, which also adds unknown segments, or DeleteStarted, which makes the
-// brokers delete the objects.
+// Record writes a new state for the segments to __remote_log_metadata. It returns once the change
+// is committed and visible in c. Two states are allowed:
+//   - CopyFinished, which also adds the segments if they are unknown.
+//   - DeleteStarted, which makes the brokers delete the segments' objects.
 //
 // A retry may append a batch twice. This is harmless, because one batch both adds and finishes a
 // segment, and the catalog ignores the addition of a finished segment.

@@ -24,12 +24,12 @@ const (
 	// trimAge is how old a record must be before it is deleted from __remote_log_metadata. By then
 	// every running broker has long since read it.
 	trimAge = 30 * 24 * time.Hour
-	// minTrimRecords is the smallest number of old records that is worth deleting from
-	// __remote_log_metadata, given that each deletion appends a record of its own.
+	// minTrimRecords is the fewest records that one trim deletes from __remote_log_metadata.
+	// Smaller trims are not worthwhile, because each trim appends a record too.
 	minTrimRecords = 1000
 )
 
-// TrimOptions are the parts of a broker that trimming needs.
+// TrimOptions contains the broker's callbacks for [Feed.KeepTrimmed].
 type TrimOptions struct {
 	// Allow reports whether old records may be deleted from __remote_log_metadata now. It also
 	// returns the position of one record that must stay, because that record proves that this
@@ -82,9 +82,9 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 		return err
 	}
 	needed := min(scan.kept, scan.needs.First())
-	// Keep the token record, which proves that this cluster owns the store. Without it, the cluster
-	// would look like an outdated clone after its next restart, and could no longer write to the
-	// store.
+	// Keep the token record, which proves that this cluster owns the remote store. Without it, the
+	// cluster would mistake itself for an outdated clone of the owner after its next restart, and
+	// would stop writing to the store.
 	if token.Partition == home {
 		needed = min(needed, token.Offset)
 	}
@@ -137,7 +137,8 @@ func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []cata
 	return err
 }
 
-// scanForTrim reads a whole catalog partition to find out which records must be kept.
+// scanForTrim reads a whole partition of __remote_log_metadata to find out which records must be
+// kept.
 func (f *Feed) scanForTrim(ctx context.Context, at destination) (*trimScan, error) {
 	first, firstErr := at.offset(ctx, f.client(at.broker), request.Earliest)
 	end, endErr := at.offset(ctx, f.client(at.broker), request.Latest)
@@ -164,7 +165,7 @@ type trimScan struct {
 	start   int64
 	next    int64
 	kept    int64 // offset of the first batch that is too recent to trim, or cannot be decoded
-	trimmed int64 // highest offset announced by an earlier trim
+	trimmed int64 // earlier trims have announced the deletion of the records below this offset
 }
 
 func (s *trimScan) take(batches []byte) error {

@@ -15,8 +15,8 @@ const BlockSize = 256 << 10
 
 const (
 	trailerMagic = "gregor\x00\x01"
-	// maxTrailerBytes limits the size of a trailer. It far exceeds the checksums of the largest
-	// segment.
+	// maxTrailerBytes limits the size of a trailer. The block checksums of even the largest segment
+	// need far less.
 	maxTrailerBytes = 1 << 20
 	// These limits keep the lists of producer ids and leader epochs within maxTrailerBytes.
 	maxCommitted   = 100_000
@@ -48,8 +48,8 @@ type trailer struct {
 	// committed lists the producer ids whose transactions are open at the end of the segment, and
 	// were committed later.
 	committed []int64
-	// laterEpochs lists the leader epochs that followed the segment in the log from which it was
-	// uploaded.
+	// laterEpochs lists the leader epochs that came after this segment in the uploading broker's
+	// log.
 	laterEpochs []int32
 }
 

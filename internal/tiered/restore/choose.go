@@ -17,15 +17,18 @@ const clockSlack = 15 * time.Minute
 
 // candidate is a topic that appears in the backup or has segments in the store.
 type candidate struct {
-	name     string
-	keyName  string // topic name in object keys; differs if undeleted under a new name
+	name string
+	// keyName is the topic's name in the keys of the remote store. It differs from the name field
+	// if the topic was deleted, and then restored from the trash under a new name.
+	keyName  string
 	id       metadata.UUID
 	saved    *backup.Saved                 // nil if the topic is in no backup
 	stored   map[int32][]*inventory.Stored // listed segments, by partition
 	modified time.Time                     // modification time of the topic's newest object
 }
 
-// candidatesOf returns all topics in the backup or in the listing, sorted by name.
+// candidatesOf returns the topics that are in the metadata backup or have segments in the remote
+// store, sorted by name.
 func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 	byID := map[metadata.UUID]*candidate{}
 	for id, saved := range b.Topics {
@@ -60,7 +63,8 @@ func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 	})
 }
 
-// wasDeleted reports whether the topic had been deleted, and its objects are only left over.
+// wasDeleted reports whether the topic had been deleted, so that any of its objects in the remote
+// store are just leftovers.
 func (c *candidate) wasDeleted(b *backup.Backup) bool {
 	if c.saved != nil {
 		return !c.saved.Deleted.IsZero()
@@ -68,10 +72,12 @@ func (c *candidate) wasDeleted(b *backup.Backup) bool {
 	return c.modified.Add(clockSlack).Before(b.CompleteAt)
 }
 
-// isLocal reports whether the topic had no tiered storage, according to the metadata backup. If the
-// remote store has segments of the topic anyway, tiering was probably enabled after the backup, and
-// the result is false. The exception is if the segments are older than the backup, and the backup's
-// settings show that tiering was switched off.
+// isLocal reports whether the topic had no tiered storage. The metadata backup must say so, and one
+// of the following must hold:
+//   - The remote store has no segments of the topic.
+//   - The segments are older than the backup, whose settings show that tiering was switched off.
+//
+// Any other segments suggest that tiering was enabled after the backup.
 func (c *candidate) isLocal() bool {
 	if c.saved == nil || c.saved.Tiered {
 		return false
@@ -87,8 +93,8 @@ func (c *candidate) lastSeen() time.Time {
 	return c.modified
 }
 
-// choose divides the candidates into topics to restore and topics to skip. unknown lists the
-// entries of o.Topics that match no candidate.
+// choose divides the candidates into topics to restore and topics to skip. The third result lists
+// the entries of o.Topics that match no candidate.
 func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate, skipped []Skipped, unknown []string) {
 	byName := map[string][]*candidate{}
 	known := map[string]bool{}

@@ -164,8 +164,8 @@ func (r *restorer) createTopics(ctx context.Context, topics []*Topic) error {
 	})
 }
 
-// commitOffsets restores the offsets of all groups. It returns an error for each group whose
-// offsets were refused, and the topics of those groups.
+// commitOffsets restores the offsets of all groups. The first result has an error for each group
+// whose offsets were refused. The second contains the topics that those groups consume.
 func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures []error, waiting map[string]bool, err error) {
 	byID := map[string]*Group{}
 	for _, t := range topics {
@@ -182,7 +182,7 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 		g := byID[ids[i]]
 		results[i] = r.client.SetOffsets(ctx, g.ID, g.Share, g.offsets)
 		if request.IsTransient(results[i]) {
-			// All other groups would time out too.
+			// Stop here, because the requests for the remaining groups would time out too.
 			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i])
 		}
 		return nil
@@ -200,8 +200,9 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 	return failures, waiting, err
 }
 
-// awaitLeaders waits for the leaders of the partitions, and checks that each log reaches its
-// planned end. A leader responds only after all in-sync replicas have adopted the remote segments.
+// awaitLeaders waits until the leaders of the restored partitions answer ListOffsets, and checks
+// that each log reaches its planned end offset. A leader answers only after all in-sync replicas
+// have made the remote segments part of their logs.
 func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) error {
 	var names []tiered.Partition
 	for _, p := range partitions {
@@ -264,10 +265,11 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 // backupTimeout limits awaitBackup. It exceeds the default interval between backups.
 const backupTimeout = 45 * time.Second
 
-// awaitBackup waits until the new cluster has backed up each partition that was restored without
-// some of its remote segments. Until then, only the local disks record that these segments were
-// left out. If the disks were lost, the cluster would continue from the newest segments in the
-// store, and the omitted records would come back.
+// awaitBackup matters only if the restore has left out some remote segments of a partition. It
+// waits until the new cluster's metadata backup covers each such partition.
+//
+// Until then, only the local disks record the omission. If they were lost, the cluster would
+// continue from the newest segments in the store, and the omitted records would come back.
 func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic) {
 	var unsaved []*Partition
 	for _, t := range topics {

@@ -120,7 +120,7 @@ type (
 	}
 	// CloseSessionRequest is sent by a client, or created by the server when a session expires.
 	CloseSessionRequest struct{}
-	// CreateSessionRequest is created by the server for a handshake.
+	// CreateSessionRequest is created by the server when a client connects without a session.
 	CreateSessionRequest struct{ TimeoutMs int32 }
 	// DeleteContainerRequest is created by the server to delete an empty container or an expired
 	// node.

@@ -16,7 +16,7 @@ import (
 type Options struct {
 	Dir           string // dataDir
 	LogDir        string // dataLogDir; "": Dir
-	FS            vfs.FS // nil: operating system
+	FS            vfs.FS // the default is the operating system's file system
 	PreAllocBytes int64  // the log grows in steps of this size; 0 or less: no preallocation
 	Gzip          bool   // compress snapshots
 
@@ -37,12 +37,12 @@ type Store struct {
 	locks     []io.Closer
 	w         *writer
 	last      int64    // zxid of the last loaded transaction
-	found     []logEnd // ends of the logs that Load has read
+	found     []logEnd // where the valid transactions end in each log file that Load has read
 	txnLoaded int
 }
 
-// Open creates missing directories and locks them. A *vfs.LockedError names the process that has
-// locked them.
+// Open creates the data and log directories if necessary, and locks them. If another process holds
+// a lock, the error is a *vfs.LockedError that names the process.
 func Open(o Options) (_ *Store, err error) {
 	if o.FS == nil {
 		o.FS = vfs.OS{}
@@ -95,8 +95,8 @@ func makeDir(fsys vfs.FS, dir string) error {
 }
 
 // checkDirs returns an error if a separate log directory contains snapshots, or the snapshot
-// directory contains logs, as ZooKeeper does. That happens if dataDir and dataLogDir were swapped
-// or newly separated, and Load would miss these files.
+// directory contains logs. Load would miss those files. The cause is that dataDir and dataLogDir
+// were swapped or newly separated. ZooKeeper makes the same check.
 func (s *Store) checkDirs() error {
 	if s.snapDir == s.logDir {
 		return nil
@@ -132,10 +132,11 @@ func (s *Store) sweep() error {
 	return nil
 }
 
-// Load passes the newest valid snapshot and all later transactions to load. It returns the zxid of
-// the last transaction, and the number of replayed transactions. fresh is true if the directory was
-// empty. In that case the server must write a snapshot before its first transaction, because
-// ZooKeeper does not open logs without a snapshot.
+// Load passes the newest valid snapshot and all later transactions to the Loader. It returns the
+// zxid of the last transaction, and the number of replayed transactions.
+//
+// The third result is true if the directory was empty. The server must then write a snapshot before
+// its first transaction, because Apache ZooKeeper refuses logs without a snapshot.
 func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int, fresh bool, err error) {
 	if err := s.syncDirs(); err != nil {
 		return 0, 0, false, err
@@ -203,8 +204,8 @@ func (s *Store) loadSnapshot(snapshots []zxidFile, load Loader) (from int64, fou
 	return 0, false, nil
 }
 
-// loadLog passes the transactions of one file that are not loaded yet to load. last is true for the
-// newest log file.
+// loadLog reads one log file, and passes its transactions to the Loader. It skips those that are
+// already loaded. The last flag is true for the newest file.
 func (s *Store) loadLog(ctx context.Context, path string, last bool, load Loader) error {
 	f, err := s.o.FS.Open(path)
 	if err != nil {
@@ -260,13 +261,14 @@ func follows(zxid, last int64) bool {
 	return zxid == last+1 || zxid>>32 > last>>32 && zxid&0xffffffff == 1
 }
 
-// checkTail examines a file after its last readable transaction. An incomplete write is acceptable.
-// If valid transactions follow, they may have been acknowledged, so checkTail returns ErrDamaged,
-// unless a power failure explains the gap.
+// checkTail examines the bytes after the last readable transaction of a log file. An incomplete
+// write at the end is harmless. But valid transactions after unreadable bytes may have been
+// acknowledged. checkTail then returns ErrDamaged, unless a power failure explains the unreadable
+// bytes.
 func (s *Store) checkTail(path string, r *entryReader, last bool, why error) error {
 	at, zxid, ok, err := r.findValidEntry(r.pos + 1)
-	// Only the newest log can have a torn batch, because a log is synced before the next log is
-	// created.
+	// A power failure can leave a gap only in the newest log file, because each file is synced
+	// before the next one is created.
 	if err == nil && ok && last {
 		ok, err = s.gapIsDamage(path, r, at)
 	}

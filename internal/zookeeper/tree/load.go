@@ -26,7 +26,7 @@ func NewLoader(opts Options) *Loader {
 // Session adds an open session.
 func (l *Loader) Session(s Session) { l.t.sessions[s.ID] = s.TimeoutMs }
 
-// ACL adds a numbered list of ACLs.
+// ACL adds an entry of the snapshot's ACL table. Nodes refer to these entries by number.
 func (l *Loader) ACL(a NumberedACL) { l.acls[a.ID] = a.ACL }
 
 // Node adds a node and copies its data. It returns an error, which means that the snapshot is
@@ -72,8 +72,8 @@ func (l *Loader) Node(n NodeImage) error {
 	return nil
 }
 
-// Finish returns the tree at the zxid of the snapshot, for replaying transactions. It returns an
-// error if the snapshot has no nodes.
+// Finish returns the loaded tree, and sets its zxid to that of the snapshot. The caller can then
+// replay later transactions. It returns an error if the snapshot has no nodes.
 func (l *Loader) Finish(zxid int64) (*Tree, error) {
 	if l.t.root == nil {
 		return nil, fmt.Errorf("zookeeper: snapshot 0x%x has no root", zxid)

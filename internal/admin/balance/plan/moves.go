@@ -58,11 +58,11 @@ func (m *model) replacementOf(id int32, replicas []replica, added *[]replica) re
 }
 
 // chooseFirstLeader picks a partition's initial preferred leader, before the leaderships are
-// balanced. Normally it keeps the old preferred leader. In two cases it picks the first replica
-// that may lead instead:
+// balanced. Normally it keeps the old preferred leader. In two cases it picks the first eligible
+// replica instead:
 //   - The old preferred leader no longer has a replica.
-//   - The old preferred leader has worse retention settings than the current leader. If it stayed
-//     preferred, the controller would eventually elect it.
+//   - The old preferred leader has less safe settings than the current leader, such as a shorter
+//     retention. If it stayed preferred, the controller would eventually elect it.
 func (m *model) chooseFirstLeader(p int32) {
 	replicas := m.replicasOf(p)[:m.partitions[p].factor]
 	if len(replicas) == 0 || m.partitions[p].frozen {
@@ -207,7 +207,9 @@ func (m *model) moveOf(p int32) Move {
 		case stays:
 			move.To[i] = m.placeOf(r)
 		case len(d.broker.disks) <= 2:
-			move.To[i] = Place{Broker: d.broker.id} // The broker has only one directory.
+			// The broker has only one directory, so the move need not name it. The other disk in
+			// the list is the placeholder for unknown directories.
+			move.To[i] = Place{Broker: d.broker.id}
 		default:
 			move.To[i] = m.placeOf(Replica{Broker: d.broker.id, Dir: d.dir})
 		}

@@ -19,8 +19,8 @@ type Row struct {
 	Replicas string
 	Leaders  string // Leaders is empty in the row of a directory.
 	Size     string
-	// Full is the usage of the file system. It is empty if unknown, and in the row of a broker with
-	// several directories.
+	// Full says how full the file system is. It is empty if that is unknown, or if the row is for a
+	// broker with several directories.
 	Full string
 }
 

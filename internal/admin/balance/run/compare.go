@@ -21,9 +21,9 @@ type comparison struct {
 	differences map[string]*plan.Differences
 }
 
-// Compare returns the harmful differences between the given running brokers, by topic. If a broker
-// fails to respond, Compare returns an error together with the differences among the remaining
-// brokers.
+// Compare returns, for each topic, the differences between the brokers' settings that would make a
+// replica move unsafe, such as a shorter retention. The brokers must be running. If one fails to
+// respond, Compare returns an error together with the differences among the others.
 func Compare(ctx context.Context, client Client, topics []string, brokers []int32) (map[string]*plan.Differences, error) {
 	c, err := client.compare(ctx, topics, brokers)
 	if err != nil {
@@ -174,7 +174,8 @@ func (c Client) compareFor(ctx context.Context, moves []*move, f *facts) (*compa
 	return c.compare(ctx, topicsOf(moves), sortedKeys(brokers))
 }
 
-// takeBackHarmful cancels running moves whose target broker now has harmful retention settings.
+// takeBackHarmful cancels each running move whose target broker, with its current settings, would
+// not retain the records as the source broker does.
 func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
 	var harmful []*move
 	for _, m := range r.running {

@@ -28,7 +28,9 @@ type Schemas struct {
 	SharedLogin bool // the registry sees one login for all users of the console
 }
 
-// ErrSharedLogin refuses a change for which the registry cannot check the user's permission.
+// ErrSharedLogin is returned if a console user may not change schemas. If all users share one login
+// at the schema registry, the registry cannot tell them apart, so the console requires Alter on the
+// cluster.
 var ErrSharedLogin = errors.New(
 	"all users of this console share one login at the schema registry, so a change needs the permission Alter on the cluster")
 

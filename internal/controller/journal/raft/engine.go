@@ -69,12 +69,12 @@ type Options struct {
 	// is empty, but it cannot have forgotten an earlier vote, so it may vote. Until it has caught
 	// up with a leader, it does not campaign, and does not vote for a candidate whose log is empty.
 	NeverVoted bool
-	// Seen is the newest committed batch that this node has seen, according to gregor-node.json.
-	// That file is separate from the metadata log. The node does not follow a leader that lacks
+	// Seen is the newest committed batch that this node has seen. It comes from gregor-node.json,
+	// so it is known even if the metadata log is lost. The node does not follow a leader that lacks
 	// this batch.
 	Seen journal.Mark
-	// Follow prevents a node without Voters from forming a quorum by itself. The node must first
-	// fetch a log that names the voters.
+	// Follow matters only if Voters is empty. If it is set, the node does not form a quorum by
+	// itself, but first fetches a log that names the voters.
 	Follow bool
 	// Removed, if not nil, is called on any goroutine when this node learns that it is no longer a
 	// voter.
@@ -132,7 +132,7 @@ type Engine struct {
 	failures health.Recent
 
 	// sawEmptyVoter is set if another voter had an empty log, or was catching up after a possible
-	// data loss. Only observations from before this node first learned of a leader count.
+	// data loss. It no longer changes once this node has learned of a leader.
 	sawEmptyVoter atomic.Bool
 	// followedByAllIn is the last epoch in which every voter accepted entries from this node.
 	followedByAllIn atomic.Int32
@@ -185,8 +185,8 @@ type sharedState struct {
 	observers  map[journal.VoterKey]*replica
 	// awaited counts, for each observer, the calls of ChangeVoters that wait for it to catch up.
 	awaited map[journal.VoterKey]int
-	// removalEnd is the offset after the committed voter change that removed this node, as reported
-	// by another voter. It is 0 if no voter has reported a removal.
+	// removalEnd is 0 until another voter reports that this node was removed from the quorum. It is
+	// then the offset just after that committed change.
 	removalEnd int64
 }
 
@@ -366,9 +366,8 @@ func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 	return nil
 }
 
-// propose passes a batch that Append has queued to Raft. It drops the batch if the leadership has
-// changed in the meantime. To detect that, the turn argument holds the count of leadership changes
-// at the time of Append.
+// propose hands a batch from Append to Raft. It drops the batch if the leadership has changed since
+// Append queued it. The turn argument is the value of e.shared.leadChanges at that time.
 func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	e.shared.mu.Lock()
 	current := turn == e.shared.leadChanges

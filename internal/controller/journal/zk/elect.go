@@ -27,7 +27,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	e.endLeadership()
 	takeOver := int64(0)
 	switch {
-	// A passive node looks for the leader only after Activate.
+	// The node's startup checks may still fail, so it stays out of elections until Activate is
+	// called.
 	case e.passive:
 		return 0, nil
 	case !e.controller.exists:
@@ -62,9 +63,9 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	return 0, e.campaign(s, takeOver)
 }
 
-// recheckAfter applies if the leader of the metadata log is another process with this node's id,
-// such as this node before a restart. It is the interval between checks of whether that process has
-// ended.
+// recheckAfter is the interval between calls of isDead. The leader of the metadata log may be
+// another process with this node's id, such as this node before a restart. This node then polls
+// until that process has ended.
 const recheckAfter = time.Second
 
 // isDead is called if the leader is another process with this node's id, and reports whether that
@@ -83,7 +84,8 @@ func (e *Engine) isDead(s *session) (bool, error) {
 	return e.o.Directory != "" && h.Directory == e.o.Directory && h.Leader == e.o.NodeID, nil
 }
 
-// takeEnded returns and clears the node id that PeerEnded has reported, or returns -1.
+// takeEnded returns the id of the leader if [Engine.PeerEnded] has reported its exit since the last
+// call. Otherwise it returns -1.
 func (e *Engine) takeEnded() int32 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -211,8 +213,8 @@ func (e *Engine) readEpoch(s *session) (epoch, version int32, err error) {
 // becomeLeader starts to lead after this node has won an election. n is the znode /gregor/head as
 // the election wrote it.
 func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
-	// Deliver the whole log before Lead is called, so that the controller decides on complete
-	// metadata.
+	// Pass the whole metadata log to the handler before calling its Lead method, so that the new
+	// controller starts with complete metadata.
 	if err := e.catchUp(s, n); err != nil {
 		return err
 	}

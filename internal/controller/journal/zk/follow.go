@@ -24,7 +24,8 @@ type position struct {
 	begins []place
 }
 
-// place is a znode of the log that starts with a batch, and the offset of that batch.
+// place pairs the number of a znode in the metadata log with the offset of its first batch. A znode
+// that begins in the middle of a batch has no place.
 type place struct{ entry, offset int64 }
 
 func corrupt(err error) error { return fmt.Errorf("%w: %w", journal.ErrCorrupt, err) }
@@ -62,10 +63,10 @@ func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{})
 	for clock.Sleep(ctx, retryAfter) {
 		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
-			// This node is the active controller. It writes the log itself, so it cannot miss a
-			// change. Only record whether ZooKeeper has denied access. A wrong ACL locks out the
-			// brokers too, and makes them seem dead. The record keeps the controller from fencing
-			// them as soon as the ACL is repaired.
+			// The active controller writes the log itself, so it cannot miss a change. It polls
+			// only to learn whether a wrong ACL denies it access. Such an ACL locks out the brokers
+			// too, and makes them seem dead. Once it is repaired, the controller must give them
+			// time to return before it fences them.
 			e.c.noteAccess(err)
 			continue
 		}
@@ -186,7 +187,7 @@ const window = 64
 // trimmed there after a snapshot. The entry argument is the znode's number.
 func (e *Engine) begins(entry int64, data []byte) {
 	if len(data) < record.HeaderSize {
-		return // decode returns the error
+		return // the short znode is reported later, when it is decoded
 	}
 	p := place{entry, record.Batch(data).BaseOffset()}
 	if n := len(e.position.begins); n == 0 || e.position.begins[n-1].entry < entry {
@@ -194,10 +195,9 @@ func (e *Engine) begins(entry int64, data []byte) {
 	}
 }
 
-// hasMoved is called when a znode of the metadata log is missing. That is normal if the leader has
-// taken a snapshot and deleted the oldest znodes. So hasMoved returns true if the log now starts at
-// a higher znode number than the given one, which is the previous start. Otherwise it returns an
-// error, because the log is corrupt.
+// hasMoved is called when a znode of the metadata log is missing. It returns true if the log's
+// start has advanced past the given znode number. The leader has then deleted the oldest znodes
+// after a snapshot, which is normal. Otherwise the log is corrupt, and hasMoved returns an error.
 func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
 	now, _, err := e.readHead(s)
 	if err != nil {

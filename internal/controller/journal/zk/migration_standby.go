@@ -88,9 +88,8 @@ func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err er
 	return all, err
 }
 
-// HasStarted reports whether b, a gregor process that takes over from an Apache Kafka broker, has
-// finished starting as a broker. While b is waiting or still starting, it keeps a znode at
-// b.path().
+// HasStarted reports whether b, a gregor process that replaces an Apache Kafka broker, has finished
+// starting. By then b has removed its znode at b.path(), and has registered as a broker.
 func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		if stat, err := s.exists(ctx, b.path()); err != nil || stat != nil {

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// configParents are the znodes below which the mirror writes settings.
+// configParents are the parents of the config znodes of topics, brokers and clients.
 var configParents = append([]string{topicConfigsPath, brokerConfigsPath}, zkdata.ClientParents...)
 
 func topicConfigPath(name string) string { return topicConfigsPath + "/" + name }
@@ -28,8 +28,8 @@ func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	return "", false
 }
 
-// configZnodes returns the data of all znodes below configParents, by path. It also fills clients,
-// which must be empty.
+// configZnodes computes from a metadata image what the config znodes of all topics, brokers and
+// clients should contain, by path. It also fills the clients argument, which must be empty.
 func configZnodes(image *metadata.Image, clients zkdata.ClientZnodes) map[string][]byte {
 	all := clients.Load(image)
 	for t := range image.Topics() {
@@ -83,10 +83,10 @@ func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[meta
 	return w.follow(found, want)
 }
 
-// findDamage reports whether all znodes below /config must be compared with the metadata. That is
-// necessary in two cases:
-//   - The ACL of a znode has excluded the brokers for a while, so its data may be wrong.
-//   - Somebody has deleted the znode at usersPath.
+// findDamage reports whether the znodes below /config may be wrong, so that all of them must be
+// compared with the metadata. There are two cases:
+//   - The ACL of one of these znodes has locked the brokers out for a while.
+//   - Somebody has deleted /config/users.
 func (m *Mirror) findDamage(f *fence) (bool, error) {
 	distrusted, err := f.s.readDistrusted(m.ctx)
 	if err != nil {
@@ -123,7 +123,8 @@ func resourceZnodes(image *metadata.Image, resources map[metadata.ConfigResource
 	return znodes
 }
 
-// reconcileConfigs changes the znodes below configParents so that they match an image.
+// reconcileConfigs makes the config znodes of all topics, brokers and clients match a metadata
+// image.
 func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	distrusted, err := w.s.readDistrusted(w.ctx)
 	if err != nil {

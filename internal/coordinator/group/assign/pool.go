@@ -6,9 +6,11 @@ import (
 	"slices"
 )
 
-// pool is a set of topics that have the same subscribers. Most groups have one pool, and a group in
-// a rolling change of its subscription has up to three. Working on pools avoids a cost proportional
-// to members times topics.
+// pool is a set of topics that have the same subscribers. Working on pools avoids a cost
+// proportional to members times topics.
+//
+// Most groups have one pool. During a rolling change of the subscription there are up to three: the
+// dropped, the kept and the added topics.
 type pool struct {
 	topics  []string // sorted
 	members []int    // indexes of the subscribers, ascending

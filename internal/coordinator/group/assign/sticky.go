@@ -107,8 +107,9 @@ func (s *sticky) give(t *stickyTask, role Role, thread int) {
 	s.loads.add(thread, 1)
 }
 
-// keepActive assigns active tasks to threads that already have their state, as far as the quota
-// allows. Threads with a warm-up copy come first, so that a move in progress is completed.
+// keepActive assigns active tasks to threads that already have their state, up to each thread's
+// even share of the tasks. Threads with a warm-up copy come first, so that a move in progress is
+// completed.
 func (s *sticky) keepActive() {
 	q := newQuota(len(s.tasks), len(s.threads))
 	keep := func(task Task, thread int) {
@@ -167,10 +168,10 @@ func (s *sticky) warmUp() {
 	}
 }
 
-// waitsAt reports whether task t cannot move to its destination thread yet, because the destination
-// must first warm up the task's state. If so, the from result is the thread that runs t during the
-// warm-up. Normally the task stays on its previous thread. If that thread has left the group, the
-// task goes to a thread whose state is more up to date than the destination's.
+// waitsAt reports whether task t must wait for its destination thread to warm up the task's state.
+// If so, it also returns the thread that runs t meanwhile. That is normally the task's previous
+// thread. If that thread has left the group, it is a thread whose state is more up to date than the
+// destination's.
 func (s *sticky) waitsAt(t *stickyTask, to int) (from int, mustWait bool) {
 	if !t.stateful || len(t.before) == 0 {
 		return 0, false

@@ -61,7 +61,8 @@ func (s *sources) readProfile(name string) (map[string]string, error) {
 			path = filepath.Join(home, ".aws", file.base)
 		}
 		text, err := properties.ReadFile(path, maxTextBytes)
-		// A service often runs with a home directory that it may not enter.
+		// Treat an unreadable file in ~/.aws as missing, because a service often has no access to
+		// its home directory.
 		if errors.Is(err, fs.ErrNotExist) || byDefault && errors.Is(err, fs.ErrPermission) {
 			continue
 		}
@@ -75,7 +76,7 @@ func (s *sources) readProfile(name string) (map[string]string, error) {
 	return values, nil
 }
 
-// sectionOf returns the values in one section of a file in Amazon's form of INI.
+// sectionOf returns the values in one section of an AWS config or credentials file.
 func sectionOf(text, wanted string) map[string]string {
 	values := map[string]string{}
 	inside := false

@@ -72,7 +72,8 @@ func (l *Log) Replace(path string, c Checkpoint) error {
 	if err := l.adopt(c); err != nil {
 		return err
 	}
-	l.snapshot, l.first = c, c.Index+1 // Use the caller's index, not the index in the file's header.
+	// The Raft index in c overrides the one in the snapshot file's header.
+	l.snapshot, l.first = c, c.Index+1
 	return l.resetToSnapshot()
 }
 
