@@ -7,8 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// fencing corrects the metadata that clients see while this broker is fenced but receives no
-// metadata updates. Its last image would still name it as a leader.
+// fencing corrects the metadata that clients see while this broker is fenced and cut off from
+// metadata updates. Without it, the broker would keep telling clients that it leads its partitions.
 type fencing struct {
 	nodeID    int32
 	published func() *metadata.Image
@@ -16,7 +16,7 @@ type fencing struct {
 	last      atomic.Pointer[fencedImage]
 }
 
-// fencedImage caches one call of afterFencing: before is the argument, and after is the result.
+// fencedImage caches one result: after == afterFencing(before, nodeID).
 type fencedImage struct{ before, after *metadata.Image }
 
 // SetFenced sets whether this broker is fenced, regardless of its metadata. A fenced broker refuses

@@ -27,8 +27,7 @@ type node struct {
 	image      func() *metadata.Image
 	controller Controller
 	loggers    Loggers
-	// isBroker is true in a Broker, and false in a ControllerListener, which accepts configuration
-	// changes for any broker.
+	// isBroker is true in a Broker, and false in a ControllerListener.
 	isBroker     bool
 	kraftVersion func() int16
 	// checkSecurity returns an error if the open listeners cannot work with a changed
@@ -68,7 +67,7 @@ type Controller interface {
 type LocalController interface {
 	Controller
 	Active() bool
-	// Lost reports that the process of a broker has ended.
+	// Lost tells the controller that a broker's process has ended.
 	Lost(broker int32, epoch int64)
 }
 

@@ -7,9 +7,9 @@ import (
 
 const kafkaSecurity = "org.apache.kafka.common.security."
 
-// builtIn maps each setting that selects a Java implementation to the values that name the standard
-// implementations of Java or Kafka. gregor behaves like these. Other values cannot be ignored,
-// because a custom class may check more, as a SPIFFE trust manager or a FIPS provider does.
+// builtIn lists the standard values of the settings that select a Java class or provider. gregor
+// behaves like these standard implementations. Ignoring any other value would be unsafe, because a
+// custom class, such as a SPIFFE trust manager, may make additional checks.
 var builtIn = map[string][]string{
 	"ssl.engine.factory.class":   {kafkaSecurity + "ssl.DefaultSslEngineFactory"},
 	"ssl.provider":               {"SunJSSE", "IBMJSSE2"},

@@ -21,7 +21,8 @@ type partitionAt struct {
 // rules contains the settings of a topic that affect leader elections.
 type rules struct {
 	unclean bool // unclean.leader.election.enable
-	minISR  int  // min.insync.replicas; a partition with fewer replicas needs all of them
+	// minISR is min.insync.replicas. The effective value is at most the replication factor.
+	minISR int
 }
 
 // at returns the partition of topic with the given id, or false if it does not exist.
@@ -60,8 +61,8 @@ const (
 	keyMinISR  = "min.insync.replicas"
 )
 
-// rules returns the election settings of a topic. It prefers the dynamic settings in the machine's
-// image, because e.config may lag behind.
+// rules returns the election settings of a topic. It reads dynamic settings directly from the
+// controller's metadata, because e.config may lag behind.
 func (m *machine) rules(e env, topic *metadata.Topic) rules {
 	r := rules{unclean: e.config.Bool(keyUnclean), minISR: e.config.Int(keyMinISR)}
 	if v, ok := m.setting(e, topic.Name, keyUnclean); ok {
@@ -75,8 +76,8 @@ func (m *machine) rules(e env, topic *metadata.Topic) rules {
 	return r
 }
 
-// setting returns the dynamic value of a key for the topic, for this broker or for all brokers, in
-// that order. It returns false if there is none, so that the properties file applies.
+// setting looks up a dynamic setting. It tries the topic's config, then this node's, then the
+// cluster-wide default. If it returns false, the properties file applies.
 func (m *machine) setting(e env, topic, key string) (string, bool) {
 	image := m.hard.image
 	if v, ok := image.Config(metadata.TopicConfig, topic)[key]; ok {

@@ -100,8 +100,7 @@ func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
 	return nil
 }
 
-// isTiered reports whether the partition's topic uses tiered storage. A RECOVERING leader of such a
-// partition compares its log with the remote segments.
+// isTiered reports whether the partition's topic uses tiered storage.
 func (c *partitionChange) isTiered() bool {
 	topic := c.image.TopicByID(c.topic)
 	return topic != nil && config.IsTiered(c.image.Config(metadata.TopicConfig, topic.Name))

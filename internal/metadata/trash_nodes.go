@@ -80,8 +80,8 @@ func (i *Image) Keepers(p *Partition) []int32 {
 // change too. Each node derives that change itself, because the active controller may run a release
 // without the trash.
 
-// markUnregistered records whether a broker is unregistered, for each of its replicas of a deleted
-// topic in the trash.
+// markUnregistered sets or clears the flag Departure.Unregistered for a broker, in all partitions
+// of the topics in the trash.
 func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	for _, t := range slices.Collect(d.next.Trash()) {
 		for index, p := range t.Partitions {

@@ -16,8 +16,8 @@ type Hooks struct {
 	// Intercept wraps the named listener above the TLS layer, where requests are not encrypted. The
 	// wrapper must forward SetDeadline.
 	Intercept func(name string, l net.Listener) net.Listener
-	// Disk wraps or replaces the file system of the directories. The node calls it more than once,
-	// and all results must show the same files.
+	// Disk wraps or replaces the node's file system. It is called more than once, and all the file
+	// systems that it returns must share the same files.
 	Disk func(vfs.FS) vfs.FS
 }
 

@@ -51,9 +51,9 @@ func (t *tiering) saveSoon() {
 	}
 }
 
-// publishForBackup wakes two goroutines if a change to topics or settings gives them work. One
-// writes the backup to the remote store. The other makes the logs of restored topics continue after
-// their last remote record.
+// publishForBackup reacts to changes of topics and settings. It wakes p.backup, which saves them in
+// the remote store. If a topic is being restored from that store, it also wakes p.resumer, which
+// makes the topic's logs continue after their last remote record.
 func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Image) {
 	wakeResumer := func(topic string) {
 		_, wasRestoring := delta.Base().Restoring(topic)

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// This file lets replicas whose logs may be incomplete compare them with the remote store.
+// A replica's log may lack records that are in the remote store, for example after an unclean
+// election. This file connects the replicas to package resume, which checks for that.
 
 func (n *Node) resumeOptions(p *tieredParts) resume.Options {
 	return resume.Options{

@@ -36,7 +36,8 @@ func (c *collector) askAddresses(ctx context.Context, addresses []string) map[st
 		defer conn.close()
 		limit, cancel := context.WithTimeout(ctx, failedAddressTimeout)
 		defer cancel()
-		nodes, _ := askNodes(limit, conn) // The failure of this address is already recorded.
+		// Ignore the error, because this address is already known to fail.
+		nodes, _ := askNodes(limit, conn)
 		mu.Lock()
 		defer mu.Unlock()
 		if len(nodes) > 0 {
@@ -46,7 +47,8 @@ func (c *collector) askAddresses(ctx context.Context, addresses []string) map[st
 	return answers
 }
 
-// askUnreachable requests the problems from unreachable brokers and failed bootstrap addresses.
+// askUnreachable requests health reports from the brokers and bootstrap addresses that did not
+// answer ordinary requests. A broker that is still starting can already answer this request.
 func (c *collector) askUnreachable(ctx context.Context) (nodes []health.Node) {
 	addresses := slices.Clone(c.failedSeeds)
 	for _, b := range c.facts.Brokers {
@@ -66,7 +68,8 @@ func (c *collector) askUnreachable(ctx context.Context) (nodes []health.Node) {
 	return nodes
 }
 
-// askThroughBroker asks one broker to collect the problems of the nodes that clients cannot reach.
+// askThroughBroker asks one broker for the health reports of nodes that clients cannot reach, such
+// as controllers.
 func (c *collector) askThroughBroker(ctx context.Context, visits []*visit) []health.Node {
 	i := slices.IndexFunc(visits, func(v *visit) bool { return v.broker.reportedProblems && v.conn.failed == nil })
 	if i < 0 {
@@ -77,8 +80,8 @@ func (c *collector) askThroughBroker(ctx context.Context, visits []*visit) []hea
 	return nodes
 }
 
-// addNodes stores one problem report for each node that has not already reported as a broker. It
-// prefers a node's own report to another node's report about it.
+// addNodes stores one health report per node. It skips brokers whose report is already stored. It
+// prefers a report from the node itself to a second-hand report.
 func (c *collector) addNodes(nodes []health.Node) {
 	rank := func(n health.Node) int {
 		switch {

@@ -18,8 +18,8 @@ var errTimeout = errors.New("no answer within --timeout-ms")
 type connection struct {
 	client  *kgo.Client
 	timeout time.Duration
-	// failed, once set, is returned for all further requests, so that an unresponsive broker costs
-	// only one timeout.
+	// failed is set after a timeout or a setup error. Later requests return it at once, so that an
+	// unresponsive broker costs only one timeout.
 	failed error
 }
 

@@ -107,9 +107,9 @@ func (l *Log) Login(e Event) {
 	e.Type = Login
 	h := account{failedLogins, logging.SourceOf("", e.Address)}
 	if e.Result == Success {
-		// Limit successful logins per principal and address. A limit per principal would be too
-		// tight, because thousands of clients of one application reconnect within a minute when a
-		// broker starts.
+		// Rate-limit the events for each pair of principal and address. One limit per principal
+		// would be too tight, because thousands of an application's clients reconnect when a broker
+		// starts.
 		h = account{logins, logging.Source{Principal: e.Principal, Address: h.source.Address}}
 	}
 	l.limited(e, h, laneNames[h.lane])

@@ -24,7 +24,8 @@ type scramServer struct {
 
 	claimed    string
 	credential ScramCredential
-	user       string // "" for an unknown user, who fails only in the last step
+	// user is "" if the user does not exist. Such a login fails only at the client's final message.
+	user       string
 	terms      Terms
 	header     string // the GS2 header of the client's first message
 	transcript string // the first messages of both sides, which the proofs sign

@@ -68,8 +68,8 @@ func DecodeNodes(text []byte) (nodes []Node, err error) {
 	if err := json.Unmarshal(text, &nodes); err != nil {
 		return nil, fmt.Errorf("its list of problems cannot be read: %w", err)
 	}
-	// Reject entries that no real node sends, such as {}. This node passes the entries on with all
-	// their fields written out. So a short list of empty entries would turn into a large response.
+	// Reject entries that no real node sends, such as {}. They would be forwarded with all their
+	// fields spelled out, so a small input could become a large response.
 	for _, n := range nodes {
 		invalid := func(t Tally) bool { return t.Kind == "" || t.Count == 0 || len(t.Examples) > MaxExamples }
 		if n.Role == "" || slices.ContainsFunc(n.Problems, invalid) {

@@ -53,7 +53,9 @@ func (c *Call) read() readResult {
 		c.reportAgainElsewhere(found.movedBack)
 	}
 	enough := int64(found.size) >= c.minBytes
-	if found.size == 0 && len(found.pending) > 0 { // a client with min.bytes=0 wants the remote records too
+	// The only records are still being downloaded from the remote store. Wait for them even if
+	// fetch.min.bytes is 0.
+	if found.size == 0 && len(found.pending) > 0 {
 		enough = false
 	}
 	nothingToWaitFor := found.unknown == len(c.parts) && c.skipped == 0
@@ -61,7 +63,7 @@ func (c *Call) read() readResult {
 	return found
 }
 
-// readPart reads one partition, and counts the result in found.
+// readPart reads one partition into *answer, and updates the request's totals in *found.
 func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult) {
 	options := p.options
 	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-found.size, 0))

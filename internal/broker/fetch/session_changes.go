@@ -56,8 +56,8 @@ func (p *sessionPartition) Wake(*replica.Partition) {
 	}
 }
 
-// ends reports whether a change of this partition must end the long poll, and counts its bytes
-// towards min.bytes. The caller holds the session's mutex.
+// ends adds the partition's new bytes to a waiting Fetch's count for fetch.min.bytes. It reports
+// whether the Fetch must be answered now. The caller holds the session's mutex.
 func (p *sessionPartition) ends(parked *poll) bool {
 	if p.replica == nil || p.recordsSent || p.throttled {
 		return false

@@ -50,8 +50,8 @@ type Outcome struct {
 	MayBeStored bool
 }
 
-// NeedsOffer marks the request as one that may be sent only to brokers that offer it in
-// ApiVersions.
+// NeedsOffer is a marker method. It means that the request may be sent only to brokers that list
+// this API in their ApiVersions response.
 func (*Request) NeedsOffer() {}
 
 func (*Request) Key() int16                  { return Key }
@@ -67,7 +67,7 @@ func (*Response) GetVersion() int16          { return 0 }
 func (*Response) IsFlexible() bool           { return false }
 func (*Response) RequestKind() kmsg.Request  { return new(Request) }
 
-// AppendTo encodes the request: the head, followed by the batch without a length prefix.
+// AppendTo appends the encoded request to dst: r.Head, followed by r.Batch without a length prefix.
 func (r *Request) AppendTo(dst []byte) []byte {
 	dst, _ = binary.Append(dst, binary.BigEndian, r.Head) // it fails only for types without a fixed size
 	return append(dst, r.Batch...)
@@ -80,7 +80,8 @@ func (r *Request) ReadFrom(src []byte) error {
 	return err
 }
 
-// AppendTo encodes the response: the outcome, followed by the message without a length prefix.
+// AppendTo appends the encoded response to dst: r.Outcome, followed by r.ErrorMessage without a
+// length prefix.
 func (r *Response) AppendTo(dst []byte) []byte {
 	dst, _ = binary.Append(dst, binary.BigEndian, r.Outcome)
 	return append(dst, r.ErrorMessage...)

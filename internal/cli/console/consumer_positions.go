@@ -106,7 +106,8 @@ func (p *positions) forget() {
 	clear(p.lost)
 }
 
-// lose moves the positions of lost partitions, which could not be committed, to p.lost.
+// lose is called when the consumer has lost partitions without a chance to commit. It saves their
+// positions in p.lost, in case it gets the partitions back.
 func (p *positions) lose(partitions map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,9 +126,9 @@ func (p *positions) lose(partitions map[string][]int32) {
 	}
 }
 
-// found returns the position that the consumer had reached in a partition which it lost and has now
-// been assigned again. The second result is false if the partition was not lost, or if the group's
-// committed offset is at or beyond that position.
+// found is called when a partition is assigned. If the consumer lost that partition earlier, found
+// returns the position that it had reached. The second result is true only if that position is
+// ahead of the group's committed offset.
 func (p *positions) found(topic string, partition int32, committed int64) (kgo.EpochOffset, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

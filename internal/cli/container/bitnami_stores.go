@@ -9,8 +9,8 @@ import (
 
 const clientAuthVariable = "KAFKA_TLS_CLIENT_AUTH"
 
-// addStores adds the mounted certificates. Unlike Apache Kafka, Bitnami's image requires
-// certificates of clients by default.
+// addStores configures the key store and the trust store from the files mounted in the container.
+// Unlike Apache Kafka, Bitnami's image requires client certificates by default.
 func (b *bitnami) addStores() error {
 	if err := b.addClientAuth(); err != nil {
 		return err
@@ -42,7 +42,8 @@ func (b *bitnami) addStores() error {
 	return nil
 }
 
-// addClientAuth adds KAFKA_TLS_CLIENT_AUTH, and KAFKA_TLS_NAME_CLIENT_AUTH for the listener NAME.
+// addClientAuth sets ssl.client.auth from the environment. KAFKA_TLS_CLIENT_AUTH gives the default,
+// and KAFKA_TLS_<NAME>_CLIENT_AUTH gives the value for one listener.
 func (b *bitnami) addClientAuth() error {
 	secured := slices.DeleteFunc(b.listeners(), func(l listener) bool { return !l.usesTLS() })
 	for _, variable := range sortedNames(b.env) {
@@ -78,8 +79,8 @@ func (b *bitnami) addClientAuth() error {
 	return nil
 }
 
-// addAuth sets an ssl.client.auth property from a variable. It keeps an existing value that is at
-// least as strict.
+// addAuth sets an ssl.client.auth property to auth, the value of the named environment variable. It
+// keeps an existing value that is at least as strict.
 func (b *bitnami) addAuth(key, auth, variable string) error {
 	if auth == "none" || strings.EqualFold(strings.TrimSpace(b.Properties[key]), "required") {
 		b.setDefault(key, auth, variable)
@@ -92,8 +93,8 @@ func (b *bitnami) isOnlyController() bool {
 	return strings.TrimSpace(b.Properties["process.roles"]) == "controller"
 }
 
-// setsAny reports whether every listener selected by needs has at least one of keys, either
-// globally or with the listener's prefix.
+// setsAny reports whether each listener l for which needs(l) is true has at least one of the given
+// settings, either globally or with the listener's prefix.
 func (b *bitnami) setsAny(needs func(listener) bool, keys ...string) bool {
 	return !slices.ContainsFunc(b.listeners(), func(l listener) bool {
 		return needs(l) && !slices.ContainsFunc(keys, func(key string) bool {
@@ -159,8 +160,9 @@ func (b *bitnami) addTrustStore(kind string) error {
 	return nil
 }
 
-// trustStore returns the path that variable specifies. If the variable is unset, it returns the
-// path of the mounted file, or "".
+// trustStore returns the path of a trust store, from the named environment variable. If that is
+// unset, it looks for the given file among the mounted certificates, and returns "" if it is not
+// there.
 func (b *bitnami) trustStore(variable, file string) string {
 	path := b.env[variable]
 	if path == "" {

@@ -31,7 +31,7 @@ type groupOffset struct {
 	ClientID    string `json:"clientId"`
 }
 
-// addOffsets adds the offsets and the lag of a group.
+// addOffsets fetches the committed offsets and the lag of a group, and stores them in g.
 func (c *groupsClient) addOffsets(ctx context.Context, g *groupDescription) error {
 	one := []groupDescription{*g}
 	err := c.addAllOffsets(ctx, one)
@@ -130,7 +130,7 @@ func sortOffsets(rows []groupOffset) {
 	})
 }
 
-// listFor calls list to fetch the offsets of all topics that occur in tables.
+// listFor fetches offsets for all topics in the given rows, with one call of list(ctx, topics...).
 func listFor(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), tables ...[]groupOffset,
 ) (kadm.ListedOffsets, error) {

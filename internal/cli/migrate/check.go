@@ -65,7 +65,7 @@ func (o *options) report(ctx context.Context, file *tool.Flag) (*report, error) 
 	return g.check(ctx, n)
 }
 
-// report is the result of a check.
+// report is the result of checking whether a cluster can be migrated.
 type report struct {
 	ClusterID string    `json:"clusterId,omitempty"`
 	Nodes     []*member `json:"nodes,omitempty"`

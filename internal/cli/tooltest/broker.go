@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Broker starts a cluster of one node that gives prepared responses, and returns its address. The
-// node coordinates every group. Every topic exists, with one partition that has the offsets from 2
-// to 10. answer gets all other requests, one at a time, and fills in their responses.
+// Broker starts a fake one-node cluster, and returns its address. The node coordinates every group.
+// Every topic exists, with one partition whose offsets range from 2 to 10. For all other requests,
+// the node calls answer(req, resp) to fill in the response. These calls do not overlap.
 func Broker(t testing.TB, answer func(kmsg.Request, kmsg.Response)) string {
 	t.Helper()
 	return listen(t, &broker{t: t, answer: answer})

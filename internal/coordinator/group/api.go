@@ -25,7 +25,8 @@ func ask[R kmsg.Response](s *Service, group string, e Event, done func(R), fail 
 // JoinGroup handles a JoinGroup request, including assigned member ids (KIP-394) and static members
 // (KIP-345). It calls done when the member has joined a generation or is refused.
 func (s *Service) JoinGroup(c Caller, req *kmsg.JoinGroupRequest, done func(*kmsg.JoinGroupResponse)) {
-	memberID := req.MemberID // do not keep the whole request while the member waits
+	// Copy the id, so that the closure below does not keep req alive during the rebalance.
+	memberID := req.MemberID
 	refuse := func(err *kerr.Error) *kmsg.JoinGroupResponse {
 		r := kmsg.NewPtrJoinGroupResponse()
 		r.ErrorCode, r.Generation, r.MemberID = err.Code, noGeneration, memberID
@@ -92,8 +93,8 @@ func (s *Service) SyncGroup(c Caller, req *kmsg.SyncGroupRequest, done func(*kms
 	}
 }
 
-// Heartbeat renews the session of a member. It also succeeds while the partition is loading,
-// because every member gets a full session timeout after the load.
+// Heartbeat renews the session of a member. It also succeeds while the coordinator is loading the
+// group from __consumer_offsets, because all session timeouts start afresh after that.
 func (s *Service) Heartbeat(c Caller, req *kmsg.HeartbeatRequest, done func(*kmsg.HeartbeatResponse)) {
 	refuse := func(err *kerr.Error) *kmsg.HeartbeatResponse {
 		r := kmsg.NewPtrHeartbeatResponse()

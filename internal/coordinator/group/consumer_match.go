@@ -125,9 +125,8 @@ func isCacheable(program *pattern.Program, regex string) bool {
 	return program.Size() <= 1000+2*len(regex)
 }
 
-// nextScan returns the next scan that matches topic names against the regular expression. If a scan
-// is unfinished, it returns a copy of that scan. Otherwise it returns a new scan of the topics that
-// may have changed.
+// nextScan returns a copy of the unfinished scan, if there is one. Otherwise it returns a new scan
+// of the topics that may have changed since x.version.
 func (x matching) nextScan(cluster *Cluster) scan {
 	if x.scan != nil {
 		s := *x.scan
@@ -138,7 +137,8 @@ func (x matching) nextScan(cluster *Cluster) scan {
 	return scan{topics: cluster.Topics, version: cluster.TopicsVersion, all: !known, changed: sortedSet(slices.Clone(changed))}
 }
 
-// run matches names until it has taken limit steps. It reports whether the scan is finished.
+// run matches topic names until the work exceeds the given number of steps. It reports whether the
+// scan is finished.
 func (s *scan) run(ctx context.Context, matcher *pattern.Matcher, limit int) bool {
 	done := 0
 	for name := range s.remaining() {
@@ -174,8 +174,8 @@ func (s *scan) remaining() iter.Seq[string] {
 	}
 }
 
-// result returns the list of topics that match the regex, by applying the findings of s to the
-// previous list. If nothing has changed, it returns the previous list itself.
+// result merges the matches of a finished scan into the previous list of matching topics. If
+// nothing has changed, it returns the same pointer.
 func (s *scan) result(before *topicList) *topicList {
 	replaced := before.names
 	if !s.all {
@@ -206,11 +206,10 @@ type access struct {
 	version int64
 }
 
-// with returns a copy of v that records which of the listed topics the client may describe. For
-// each topic that v has not checked yet, it calls sees(topic) to check the ACLs.
+// with returns a copy of v that records which of the listed topics the client may describe. It
+// calls sees(topic) to check the ACLs of each new topic.
 //
-// Checking many topics is slow, and is allowed only if the parameter named long is true. If it is
-// not allowed, ok is false.
+// In a short job (long == false), it returns ok == false if there are too many topics to check.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
 	if sees != nil && v.checked != list {
 		added := namesWithout(list.names, v.checked.names)

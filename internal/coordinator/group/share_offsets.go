@@ -84,9 +84,9 @@ func (m *Machine) acceptStarts(
 	return rt
 }
 
-// planReset prepares to reset a share group's start offsets. The starts argument has the new
-// offsets, by topic and partition. planReset notes in l that these partitions are being
-// initialized, and returns the changes that the share coordinators must make.
+// planReset returns the changes that the share coordinators must make to reset a share group.
+// starts[topic][partition] is the new start offset. It also marks these partitions as initializing
+// in l.
 func (m *Machine) planReset(g *epochGroup, l stateLedger, starts map[records.UUID]map[int32]int64) Work {
 	w := Work{Group: g.id, Reset: true}
 	for _, id := range sortedIDs(starts) {

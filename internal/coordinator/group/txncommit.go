@@ -40,7 +40,8 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 			}
 			record.ProducerID, record.ProducerEpoch = req.ProducerID, req.ProducerEpoch
 			size += bytes
-			if size > maxBytes { // checked after each record, to bound the memory as in commitOffsets
+			// Check the size after each record, so that a huge request cannot use unbounded memory.
+			if size > maxBytes {
 				m.out.Records = m.out.Records[:0]
 				m.out.ReplyNow(t, refuseTxnCommit(req, kerr.InvalidCommitOffsetSize))
 				return
@@ -117,10 +118,11 @@ func (s *Service) TxnOffsetCommit(
 	})
 }
 
-// EndTransaction writes a transaction marker to a partition of __consumer_offsets, which commits or
-// discards the offsets in the transaction. On success both arguments of done are nil. If the
-// producer or its coordinator is fenced, the second argument is the log's error. Any other failure
-// is passed as the first argument.
+// EndTransaction writes a transaction marker to a partition of __consumer_offsets. That commits or
+// discards the offsets in the transaction. It then makes one of these calls:
+//   - done(nil, nil) on success
+//   - done(nil, err) if the producer or its transaction coordinator is fenced
+//   - done(code, nil) after any other failure
 func (s *Service) EndTransaction(partition int32, m coordinator.Marker, done func(*kerr.Error, error)) {
 	s.runtime.Mark(partition, m, func(err error) {
 		switch {

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// maxRefusals is the number of refused writes after which records are archived without a dead
-	// letter. The retries leave time for a pending metadata change to arrive.
+	// maxRefusals is how often the dead-letter topic may refuse a write before the records are
+	// archived without being written there. Retrying helps if the refusal came from stale metadata.
 	maxRefusals = 5
 	// aclTimeout is how long a partition retries dead letters that are denied by ACLs, so that an
 	// operator can add the missing ACL.
 	aclTimeout = 20 * time.Second
-	// archiveInterval is the time between two passes in which sendDeadLetters archives the records
-	// that it has written to the dead-letter queue. Each pass scans all in-flight records. A pass
-	// after every batch would be too costly, because a batch may hold only one dead letter.
+	// archiveInterval is how often records are marked as Archived while they are being written to
+	// the dead-letter queue. Doing it after every batch would be too costly, because it scans all
+	// in-flight records.
 	archiveInterval = time.Second
 	// rangesPerLine is how many ranges of offsets one log line names.
 	rangesPerLine = 200
@@ -37,7 +37,9 @@ type delivery struct {
 	tooLarge   []flight.Dead // records skipped as too large for the queue, and not logged yet
 	lostSome   bool          // at least one record was skipped, and never reached the queue
 	archivedAt time.Time
-	cooldown   time.Duration // the pause before the next delivery; see deadReader.cooldown
+	// cooldown is the pause before the next write to the dead-letter queue; see
+	// deadReader.cooldown.
+	cooldown time.Duration
 }
 
 // sendDeadLetters writes a message, called a letter, to the dead-letter queue for each of the given
@@ -104,10 +106,11 @@ func (d *delivery) run() {
 	}
 }
 
-// waitsForACL is called when an ACL has denied a write to the dead-letter topic. It reports whether
-// to retry, which it allows for aclTimeout. The timeout starts at the first denial after the last
-// successful write. If each record got its own timeout, the share partition would hardly make
-// progress.
+// waitsForACL reports whether to retry a write to the dead-letter topic that the ACLs have denied.
+// Retries continue for aclTimeout, so that an operator can add the ACL.
+//
+// Only a successful write resets the timeout. If each record got its own, the share partition would
+// hardly make progress.
 func (p *partition) waitsForACL(refusal error) bool {
 	if p.deniedSince.IsZero() {
 		p.deniedSince = time.Now()
@@ -169,7 +172,8 @@ func (d *delivery) giveUpTooLarge(offset int64) {
 	d.finish(offset)
 }
 
-// archive moves the dead records before d.next to the state Archived.
+// archive marks the records before offset d.next as Archived. Each has been written to the
+// dead-letter queue, or skipped.
 func (d *delivery) archive() {
 	d.logGivenUp(d.tooLarge, errLetterTooLarge)
 	d.tooLarge = nil

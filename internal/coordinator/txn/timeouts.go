@@ -21,24 +21,23 @@ func (t *transaction) changedNow(next *stored, monotonicMs int64) {
 }
 
 // loadedAt converts the stored timestamps of a loaded transaction to the monotonic clock, so that
-// its timeouts continue after a failover. A timestamp in the future counts as now, so that a clock
-// that was set back keeps no transaction open.
+// its timeouts continue after a failover. A timestamp in the future counts as now. Otherwise
+// setting the clock back would delay the timeouts.
 func (t *transaction) loadedAt(now clock.Time) {
 	t.startedMs = now.MonotonicOf(min(t.startMs, now.WallMs))
 	t.updatedMs = now.MonotonicOf(min(t.updateMs, now.WallMs))
 }
 
-// round is one pass of a periodic check over the transactional ids. It runs in steps, with other
-// events in between.
+// round is one pass of a periodic check over the transactional ids. The ids are handled in batches,
+// so that requests can be served in between.
 type round struct {
 	// remaining lists the transactional ids that the running check has yet to handle.
 	remaining []string
 }
 
-// step continues a periodic check: it calls handle for up to maxPerStep transactions, and reports
-// whether none are left. The first step of a check uses the due callback to select the
-// transactions. Each is tested again before it is handled, because it may have changed between two
-// steps.
+// step calls handle(t) for the next maxPerStep transactions of the round, and reports whether the
+// round is finished. A round covers the transactions for which due(t) was true when it began. Each
+// is tested again just before it is handled, because it may have changed.
 func (r *round) step(all map[string]*transaction, due func(*transaction) bool, handle func(*transaction)) (ended bool) {
 	if len(r.remaining) == 0 {
 		for id, t := range all {

@@ -13,17 +13,17 @@ import (
 //
 // No method blocks. If a method tells the caller to wait, the caller must call it again later.
 type Trash interface {
-	// StoreEnd is called before a transaction marker is sent to p. If the trash has partitions with
-	// p's topic name and number, it starts to record the commit or abort for them in the cluster
-	// metadata. The shard argument is the transaction's partition of __transaction_state. The
-	// results are:
-	//   - present: the id of the existing topic that contains p, or zero
-	//   - wait: whether the marker must wait until the commit or abort is recorded
+	// StoreEnd is called before a transaction marker is sent to p. If the trash holds a deleted
+	// partition with the same name, StoreEnd starts to record the commit or abort in the cluster
+	// metadata. shard is the transaction's partition of __transaction_state.
+	//
+	// It returns the id of the live topic that contains p, or zero if there is none. It also
+	// reports whether the marker must wait until the outcome is recorded.
 	StoreEnd(shard int32, m *Markers, p ident.TopicPartition) (present [16]byte, wait bool)
 	// DelaysWrites reports whether a producer's new transaction must wait before it writes to the
-	// given partitions. This can happen if the producer's previous transaction wrote to one of
-	// them, and the topic was then deleted. AddPartitions still adds the partitions to the
-	// transaction, but returns a retriable error.
+	// given partitions. It must if the previous transaction wrote to a topic that is now deleted,
+	// and a leader that does not know of the deletion could mix up the two transactions.
+	// AddPartitions still adds the partitions, but returns a retriable error.
 	DelaysWrites(producer Producer, partitions []ident.TopicPartition) bool
 	// HoldsUpRestore reports whether the transaction has written to a topic that is being restored
 	// under another name. Such a topic gets no leader until the transaction ends.

@@ -133,9 +133,9 @@ func (s *Security) Check(values *config.Values) error {
 			if s.live().Blocked(l) == nil {
 				return err
 			}
-			// A security setting of this listener has a ${...} that cannot be resolved. The
-			// listener was already blocked before this config change, so do not refuse the change
-			// for that.
+			// A security setting of this listener has a ${...} reference that cannot be resolved.
+			// The current configuration has that problem too, so it is no reason to refuse the
+			// change.
 			continue
 		}
 		if err := checkLogin(values, l); err != nil {

@@ -36,17 +36,18 @@ type Options struct {
 	// Metrics writes the node's metrics to a page. Calls never overlap. If Metrics is nil, the
 	// listener serves only the console.
 	Metrics func(context.Context, *metrics.Page)
-	// Health and Ready return nil if the node is healthy or ready, and otherwise the reason. If
-	// restart is set, Ready checks whether a node of the cluster can safely be stopped.
+	// Health and Ready return an error if the node is not healthy or not ready, respectively.
+	// Ready(true) checks whether a node of the cluster can safely be stopped.
 	Health func() error
 	Ready  func(restart bool) error
 	// Logs returns the node's most recent log lines. If Logs is nil, /debug/ is not served.
 	Logs   func() []byte
 	Logger *slog.Logger
-	// TLS makes it an https listener. nil: plain HTTP.
+	// TLS enables HTTPS. If it is nil, the listener serves plain HTTP.
 	TLS *tls.Config
-	// Blocked, if not nil, reports whether a security setting cannot be resolved. TLS might then
-	// admit clients that it should refuse, so only health checks are answered.
+	// Blocked, if not nil, reports whether a security setting has a ${...} reference that cannot be
+	// resolved. TLS might then admit clients that it should refuse, so only health checks are
+	// answered.
 	Blocked func() bool
 	// Hosts lists the names that are accepted in the Host header, besides localhost and IP
 	// addresses. If Hosts is nil, all names are accepted.
@@ -73,7 +74,8 @@ type Server struct {
 	pages   chan struct{}
 
 	scraping sync.Mutex
-	closed   bool // guarded by scraping
+	// closed is guarded by the mutex above.
+	closed bool
 }
 
 // Serve starts an HTTP server on l. The caller must call Close.

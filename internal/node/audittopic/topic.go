@@ -43,7 +43,7 @@ type Options struct {
 	Image             func() *metadata.Image
 	Replicas          *replica.Manager
 	Links             Links // closed with the Topic
-	// Create sends a request to the active controller on behalf of the broker.
+	// Create sends the CreateTopics request for the audit topic to the active controller.
 	Create request.Controller
 }
 

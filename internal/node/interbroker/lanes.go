@@ -3,8 +3,8 @@ package interbroker
 import "sync"
 
 const (
-	// maxLanes is the number of dedicated connections to each broker, and so the number of requests
-	// that may wait there.
+	// maxLanes is the maximum number of dedicated connections to each broker. Each carries one
+	// request at a time.
 	maxLanes = 16
 	// A partition leader verifies each transactional write with the transaction coordinator.
 	// firstTryLanes is how many of the dedicated connections it may use for first attempts. Retries
@@ -16,9 +16,9 @@ const (
 	firstTryLanes = 2
 )
 
-// lanes are dedicated connections for requests that may wait at the other broker. Each lane carries
-// one request at a time, because a waiting request would delay all responses behind it. Lanes are
-// opened on demand.
+// lanes are dedicated connections for requests that a transaction coordinator may be slow to
+// answer. Each lane carries one request at a time, because a slow request would delay all responses
+// behind it. Lanes are opened on demand.
 type lanes struct {
 	links [maxLanes]*Links
 

@@ -60,8 +60,8 @@ func (m *Member) AskCandidate(ctx context.Context, addr string) (peer.Identity, 
 	return asker{dial: m.o.Listeners.DialControllers, self: m.Hello}.hello(ctx, addr)
 }
 
-// errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader
-// since its start.
+// errApacheWithoutMetadata means that the other node is an Apache Kafka controller that has seen no
+// quorum leader since it started.
 var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has no metadata yet")
 
 // apacheIdentity builds the identity of an Apache Kafka controller from DescribeCluster, because
@@ -82,8 +82,9 @@ func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
 // retention, and makes logs hard to compare.
 const maxClockSkew = time.Minute
 
-// clockSkew returns how far the clock of another node was ahead of ours when it answered, or 0 if
-// that is within maxClockSkew. asked and answered are our times before and after the request.
+// clockSkew returns how far another node's clock is ahead of ours, or a negative value if it is
+// behind. It returns 0 if the difference is within maxClockSkew. The two times are our clock's
+// readings before and after the Hello request.
 func clockSkew(who peer.Identity, asked, answered time.Time) time.Duration {
 	theirs := time.UnixMilli(who.ClockMs)
 	switch {

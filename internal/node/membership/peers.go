@@ -13,8 +13,8 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// maxCallers limits how many of the nodes that contact this node during its start are recorded. A
-// single node is enough to show that a cluster already exists.
+// maxCallers limits peers.callers, the nodes that have contacted this node during startup. They
+// serve only as evidence that the cluster already exists, so the list need not be complete.
 const maxCallers = 64
 
 // peers asks other nodes for their identities with Hello requests, and stores their last responses.
@@ -83,7 +83,8 @@ func (p *peers) ask(list []Peer) {
 	}
 }
 
-// keepOnly marks the start as complete, and restricts the polling to the given controllers.
+// keepOnly is called once this node has started. It stops polling all peers but the given
+// controllers.
 func (p *peers) keepOnly(controllers []Peer) {
 	p.ask(controllers)
 	p.mu.Lock()

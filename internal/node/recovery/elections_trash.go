@@ -16,10 +16,9 @@ func (ask Ask) to(addr string) request.Func {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) { return ask(ctx, addr, req) }
 }
 
-// warnOfUnknownResults adds a warning to the plan for each partition in which an unclean election
-// may abort transactions. This affects a deleted topic that was restored from the trash. Its
-// partitions may still be waiting to learn whether their open transactions were committed, and an
-// unclean election ends that wait.
+// warnOfUnknownResults warns of transactions that an unclean election may abort. When a deleted
+// topic is restored from the trash, its partitions wait to learn whether their open transactions
+// were committed. An unclean election does not wait for that.
 func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor, partitions []*leaderless) {
 	topics, err := trash.ListWithRestored(ctx, broker)
 	if err != nil && !errors.Is(err, trash.ErrUnsupported) {

@@ -36,7 +36,8 @@ type Dynamic struct {
 	closed       bool
 }
 
-// NewDynamic returns a Dynamic that applies the dynamic settings of a node to live.
+// NewDynamic returns a Dynamic that keeps the given config.Live up to date with the node's dynamic
+// settings.
 func NewDynamic(node int32, live *config.Live, log *slog.Logger) *Dynamic {
 	return &Dynamic{node: node, live: live, log: log}
 }
@@ -71,7 +72,7 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
 }
 
-// ReportProblems reports the stored settings that are not in force. It is for [health.Board.Watch].
+// ReportProblems reports the settings that could not be applied. Pass it to [health.Board.Watch].
 func (p *Dynamic) ReportProblems(report health.Report) {
 	p.invalid.ReportTo(report)
 	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {

@@ -31,8 +31,9 @@ func usedByApache(disk vfs.FS, dirs []string) bool {
 	})
 }
 
-// releasedByApache returns an error while a directory is locked. clean is true if all directories
-// have the clean shutdown marker, which Apache Kafka writes before it unlocks them.
+// releasedByApache checks that Apache Kafka has stopped using dirs. It returns an error if one is
+// still locked. The boolean result is true if all have .kafka_cleanshutdown, which Kafka writes
+// before it unlocks them.
 func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 	clean = true
 	for _, dir := range dirs {

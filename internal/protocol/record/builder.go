@@ -26,8 +26,8 @@ type BuilderOptions struct {
 	LogAppendTime   bool
 	LogAppendTimeMs int64
 
-	// DeleteHorizon stores DeleteHorizonMs, the time from which the cleaner may remove the batch's
-	// tombstones, instead of the base timestamp (KIP-534).
+	// If DeleteHorizon is true, the batch's base timestamp is set to DeleteHorizonMs. From that
+	// time on, the cleaner may remove the batch's tombstones (KIP-534).
 	DeleteHorizon   bool
 	DeleteHorizonMs int64
 }
@@ -49,7 +49,8 @@ func NewBuilder(o BuilderOptions) *Builder {
 	return b
 }
 
-// Reset starts another batch. It reuses the buffer, unless Build has returned it.
+// Reset starts another batch. It reuses the buffer, unless Build has handed that buffer to the
+// caller.
 func (b *Builder) Reset(o BuilderOptions) {
 	buf := b.buf
 	if cap(buf) < HeaderSize {
@@ -66,9 +67,8 @@ func (b *Builder) Append(ts int64, key, value []byte, headers ...Header) {
 	b.AppendRecord(Record{Offset: b.lastOff + 1, Timestamp: ts, Key: key, Value: value, Headers: headers})
 }
 
-// AppendRecord adds a record with its own offset. The offset must be higher than the last one and
-// within 2^31 of the base offset; otherwise AppendRecord panics. Compaction leaves gaps between
-// offsets.
+// AppendRecord adds a record at r.Offset, which may leave a gap after the previous record. It
+// panics unless the offset is higher than the previous one, and within 2^31 of the base offset.
 func (b *Builder) AppendRecord(r Record) {
 	delta := r.Offset - b.o.BaseOffset
 	if r.Offset <= b.lastOff || delta < 0 || delta > math.MaxInt32 || b.n == math.MaxInt32 {

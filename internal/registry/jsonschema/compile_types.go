@@ -7,8 +7,8 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// types returns a node for the keyword "type", and a node for each undeclared type whose keywords
-// the schema uses, such as number for "minimum".
+// types compiles the keyword "type". It also returns a node for each type that other keywords
+// imply. For example, "minimum" yields a node for numbers even if "type" does not list them.
 func (k keywords) types() []*node {
 	declared := k.declaredTypes()
 	nodes := slices.Clone(declared)

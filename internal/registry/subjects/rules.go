@@ -20,7 +20,8 @@ type RuleSet struct {
 	EnableAt  string `json:"enableAt,omitempty"`
 }
 
-// Rule is a condition or a transformation.
+// Rule is a check or a transformation that clients apply to records, such as the encryption of a
+// field.
 type Rule struct {
 	Name      string            `json:"name,omitempty"`
 	Doc       string            `json:"doc,omitempty"`
@@ -62,8 +63,8 @@ func (s *RuleSet) HasType(ruleType string) bool {
 	return s != nil && slices.ContainsFunc(s.all(), func(r Rule) bool { return r.Type == ruleType })
 }
 
-// Merge returns the rules of s followed by the rules of over. A rule in over replaces a rule of the
-// same name and phase in s.
+// Merge returns the rules of s followed by those of the argument. If both have a rule with the same
+// name and phase, the argument's rule wins.
 func (s *RuleSet) Merge(over *RuleSet) *RuleSet {
 	if s == nil || over == nil {
 		return cmp.Or(s, over)

@@ -32,8 +32,8 @@ type Attachments struct {
 	RuleSet    *RuleSet    `json:"ruleSet,omitzero"`
 }
 
-// Reference points to a version that a schema imports. Subject is stored as the user wrote it, and
-// must be passed to Qualify before a lookup.
+// Reference identifies a schema that another schema imports. Subject is stored as the user wrote
+// it, and may lack its context prefix. Pass it to [Qualify] before a lookup.
 type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`

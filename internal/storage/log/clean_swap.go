@@ -53,8 +53,8 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	}
 
 	suffixes := [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix}
-	// Check for aborted transactions now. Once the segment is in the log, Sweep may drop its
-	// transaction index from memory.
+	// Note now whether s has a transaction index. Once s is part of the log, s.txn.list may be
+	// unloaded to save memory.
 	hasTxnIndex := len(s.txn.list) > 0
 	rename := func(from, to int32, suffixes ...string) error {
 		for _, suffix := range suffixes {
@@ -116,7 +116,7 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		func() error { return rename(swapAll, swapIndexes, logfile.LogSuffix) },
 		func() error { return rename(swapIndexes, swapDone, suffixes[:3]...) },
 	} {
-		// Readers build paths under s.mu, so they cannot open a name that is being changed.
+		// Hold s.mu, so that no reader tries to open a file while it is being renamed.
 		s.mu.Lock()
 		err := step()
 		s.mu.Unlock()
@@ -138,8 +138,8 @@ func (l *Log) swapFailed(err error) error {
 	return l.Err()
 }
 
-// indexOfAll searches the list for a run of consecutive segments, and returns the index of the
-// first. It returns -1 if one of them is missing, or is the active segment.
+// indexOfAll returns the index i at which list[i:] begins with the given segments. It returns -1 if
+// one of them is missing, or is the active segment.
 func indexOfAll(list, part []*segment) int {
 	i := floor(list, part[0].base)
 	if i < 0 || i+len(part) >= len(list) || !slices.Equal(list[i:i+len(part)], part) {

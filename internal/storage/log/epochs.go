@@ -31,7 +31,8 @@ type epochs struct {
 	// changed only under the writing mutex.
 	overdue atomic.Bool
 
-	writing sync.Mutex           // writing guards saved and the file. It is taken after Log.mu.
+	// This mutex guards epochs.saved and the checkpoint file. It is locked after Log.mu.
+	writing sync.Mutex
 	saved   []logfile.EpochStart // the entries in the file
 }
 
@@ -155,9 +156,9 @@ func (c *epochs) assign(epoch int32, start int64) {
 
 // found records the leader epoch of a batch that log recovery has read.
 //
-// If leader-epoch-checkpoint lists a newer epoch for that offset, the file is stale, and the batch
-// wins. For example, the file lists epoch 5, which never got any records, and the replica then
-// fetched batches of epoch 4. A fetch corrects the epochs only in memory.
+// If leader-epoch-checkpoint lists a newer epoch for that offset, the batch wins. The file can be
+// stale, because fetching updates the epochs only in memory. For example, the replica led in epoch
+// 5 without writing records, and later fetched batches of epoch 4.
 func (c *epochs) found(epoch int32, offset int64) {
 	if epoch < 0 {
 		return

@@ -117,9 +117,8 @@ func (l *Log) moveIn(s *segment) error {
 	return l.fs.SyncDir(s.dir)
 }
 
-// publishPatch makes the segments that were fetched to fill a gap visible to readers. Their files
-// must already be in the log's directory. Like segments loaded by Open, they are verified before
-// their first read.
+// publishPatch lets readers see the segments that fill a gap in the log. Their files must already
+// be in the log's directory. Each is verified before its first read, as after Open.
 func (l *Log) publishPatch(patch *Log, from int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,8 +143,8 @@ func (l *Log) publishPatch(patch *Log, from int64) {
 	}
 }
 
-// patchFailed takes the log offline if installing refetched segments has failed with err, because
-// the state in memory and on disk may then differ.
+// patchFailed handles an error from installing segments that were fetched again from the leader. It
+// takes the log offline, because memory and disk may now disagree. It does nothing if err is nil.
 func (l *Log) patchFailed(err error) error {
 	if err == nil {
 		return nil

@@ -27,7 +27,8 @@ type Options struct {
 	Partition int32
 	TopicID   [16]byte // TopicID, unless zero, is stored in or checked against partition.metadata.
 
-	Config *Config          // Config defaults to a provisional DefaultConfig.
+	// Config defaults to DefaultConfig, with retention and compaction suspended.
+	Config *Config
 	Clock  func() time.Time // Clock defaults to time.Now.
 	FS     vfs.FS           // FS defaults to the operating system's file system.
 	Logger *slog.Logger     // Logger defaults to discarding all messages.
@@ -92,7 +93,8 @@ type Options struct {
 	MustExist bool
 	// MovedIn is true if the log was put into its log directory while the broker was down.
 	MovedIn bool
-	// HadRecords makes Open return ErrNoLog if the directory contains no segment.
+	// HadRecords is true if the log is known to have had records. Open then returns ErrNoLog if the
+	// directory contains no segment.
 	HadRecords bool
 
 	// StartCheckpointed is true if LogStartOffset comes from a checkpoint entry, even if it is 0.
@@ -111,14 +113,15 @@ type Options struct {
 	FoundLoss func()
 	// GotIdentity, unless nil, is called after AssignTopicID has written a new partition.metadata.
 	GotIdentity func()
-	// EpochsOverdue lets the owner count the logs whose leader epochs could not be saved yet. It is
-	// called with 1 when saving is postponed, and with -1 once it has succeeded. It may be nil.
+	// EpochsOverdue, unless nil, is called with 1 when writing leader-epoch-checkpoint has failed
+	// and is postponed. It is called with -1 once the file is written.
 	EpochsOverdue func(change int)
 
 	// Watchdog monitors the log's disk. It may be nil.
 	Watchdog *vfs.Watchdog
-	// NoteID records the topic id of a log that was never flushed. It returns a function that makes
-	// the id durable. The log calls that function before its first append. NoteID may be nil.
+	// NoteID backs up the topic id of a new log, whose partition.metadata is not synced yet. The
+	// log calls the returned function before its first append, to make the backup durable. NoteID
+	// may be nil.
 	NoteID func(topicID [16]byte) (sync func() error)
 
 	// InTurn runs read-heavy work in the background, one function at a time per disk. If it is nil,

@@ -96,8 +96,8 @@ func (l *Log) takeNote(names []fs.DirEntry) error {
 	return logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.SetAsideFile))
 }
 
-// create creates a new log. It leaves all syncs to the first flush, so until then a power failure
-// may leave an empty log, or none.
+// create creates a new log. Its files are not synced until the first flush. If the power fails
+// before then, the log may be empty or missing.
 func (l *Log) create() error {
 	if err := vfs.MakeDir(l.fs, filepath.Dir(l.dir)); err != nil {
 		return err
@@ -126,7 +126,8 @@ func (l *Log) loadTopicID() error {
 	var zero [16]byte
 	id, derr := logfile.DecodePartitionMetadata(path, b)
 	if err == nil && derr != nil && l.o.RecoveryPoint == 0 {
-		// The log was never flushed, so neither was this file.
+		// The file is invalid, but the log was never flushed. So the file was never synced, and a
+		// power failure can explain the damage.
 		l.slog.Warn("partition.metadata was lost in a power failure; writing it again", "dir", l.dir, "error", derr)
 		if err := logio.RemoveFile(l.fs, path); err != nil {
 			return err
@@ -179,7 +180,7 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 		switch {
 		case e.IsDir():
 		case strings.HasSuffix(name, ".checkpoint"+logfile.DeletedSuffix):
-			// The journal removes its own metadata snapshots.
+			// This is a deleted snapshot of the metadata log. The controller removes those itself.
 		case strings.HasSuffix(name, logfile.DeletedSuffix):
 			leftovers = append(leftovers, name)
 		case strings.HasSuffix(name, vfs.TmpSuffix):

@@ -158,7 +158,9 @@ func (s *segment) compareIndexes() error {
 	for pos := s.idx.Floor(math.MaxInt64); pos < size; {
 		b, bytes, err := w.Header(pos, size)
 		if err != nil {
-			return nil // A read or the scrub will report the damage.
+			// The batch is unreadable, which is not the index's fault. A fetch or the background
+			// scrub will report it.
+			return nil
 		}
 		if b.MaxTimestamp() > last.TimestampMs {
 			return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "it ends with %v, and the batch at offset %d has timestamp %d",
@@ -169,7 +171,7 @@ func (s *segment) compareIndexes() error {
 	return nil
 }
 
-// rebuild rebuilds the indexes of a sealed segment from its batches. Error: ErrCorrupt if the
+// rebuild rebuilds the indexes of a sealed segment from its batches. It returns ErrCorrupt if the
 // segment itself is damaged.
 func (s *segment) rebuild() error {
 	f, err := s.acquireLocked()
@@ -254,7 +256,7 @@ func (s *segment) indexedBefore(end int64) int64 {
 	return 0
 }
 
-// readLastEntry fills entry with the end of an index file, and reports whether that worked.
+// readLastEntry reads the last len(entry) bytes of an index file, and reports whether it succeeded.
 func (s *segment) readLastEntry(suffix string, entry []byte) bool {
 	f, err := s.fs.Open(s.path(suffix))
 	if err != nil {

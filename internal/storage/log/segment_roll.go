@@ -95,8 +95,8 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	return s, nil
 }
 
-// syncFirstName makes the directory entry of a new log's first segment durable. A power failure
-// must not keep the second segment and lose the first.
+// syncFirstName makes the directory entry of a new log's first segment durable. Otherwise the first
+// segment could be lost in a power failure while the second survives.
 func (l *Log) syncFirstName() error {
 	first := (*l.segments.Load())[0]
 	if !l.flush.neverFlushed.Load() || first.named.Load() {

@@ -101,7 +101,8 @@ func (x *txnIndex) write(fsys vfs.FS, path string) error {
 	has := len(x.list) - x.unwritten
 	b := logfile.EncodeTxnIndex(x.list[has:])
 	err := logio.UpdateFile(fsys, path, func(f vfs.File) error {
-		// The file may still contain the entries from before a rebuild.
+		// When writing from the start, truncate the file. If the index was rebuilt, the file may
+		// still have the old entries.
 		if has == 0 {
 			if err := f.Truncate(0); err != nil {
 				return err
@@ -162,8 +163,8 @@ func (x *txnIndex) overlapping(dst []logfile.AbortedTxn, from, to int64) (_ []lo
 	return dst, false
 }
 
-// loadTxns reads the transaction index unless it is in memory. mu is held. Errors: errGone,
-// ErrCorrupt.
+// loadTxns reads the transaction index unless it is in memory. It returns errGone if the segment
+// was deleted, and ErrCorrupt if the index is invalid. mu is held.
 func (s *segment) loadTxns() error {
 	switch {
 	case s.gone:

@@ -103,7 +103,7 @@ func (ld *leader) propose(isr []int32, grows bool) *proposal {
 	return pr
 }
 
-// accepted applies the controller's answer to a proposal.
+// accepted applies an ISR change that the controller has accepted.
 func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoch int32) {
 	var todo effects
 	ld.mu.Lock()
@@ -182,8 +182,8 @@ func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	return missing
 }
 
-// mayReturn reports whether a replica is outside of the ISR although its broker is not fenced.
-// ld.mu is held.
+// mayReturn reports whether a replica could rejoin the ISR: it is not a member, and its broker is
+// not fenced. ld.mu is held.
 func (ld *leader) mayReturn(id int32) bool {
 	if slices.Contains(ld.isr, id) {
 		return false

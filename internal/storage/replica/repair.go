@@ -57,10 +57,11 @@ func (s *partitionSet) sorted() (list []*Partition) {
 }
 
 type repairState struct {
-	lastLogged     string    // the last error that was logged
-	until          time.Time // until is the earliest time of the next attempt.
-	leaving        bool      // leaving is set once the log has been reported as lost.
-	repairedRanges int       // repairedRanges counts the repairs of a log that is not open.
+	lastLogged string    // the last error that was logged
+	until      time.Time // until is the earliest time of the next attempt.
+	leaving    bool      // leaving is set once the log has been reported as lost.
+	// repairedRanges counts the damaged ranges repaired so far in a log that has failed to open.
+	repairedRanges int
 }
 
 // logOnce logs a failed repair, unless the previous attempt failed with the same error.
@@ -194,9 +195,9 @@ func (m *Manager) sources(p *Partition) (ids []int32, mp *metadata.Partition) {
 	return ids, mp
 }
 
-// repairDamage fetches the damaged range from each source in turn, and passes the records to fill,
-// until a repair succeeds. The error wraps log.ErrNoFit if the records of a source do not fit the
-// range.
+// repairDamage fetches a damaged range from another replica, and calls fill(records) to write it.
+// It tries one replica after another until that succeeds. The error wraps log.ErrNoFit if a
+// replica's records did not fit the range.
 func (m *Manager) repairDamage(ctx context.Context, p *Partition, d log.Damage, fill func(records []byte) (more bool, err error)) error {
 	ids, mp := m.sources(p)
 	if len(ids) == 0 {
@@ -230,7 +231,7 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 			return err
 		}
 		whole := wholeBatches(got.records)
-		// The next batch is larger than the fetch size.
+		// If the next batch did not fit, retry with twice the fetch size.
 		if len(whole) == 0 && next < got.highWatermark && bytes < maxRepair {
 			bytes *= 2
 			continue
@@ -255,7 +256,8 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 // may succeed.
 var errShort = errors.New("not enough records are committed")
 
-// endOf returns the offset after the last of some batches.
+// endOf returns the offset that follows the last complete batch. If there is no such batch, it
+// returns the given offset.
 func endOf(batches []byte, offset int64) int64 {
 	for len(batches) > 0 {
 		b, rest, err := record.Next(batches)
@@ -267,7 +269,8 @@ func endOf(batches []byte, offset int64) int64 {
 	return offset
 }
 
-// fetchRange fetches records from another broker as a consumer would. The result owns its records.
+// fetchRange fetches records from another broker as a consumer would. The records are copied out of
+// the response buffer, so the caller may keep them.
 func fetchRange(ctx context.Context, conn fetcher.Conn, p *Partition, offset int64, bytes int32) (*fetchedRange, error) {
 	req := request.NewFetch(request.Topic{Name: p.topic, ID: p.id}, bytes, request.FetchFrom(p.index, NoEpoch, offset, bytes))
 	if p.isTiered() { // The other broker may have to download the records.
@@ -339,7 +342,9 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)
 	if mp == nil || p.log.Load() != l || p.role.Load().gone || !metadata.IsLostDir(mp.Dir(m.o.NodeID)) {
-		return // Wait until the metadata shows the loss, so that the leader learns of it.
+		// Try again later. The metadata must first mark this replica's directory as lost, so that
+		// the leader knows that the log is gone.
+		return
 	}
 	// Replace the damaged log only if another replica has all records and this replica cannot be
 	// elected. Check at the last moment, because the other replicas may have failed since the

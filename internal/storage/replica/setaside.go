@@ -10,9 +10,9 @@ import (
 	"gregor/internal/storage/log/logdirs"
 )
 
-// deleteIfDeleted deletes the log of each given partition if the metadata lists its topic as
-// deleted. It returns the other partitions. It handles only open logs. A log that is not open is
-// deleted later, when the broker checks its stray logs.
+// deleteIfDeleted deletes the open logs of the given partitions if their topics were deleted. It
+// returns the remaining partitions. Logs that are not open are left to a later check for stray
+// logs.
 func (m *Manager) deleteIfDeleted(names ...ident.TopicPartition) (others []ident.TopicPartition, err error) {
 	image := m.current.Load()
 	var deleted []ident.TopicPartition

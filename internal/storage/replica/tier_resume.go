@@ -41,9 +41,9 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	if mayLack && !restoring {
 		return w
 	}
-	// The leader must wait if its topic is being restored from the remote store. The variable
-	// restoring reflects the topic setting remote.log.restore. An operator may remove that setting
-	// too early, so check topic.Restored as well.
+	// The leader must wait if its topic is being restored from the remote store. The topic setting
+	// remote.log.restore says so, but an operator may remove it too early. So check topic.Restored
+	// as well.
 	image := p.manager.current.Load()
 	topic := image.TopicByID(p.id)
 	if (restoring || topic != nil && topic.Restored) && (isEmpty || lacksMarkers(l)) {
@@ -72,9 +72,9 @@ func (r *role) waits() *log.TierWait {
 	return r.leader.wait.Load()
 }
 
-// Resume lets a new leader of a tiered partition serve requests. The leader has been waiting for
-// its log to be compared with the remote store, and the how argument is the result. Resume does
-// nothing unless this replica is still waiting as the leader in leaderEpoch.
+// Resume lets a new leader of a tiered partition serve requests, once its log has been compared
+// with the remote store. The first argument is the result of that comparison. Resume does nothing
+// unless this replica is still waiting as the leader in leaderEpoch.
 func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	_, err := OnDisk(p, func() (none struct{}, err error) {
 		ld, err := p.resume(how, leaderEpoch)
@@ -89,10 +89,11 @@ func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	return err
 }
 
-// resume updates a new leader's log with the result of comparing it with the remote store. It
-// returns the leader's state if the leader may now serve requests, or nil if this replica was not
-// waiting for the result. A crash at any step leaves a valid log, and the next leader repeats the
-// comparison.
+// resume does the disk work of [Partition.Resume]. If necessary, it makes the local log continue
+// after the last remote record, and ends transactions whose markers were lost. It returns nil if
+// this replica is not waiting as the leader in leaderEpoch.
+//
+// A crash at any step leaves a valid log, and the next leader starts over.
 func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, error) {
 	p.lockRole()
 	defer p.roleMu.Unlock()
@@ -156,7 +157,8 @@ func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) 
 		return err
 	}
 	ld.mu.Lock()
-	ld.start = state.End // No request reads ld.start while the leader waits.
+	// It is safe to move the start of the leader epoch, because this leader serves no requests yet.
+	ld.start = state.End
 	ld.mu.Unlock()
 	return l.AssignEpoch(ld.epoch, state.End)
 }

@@ -20,9 +20,8 @@ type trash struct {
 	mu     sync.Mutex // No other lock is taken while mu is held.
 	unsent []trashReport
 	asked  bool
-	// purged contains the ids of topics that were permanently removed from the trash while this
-	// process was running. It omits a topic if the metadata already lists it as permanently
-	// deleted.
+	// purged contains the ids of topics that were permanently removed from the trash since this
+	// process started. It has only those for which [metadata.Image.WasDeleted] returns false.
 	purged map[metadata.UUID]bool
 }
 
@@ -82,7 +81,8 @@ func (t *trash) queue(mp *metadata.Partition, news trashReport) {
 }
 
 // send tells the controller about the logs that this broker keeps for deleted topics. It sends the
-// queued reports in order, one request at a time. After an error, the next periodic call retries.
+// queued reports in order, one request at a time. If the request fails, the reports stay queued for
+// the next call.
 func (t *trash) send() {
 	t.mu.Lock()
 	if t.asked || len(t.unsent) == 0 {
@@ -144,9 +144,9 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 	}
 }
 
-// moveIn moves logs to the trash. After an error a log stays in place, where a restore or the next
-// start finds it. But if the disk is too full even for the move, the logs are deleted to free
-// space.
+// moveIn moves the logs of deleted topics to the trash. If the disk is too full for that, it
+// deletes them. If the move fails for another reason, the log stays where it is, and can still be
+// restored.
 func (t *trash) moveIn(names ...ident.TopicPartition) {
 	m := t.manager
 	err := m.o.Dirs.MoveToTrash(names...)
@@ -217,7 +217,8 @@ func (t *trash) reportStart(image *metadata.Image, dirMayBeMissing bool) {
 	}
 }
 
-// notePurged reports whether a change has removed topics from the trash for good.
+// notePurged updates t.purged, and reports whether delta permanently removes any topic from the
+// trash.
 func (t *trash) notePurged(delta *metadata.Delta, image *metadata.Image) bool {
 	purged := delta.Purged()
 	t.mu.Lock()

@@ -94,10 +94,9 @@ func (v View) HighestEpoch() int32 {
 	return v.root.digest.highestEpoch
 }
 
-// Skim is like [View.From], but can skip over many segments in one step. For each sequence of
-// adjacent segments, it builds a summary in the form of one large segment, and calls the optional
-// callback with it. If the callback returns true, Skim yields the summary instead of the individual
-// segments. A summary has no id, and cannot be read.
+// Skim is like [View.From], but can skip many segments at once. It summarizes adjacent segments as
+// one large segment. If passes(summary) returns true, Skim yields the summary instead of those
+// segments. A summary has no id, and cannot be read. The callback may be nil.
 func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		from := max(offset, l.Start)

@@ -19,7 +19,9 @@ type Observation struct {
 	// the copy, B had to mark all other processes as stopped there. So B reports another value than
 	// A.
 	Witness string
-	Since   time.Time // when the cluster became the owner of its prefix in the remote store
+	// Missed is set if the last check found that this cluster does not own the remote store. It is
+	// the approximate time of that check.
+	Since time.Time
 	// Missed is the approximate time at which the broker last checked who owns the remote store. It
 	// is set only if the store did not name this cluster as the owner.
 	Missed time.Time

@@ -11,15 +11,16 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// leaveTimeout is the longest that the store and the catalog may delay the stop of a broker.
+// leaveTimeout limits how long [Guard.Leave] may delay a broker's shutdown.
 const leaveTimeout = time.Second
 
-// Tokens writes and finds ownership tokens in the catalog.
+// Tokens writes and finds ownership tokens. A token is a record in __remote_log_metadata with which
+// a cluster proves that it owns the remote store.
 type Tokens interface {
 	// NewToken appends a new token, and returns once it is committed.
 	NewToken(context.Context) (catalog.Token, error)
 	HasToken(context.Context, catalog.Token) (bool, error)
-	// Changes returns a number that rises when the segments of the cluster change.
+	// Changes returns a counter that increases when the cluster's remote segments change.
 	Changes() int64
 }
 
@@ -83,9 +84,8 @@ func (g *Guard) moveTokens(ctx context.Context) {
 	defer ticker.Stop()
 	var d draft
 	var seen catalog.Token
-	// Tokens.Changes counts the changes to remote segments. The covered variable holds the count at
-	// the time when the store's current ownership token was created. Once the count has grown, a
-	// new token is due.
+	// A new token is due once g.Tokens.Changes() > covered, which means that remote segments have
+	// changed since the current token was created.
 	var covered int64
 	wanted := false
 	for {
@@ -120,9 +120,9 @@ func (g *Guard) moveTokens(ctx context.Context) {
 	}
 }
 
-// move reads the store's ownership object, passes it to the change callback, and writes the result
-// with a new token. It does nothing if this process has lost its write access, or if the callback
-// returns false.
+// move rewrites the object that names the owner of the remote store. It reads the object, edits it
+// with change(claim), and writes it back with a new token. It does nothing if the callback returns
+// false, or if this process has lost its write access.
 func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, bool)) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -17,7 +17,8 @@ type Stats struct {
 	Partitions []PartitionStats    // partitions that this broker leads, sorted
 
 	CopiersIdle float64 // fraction of the copy workers that are idle
-	// The average and the longest wait that the copy quota has asked for in the last minute.
+	// ThrottleAverage and ThrottleMax are the average and the longest delay that the upload rate
+	// limit has imposed in the last minute.
 	ThrottleAverage, ThrottleMax time.Duration
 }
 

@@ -52,7 +52,8 @@ type entryReader struct {
 	r    *bufferedAt
 	size int64
 	pos  int64 // the file offset of the next entry
-	bare bool  // the file has no header, so nothing can be read from the start
+	// bare is true if the file header is missing.
+	bare bool
 }
 
 // errTail means that there is no valid transaction at the current position, because the log ends
@@ -187,7 +188,8 @@ func (e *entryReader) hasUnwrittenSector(from, to int64) (bool, error) {
 	return false, nil
 }
 
-// zeros is used for fast comparisons: a large part of a log that was not closed cleanly is zero.
+// zeros lets allZero compare whole blocks. Speed matters, because after a crash a log ends with a
+// large preallocated area of zeros.
 var zeros [1 << 16]byte
 
 func allZero(b []byte) bool {

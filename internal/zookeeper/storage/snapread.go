@@ -26,13 +26,13 @@ type Loader interface {
 	Node(n *Node) error
 	Digest(d Digest)
 
-	// Txn receives an encoded transaction: its header, its body and an optional digest. The
-	// snapshot may already include some effects of the first transactions.
+	// Txn receives an encoded transaction: its header, its body and an optional digest. Snapshots
+	// are written while the tree changes, so the snapshot may already reflect the transaction.
 	Txn(txn []byte) error
 }
 
-// maxStringBytes limits the length field of a path or name. A path is smaller than the request that
-// created it.
+// maxStringBytes limits the length of a path or name in a snapshot. No path is longer than the
+// transaction that created it.
 const maxStringBytes = maxTxnBytes
 
 // snapReader reads a snapshot as a stream.
@@ -248,8 +248,8 @@ func (r *snapReader) string(what string) (string, error) {
 	return string(b), err
 }
 
-// bytes reads n bytes, which are valid until the next call. Memory is allocated as data arrives,
-// not according to a length field.
+// bytes reads n bytes, which are valid until the next call. The buffer grows as data arrives, so
+// that a corrupt length cannot cause a huge allocation.
 func (r *snapReader) bytes(n int) ([]byte, error) {
 	const step = 1 << 20
 	r.buf = r.buf[:0]
@@ -270,8 +270,9 @@ func (r *snapReader) bytes(n int) ([]byte, error) {
 	return r.buf, nil
 }
 
-// looksWhole is ZooKeeper's quick check of a snapshot before a purge. A compressed snapshot must
-// start with gzip's magic number, and an uncompressed snapshot must end with the end marker.
+// looksWhole reports whether a snapshot file seems complete, by the same quick check as
+// ZooKeeper's. A compressed snapshot must start with gzip's magic number, and an uncompressed one
+// must end with the end marker.
 func looksWhole(fsys vfs.FS, path string) bool {
 	f, err := fsys.Open(path)
 	if err != nil {

@@ -58,8 +58,8 @@ func (k watchKind) child() bool     { return k&1 == 1 }
 func (k watchKind) once() bool      { return k <= childOnce }
 func (k watchKind) recursive() bool { return k >= dataRecursive }
 
-// watching lists the paths that one watcher watches. The list may contain stale or duplicate paths,
-// which are removed when it is more than twice as long as the number of watches.
+// watching lists the paths that one watcher watches. Stale and duplicate paths are removed lazily,
+// once len(paths) > 2*live.
 type watching struct {
 	paths []*watched
 	live  int // number of watches
@@ -70,7 +70,8 @@ func NewWatches() *Watches {
 	return &Watches{paths: map[string]*watched{}, watchers: map[Watcher]*watching{}}
 }
 
-// Len returns the number of watches. Like ZooKeeper it counts a persistent one twice.
+// Len returns the number of watches. As in ZooKeeper, a persistent watch counts twice: once for the
+// data, and once for the children.
 func (ws *Watches) Len() int { return ws.total }
 
 // Fire calls yield for each pair of an event and a watcher that the event triggers. The calls
@@ -154,7 +155,8 @@ func (ws *Watches) forget(w watch) {
 	}
 }
 
-// shrink removes p from ws.paths if p has no watches left.
+// shrink frees memory after watches were removed from p. If none are left, it removes p from
+// ws.paths.
 func (ws *Watches) shrink(p *watched) {
 	if len(p.by) == 0 {
 		p.by = nil

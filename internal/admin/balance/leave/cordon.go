@@ -20,7 +20,7 @@ import (
 // allDirs is the value of cordoned.log.dirs that cordons every directory.
 const allDirs = "*"
 
-// ErrNoCordon says that the cluster is too old for a cordon.
+// ErrNoCordon means that the cluster's metadata.version does not support cordoned.log.dirs.
 var ErrNoCordon = errors.New(config.CordonKey + " needs metadata.version 4.3 or later")
 
 // settings contains the settings of one broker, by name.
@@ -94,8 +94,8 @@ func markOf(dir string) string {
 	return fmt.Sprintf("%s%08x", config.CordonMarkPrefix, crc32.ChecksumIEEE([]byte(dir)))
 }
 
-// cordoning returns the config edits that cordon dirs and record that a decommission set the
-// cordon. It returns nil if dirs are already cordoned.
+// cordoning returns the config edits that cordon dirs, or nil if they are already cordoned. An
+// extra setting for each directory marks the cordon as the work of a decommission.
 func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 	next := s.cordoned()
 	onlyOurs := len(s.marked(next)) == len(next)
@@ -118,8 +118,9 @@ func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 	return append(changes, s.cordonOf(next))
 }
 
-// uncordoning returns the config edits that uncordon dirs, or nil if there is nothing to change.
-// The edits also delete the settings that record that a decommission cordoned these directories.
+// uncordoning returns the config edits that uncordon dirs, or nil if there is nothing to change. A
+// decommission marks each directory that it cordons with an extra setting, which the edits also
+// delete.
 func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	for _, dir := range dirs {
 		if s.isMarked(dir) {

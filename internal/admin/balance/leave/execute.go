@@ -173,9 +173,9 @@ func (d *decommission) add(r run.Result) {
 	}
 }
 
-// cordonRunning cordons the task's brokers that are running. It is called again after the moves,
-// because a broker may have come back, or a concurrent decommission that was refused may have
-// removed the cordon.
+// cordonRunning cordons the leaving brokers or directory, skipping brokers that are down. It is
+// called again after the replicas have moved, because a broker may have come back. A concurrent
+// decommission may also have removed the cordon when it gave up.
 func (d *decommission) cordonRunning(ctx context.Context) error {
 	return d.timing.retry(ctx, "set the cordon", func() error {
 		m, err := readMembers(ctx, d.client)
@@ -205,8 +205,8 @@ func (d *decommission) cordonRunning(ctx context.Context) error {
 	})
 }
 
-// takeCordonsBack removes the cordons that this decommission has set. It is used if the
-// decommission is refused after it has begun, for example because another rebalance is running.
+// takeCordonsBack removes the cordons that this decommission has set. It is called if the
+// decommission cannot go ahead, for example because gregor balance is already moving replicas.
 func (d *decommission) takeCordonsBack(ctx context.Context) {
 	for _, id := range d.cordoned {
 		said, err := takeCordonBack(ctx, d.client, id, d.task.LogDir)
@@ -234,7 +234,7 @@ func (d *decommission) staysEmpty(ctx context.Context) (bool, error) {
 }
 
 // replicasLeft counts the partitions that still have a replica on the leaving brokers or directory.
-// Unlike run.Look, it includes replicas that a running reassignment will remove.
+// A replica counts even if a running reassignment is about to remove it.
 func (d *decommission) replicasLeft(ctx context.Context) (left int, err error) {
 	err = d.timing.retry(ctx, "count the replicas that are left", func() error {
 		if d.dir != nil && !d.dir.offline {

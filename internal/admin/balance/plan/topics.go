@@ -26,8 +26,8 @@ type topic struct {
 	// wasUneven is set if, when this planning pass began, some broker had far more or far fewer
 	// replicas of the topic than its fair share.
 	wasUneven bool
-	// unevenPrice is the number of bytes worth copying to bring a broker one replica closer to its
-	// share of the topic.
+	// unevenPrice is how many bytes the plan is willing to copy to spread the topic more evenly by
+	// one replica.
 	unevenPrice float64
 
 	// keepsRule is true if the topic is known to be spread evenly enough, so that topicPenalty need

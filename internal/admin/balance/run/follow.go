@@ -25,8 +25,8 @@ func (r *runner) adopt(found *marks) {
 			continue
 		}
 		r.marked[name] = m
-		// A move that lists no source or no target replicas must have been edited by hand. Do not
-		// track it. The config entry that records the move is deleted later.
+		// The move was read from a dynamic setting. If it lacks source or target replicas, somebody
+		// has edited that setting, so ignore the move. The setting is deleted later.
 		if len(m.from) > 0 && len(m.to) > 0 {
 			r.running = append(r.running, m)
 		}
@@ -51,7 +51,8 @@ func (r *runner) follow(ctx context.Context) error {
 		return cancelled
 	}
 	if len(elections) > 0 && r.stop == nil && r.isAllowed() {
-		elected, _ := r.client.elect(ctx, elections) // conclude retries failed elections.
+		// Ignore the error. Failed elections are retried at the end of the run, in r.conclude.
+		elected, _ := r.client.elect(ctx, elections)
 		r.result.Elections += elected
 	}
 	r.followAwaited(f)
@@ -184,8 +185,8 @@ func (r *runner) count(m *move, now time.Time) {
 	r.result.Bytes += m.total
 }
 
-// followAwaited updates the progress of other tools' moves that the run waits for, and drops the
-// moves that have ended.
+// followAwaited updates r.awaited, the reassignments by other tools that this run is waiting for.
+// It measures their progress, and drops those that have ended.
 func (r *runner) followAwaited(f *facts) {
 	r.awaited = slices.DeleteFunc(r.awaited, func(m *move) bool {
 		ours := slices.ContainsFunc(r.running, func(own *move) bool { return own.TopicPartition == m.TopicPartition })

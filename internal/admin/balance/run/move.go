@@ -14,14 +14,14 @@ type move struct {
 	ident.TopicPartition
 	topicID  [16]byte // topicID is zero if unknown.
 	from, to []int32
-	// betweenDirs are the brokers whose replica goes to another of their directories.
+	// betweenDirs lists the brokers on which the replica moves to another log directory.
 	betweenDirs []int32
 	// places lists the target directories of new replicas and of moves within a broker. It is empty
 	// for a move taken over from another run.
 	places []plan.Place
-	// leaderEntries and followerEntries are the brokers that are listed for the sake of this move
+	// leaderEntries and followerEntries are the brokers that this move throttles. They are listed
 	// in the topic's leader.replication.throttled.replicas and
-	// follower.replication.throttled.replicas.
+	// follower.replication.throttled.replicas, respectively.
 	leaderEntries, followerEntries []int32
 
 	// marked is set once the move is recorded in a cluster-wide dynamic setting. If this run
@@ -38,9 +38,11 @@ type move struct {
 	unclearSince time.Time
 
 	tiered bool
-	stuck  bool // A stuck move keeps running, but does not count towards Options.Parallel.
-	// stuckSimilarity is higher the more this move has in common with moves that make no progress,
-	// such as a broker or the topic. Moves with a high score are started last.
+	// stuck is set if the move has made no progress for a while. It keeps running, but does not
+	// count towards Options.Parallel.
+	stuck bool
+	// stuckSimilarity scores what this move shares with the stuck moves, such as a broker or the
+	// topic. Moves with a high score are likely to get stuck too, so they are started last.
 	stuckSimilarity int
 }
 
@@ -100,7 +102,7 @@ func (m *move) adding() []int32 {
 // soon as the controller accepts it.
 func (m *move) receivers() []int32 { return append(m.adding(), m.betweenDirs...) }
 
-// key identifies a move across plans.
+// key returns a string that is the same when a later plan contains the same move.
 func (m *move) key() string { return fmt.Sprint(m.TopicPartition, m.to, m.places) }
 
 func (m *move) public(ours bool) Move {
@@ -119,7 +121,7 @@ const (
 	superseded         // The topic was deleted, or the partition was moved elsewhere.
 )
 
-// outcome determines the state of a requested move from a poll.
+// outcome determines what has become of a requested move, according to the cluster state f.
 func (m *move) outcome(f *facts) outcome {
 	state, exists := f.partitions[m.TopicPartition]
 	r, reassigning := f.reassignments[m.TopicPartition]
@@ -197,7 +199,9 @@ func (m *move) objection(f *facts) string {
 	case !exists || !m.isOfTopic(state):
 		return "its topic was deleted"
 	case reassigning && slices.Equal(r.to, m.to):
-		return "" // Our earlier request arrived late. Repeating it is harmless.
+		// The same reassignment is already in progress, so an earlier request got through after
+		// all. Repeating it is harmless.
+		return ""
 	case reassigning || !slices.Equal(state.replicas, m.from):
 		return "somebody else has reassigned it"
 	case state.leader < 0 && len(m.receivers()) > 0:

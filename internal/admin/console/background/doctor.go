@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	maxCheckups   = 2 // maxCheckups limits concurrent checkups across all sessions.
+	// maxCheckups limits concurrent runs of gregor doctor's checks, across all console sessions.
+	maxCheckups   = 2
 	checkInterval = 10 * time.Second
 	checkTimeout  = 5 * time.Second
 	// The doctor's checks run at regular intervals, and start over early when the cluster's health
@@ -37,7 +38,7 @@ type Doctor struct {
 }
 
 // NewDoctor returns a Doctor that bootstraps from the broker at addr. Its checks stop when ctx
-// ends. trust must not include a client certificate.
+// ends. The TLS settings that trust() returns must not include a client certificate.
 func NewDoctor(ctx context.Context, addr string, trust func() (*tls.Client, error)) *Doctor {
 	options := doctor.Options{
 		Seeds:    []string{addr},
@@ -66,8 +67,9 @@ func explain(err error) string {
 // Checkup is the result of one run of the doctor's checks.
 type Checkup struct {
 	doctor.Report
-	At      time.Time
-	Partial bool // Partial is set until the checks that need two samples have finished.
+	At time.Time
+	// Partial is true for an early report, which lacks the checks that compare two points in time.
+	Partial bool
 	Err     error
 }
 
@@ -93,8 +95,8 @@ func symptomsOf(s *cluster.State) symptoms {
 	return found
 }
 
-// Recent returns a session's recent checkups, newest first, without blocking. It starts a new
-// checkup if one is due and a slot is free.
+// Recent returns a session's latest results of the doctor's checks, newest first, without blocking.
+// It starts a new run if one is due, unless maxCheckups runs are in progress.
 func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) []Checkup {
 	own.mu.Lock()
 	defer own.mu.Unlock()
@@ -102,7 +104,9 @@ func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) 
 	pause := time.Minute + time.Duration(s.Partitions)*10*time.Millisecond
 	stale := len(own.kept) == 0 || now != own.symptoms || time.Since(own.kept[0].At) > 2*pause
 	if own.stop != nil && now != own.symptoms && time.Since(own.began) > pause/restartsInPause {
-		own.stop() // A later call starts a new checkup.
+		// The cluster's health has changed, so cancel the running checks. A later call of Recent
+		// starts them again.
+		own.stop()
 	}
 	if own.stop != nil || !stale && time.Since(own.kept[0].At) < pause {
 		return own.kept

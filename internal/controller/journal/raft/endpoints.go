@@ -19,8 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Self describes the node that runs the journal. With the zero value, a voter never updates its
-// endpoints in the log, and a leader does not contact other nodes before it changes the voter set.
+// Self describes this node to the Raft engine. If it is the zero value, the node never updates its
+// endpoints in the metadata log. As the leader, it then also changes the voter set without first
+// contacting other nodes.
 type Self struct {
 	// Endpoints contains the node's controller listeners, in the order of
 	// controller.listener.names.
@@ -186,8 +187,8 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 	}
 	who, err := e.o.identify(ctx, at.Addr())
 	if err != nil && !neterr.IsRefused(err) && clock.Sleep(ctx, updatePause) {
-		// Retry once. The request may have reached this node itself, which drops its incoming
-		// connections at one point during startup.
+		// Retry once. The stored address may lead to this very node, which drops its incoming
+		// connections once during startup.
 		who, err = e.o.identify(ctx, at.Addr())
 	}
 	switch {

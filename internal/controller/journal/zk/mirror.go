@@ -41,13 +41,13 @@ type Mirror struct {
 	// So either the notification is applied first, or the code that applies it sees the recorded
 	// request. Lock this mutex before mu.
 	ordering sync.Mutex
-	// The znodes below distrustedPath list the config znodes in which changes by tools are ignored.
-	// rereadMarkers is true if that list may have grown, and must be read from ZooKeeper again.
-	// Mirror.ordering guards this field.
+	// rereadMarkers is true if more config znodes may have been marked as untrusted, so that the
+	// children of distrustedPath must be read again. It is guarded by Mirror.ordering.
 	rereadMarkers bool
 
 	queue requestQueue
-	// confirming is the set of finished requests whose znodes are scheduled for deletion.
+	// confirming contains the admin requests that tools wrote to ZooKeeper, once they are finished
+	// and their znodes await deletion.
 	confirming sync.Map
 	// foundOpen is signaled when the ACLs below /admin turn out to let everybody write. It wakes
 	// the goroutine that protects the znodes (ProtectZnodes).
@@ -75,8 +75,8 @@ type Mirror struct {
 
 	// Only the goroutine of Mirror.run uses the following fields.
 
-	// under identifies the term as active controller in which the Mirror last ran. It is nil if
-	// this node was not active.
+	// under is the controller term in which the Mirror last ran, or nil if this node was not the
+	// active controller.
 	under *fence
 	// applying is the task that writes the changes of kafka-configs --zookeeper to the metadata
 	// log.
@@ -97,7 +97,7 @@ type Mirror struct {
 	// changes is the watch on /config/changes, or nil if the change notifications there must be
 	// listed again.
 	changes <-chan gozk.Event
-	// changesUnder identifies the term as active controller in which /config/changes was watched.
+	// changesUnder is the controller term in which the watch on /config/changes was set.
 	changesUnder *fence
 	// listed contains the paths of the notifications that were in /config/changes when its watch
 	// was set.
@@ -172,7 +172,8 @@ func (m *Mirror) currentImage() *metadata.Image {
 	return m.image
 }
 
-// rewrite schedules a comparison of all mirrored znodes with the metadata.
+// rewrite makes the mirror's goroutine compare all its znodes with the metadata, and correct those
+// that differ.
 func (m *Mirror) rewrite() {
 	m.mu.Lock()
 	m.stale = true
@@ -253,10 +254,9 @@ func (m *Mirror) step() {
 		// yet. Write nothing there, so as not to overwrite it.
 		m.configsCopy.written = nil
 	}
-	// If a config znode differs from the metadata, the mirror waits a while for a change
-	// notification before it overwrites the znode. Set a timer for the earliest end of these waits.
-	// If the settings could not be copied above, no timer is needed, because a retry follows
-	// anyway.
+	// A config znode that differs from the metadata is overwritten only after a delay, in case
+	// kafka-configs has changed it and is about to send a notification. Set a timer for the first
+	// such delay to end. If /config was not written above, a retry follows anyway.
 	if m.configsCopy.written != nil {
 		m.sparingEnds = m.entities.spared.nextDeadline()
 	}
@@ -271,9 +271,9 @@ func (m *Mirror) step() {
 	}
 }
 
-// startOver resets the mirror after the active controller has changed. The f argument is nil if
-// this node is not the active controller. startOver clears the failures that the mirror has
-// reported. If a failure persists, the new controller reports it again.
+// startOver resets the mirror after the active controller has changed. f is this node's new term as
+// controller, or nil if it is not active. Reported failures are cleared, because the new controller
+// reports those that persist.
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
 	m.changes = nil
@@ -293,8 +293,9 @@ func (m *Mirror) forgetCopy() {
 	m.recheckConfigs()
 }
 
-// recheckConfigs makes the mirror compare all znodes below /config with the metadata. If a znode
-// differs, the mirror waits only briefly for a change notification before it overwrites the znode.
+// recheckConfigs makes the mirror compare all znodes below /config with the metadata, and correct
+// them. A difference may be a change by kafka-configs --zookeeper, so the mirror first waits
+// briefly for that tool's notification.
 func (m *Mirror) recheckConfigs() {
 	m.configsCopy.written = nil
 	m.entities.doubtful = true

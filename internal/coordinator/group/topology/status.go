@@ -13,7 +13,7 @@ type Status struct {
 	Detail string
 }
 
-// The codes of a status.
+// The status codes in a StreamsGroupHeartbeat response.
 const (
 	StaleTopology int8 = iota
 	MissingSourceTopics

@@ -38,9 +38,8 @@ func (c *Copy) relationTo(d *Directory) relation {
 	case c.has(seen):
 		return confirmed
 	case image.Offset() < seen.Offset:
-		// seen is the last metadata batch that the owner of this log directory applied. The
-		// metadata log c ends at a lower offset. If c nevertheless has a later epoch or timestamp
-		// than seen, it has diverged.
+		// c ends before the last metadata batch that this directory's node applied. If c
+		// nevertheless has a later epoch or timestamp than that batch, c has diverged.
 		if image.Epoch() > seen.Epoch || c.LastData().TimestampMs > seen.TimestampMs {
 			return forked
 		}
@@ -51,8 +50,8 @@ func (c *Copy) relationTo(d *Directory) relation {
 	return presumed
 }
 
-// Covers reports whether this copy of the metadata log contains every batch that the nodes which
-// own dirs are known to have applied.
+// Covers reports whether c is recent enough for the given log directories. It returns false if one
+// of them shows that its node has applied a metadata batch missing from c.
 func (c *Copy) Covers(dirs []*Directory) bool {
 	return !slices.ContainsFunc(dirs, func(d *Directory) bool {
 		r := c.relationTo(d)
@@ -135,9 +134,8 @@ func rank(e Evidence) []*Copy {
 	return copies
 }
 
-// isBlankFork reports whether this copy of the metadata log looks as if reformatted controllers had
-// written it. That is so if the log has no trace of any topic, and contradicts the metadata that
-// some node has applied. This check works even if no log directory has a partition.
+// isBlankFork reports whether c looks like a new metadata log from reformatted controllers. Such a
+// log has never had a topic, and contradicts the metadata that some node has applied.
 func (c *Copy) isBlankFork(e Evidence) bool {
 	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
 	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })

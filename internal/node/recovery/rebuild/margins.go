@@ -37,8 +37,8 @@ var (
 	epochs = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}
 )
 
-// IsRecovered reports whether the offset and the epoch of an image are so high that it must stem
-// from a recovery.
+// IsRecovered reports whether the metadata has been through a disaster recovery. A recovery adds
+// large margins to the offset and the epoch, so IsRecovered checks whether both are that high.
 func IsRecovered(image *metadata.Image) bool {
 	return image.Offset() >= offsets.margin-1 && int64(image.Epoch()) >= epochs.margin
 }

@@ -91,10 +91,10 @@ func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-// noteLostID is called when a log is taken out of service but kept on disk. If a power failure has
-// lost the log's topic id, noteLostID tries to restore it from the backup file .gregor_new_ids,
-// before that file drops the id. If the backed-up id might belong to another topic, it is not
-// restored, but written to l.note with instructions for the operator.
+// noteLostID is called when a log is taken out of service but kept on disk. If the log lost its
+// topic id in a power failure, this is the last chance to restore the id from .gregor_new_ids. If
+// the id in that file might belong to another topic, noteLostID instead adds instructions for the
+// operator to l.note.
 func (d *Dirs) noteLostID(l *removedLog) error {
 	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
 	if !errors.Is(err, errIDInDoubt) {
@@ -124,8 +124,8 @@ func (d *Dirs) pruneNewIDs(dir *logDir) {
 // logs that have records.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {
-		// It is harmless if the file stays. If a new log later has the same name as an old entry,
-		// its topic id is appended to the file, and the last entry wins.
+		// Ignore the error, because stale entries in the file are harmless. If a log's name is
+		// reused, the new topic id is appended, and the last entry wins.
 		_ = logio.RemoveFile(d.fs, filepath.Join(dir.path, logfile.NewIDsFile))
 	}
 }

@@ -57,8 +57,8 @@ func (d *Dirs) Reopen(topic string, partition int32) (*log.Log, error) {
 	return l, err
 }
 
-// reopen tries to open a log that has failed or could not be opened before. The partition's lock in
-// Dirs.moving is held.
+// reopen tries to open a log that has failed or could not be opened before. The caller holds the
+// partition's lock in Dirs.moving.
 func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	b, err := d.brokenOf(key.Topic, key.Partition)
 	if err != nil {
@@ -103,7 +103,7 @@ func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	return l, nil
 }
 
-// closeFailed closes a log that failed, and treats it as one that could not be opened.
+// closeFailed closes the partition's log if it has failed, and moves it from d.logs to d.broken.
 func (d *Dirs) closeFailed(key ident.TopicPartition) {
 	d.mu.Lock()
 	p := d.logs[key]
@@ -121,7 +121,8 @@ func (d *Dirs) closeFailed(key ident.TopicPartition) {
 	d.broken[key] = b
 }
 
-// brokenOf returns a log that could not be opened, if its directory works.
+// brokenOf returns the partition's entry in d.broken, the logs that could not be opened. It returns
+// an error if there is no entry, or if the log directory is offline.
 func (d *Dirs) brokenOf(topic string, partition int32) (brokenLog, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -75,8 +75,8 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 	}
 }
 
-// takeSegmentLists reads and removes the segment lists of the last clean stop. dir.clean and
-// dir.stopEpoch must already be set.
+// takeSegmentLists reads and removes the file that lists each log's segments as of the last clean
+// stop. dir.clean and dir.stopEpoch must already be set.
 func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	path := filepath.Join(dir.path, logfile.SegmentListFile)
 	b, err := logio.ReadFile(d.fs, path)
@@ -118,7 +118,9 @@ func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 			continue
 		}
 		if !had.Contains(base) {
-			return // The directory was copied from another replica, so the list does not apply.
+			// This segment did not exist at the last stop. The directory must have been copied from
+			// another replica, so the list does not apply.
+			return
 		}
 		present[base] = true
 	}

@@ -66,7 +66,8 @@ func (a *attempt) delays(nowMs int64, d Decision) bool {
 	return a != nil && nowMs < a.retryMs
 }
 
-// Objection returns why an action that has begun must start no more moves, or "".
+// Objection returns the reason why a running balancing action must start no more moves, or "" if it
+// may continue.
 func (p *Policy) Objection(d Decision) string {
 	if down := p.down(); len(down) > 1 {
 		return brokerNames(down) + " are down"
@@ -148,9 +149,8 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 			// never began, or the balancer on another broker has since ended them.
 			continue
 		}
-		// A balancing run that stops early may cancel its replica moves to b. Policy.observe then
-		// sees b lose replicas, and wrongly concludes that an operator is emptying it. Correct that
-		// with the real outcome of the run.
+		// If a balancing run stops early, it may cancel its moves to broker b. Policy.observe
+		// mistakes that for an operator emptying b, so set both flags from the run's real outcome.
 		b.needsFilling = unfinished
 		b.leaveAlone = outcome == Cancelled
 	}
