@@ -153,8 +153,8 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// If only the peer's result is missing, the table row must still show the server's result. If the
-// server's result is missing, the row must be omitted.
+// The table compares server "a" with server "b". A figure that only "a" has gets a row with empty
+// cells. A figure that only "b" has gets no row.
 func TestSideBySide(t *testing.T) {
 	cases := []Outcome{{Name: "c", Columns: []Column{{"a", []Figures{{P50: 2, P99: 3}}}, {"b", []Figures{{P50: 8, P999: 9}}}}}}
 	got := SideBySide([]Line{{"both", "c", P50, "ms"}, {"ours", "c", P99, "ms"}, {"theirs", "c", P999, "ms"}}, cases, "a", Peer{"b", "B"})

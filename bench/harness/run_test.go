@@ -46,7 +46,8 @@ func TestRunGoesOnAfterFailure(t *testing.T) {
 		{Name: "except", NoTopic: true, Measure: inTurn, Except: map[string]string{"b": "too large"}},
 	}
 	all := regexp.MustCompile("")
-	options := Options{Cases: all, Servers: all, Rounds: 2, Discard: 1, Dir: t.TempDir(), Port: 12000} // below the ports of test/kit
+	// The port is below the range that package kit hands out to other tests.
+	options := Options{Cases: all, Servers: all, Rounds: 2, Discard: 1, Dir: t.TempDir(), Port: 12000}
 	var got []Outcome
 	err := Run(t.Context(), options, []Server{stubServer{name: "a"}, stubServer{name: "b"}}, cases, func(o Outcome) error {
 		got = append(got, o)

@@ -193,7 +193,8 @@ func busy(t *testing.T, s *zk.Server, clients int, next func(client, n int) zk.R
 	return float64(done.Load()) / time.Since(began).Seconds()
 }
 
-var run atomic.Int64 // gives each measurement a part of the tree of its own
+// run numbers the measurements, so that each has its own parent znode.
+var run atomic.Int64
 
 func creates(t *testing.T, s *zk.Server, clients int) float64 {
 	root := fmt.Sprintf("/creates-%d", run.Add(1))

@@ -227,7 +227,8 @@ func testTopicConfig(overrides map[string]string) replica.TopicConfig {
 	return c
 }
 
-// testController only allocates producer ids, and accepts settings.
+// testController is a fake controller. It only allocates producer ids and acknowledges config
+// changes.
 type testController struct {
 	mu   sync.Mutex
 	next int64
@@ -248,7 +249,6 @@ func (c *testController) Do(_ context.Context, _ Caller, req kmsg.Request, done 
 	go done(r)
 }
 
-// client is a client with one connection.
 type client struct{ *kit.Conn }
 
 func (tb *testBroker) dial() *client {

@@ -25,8 +25,8 @@ func (l *nullLog) Read(int64, int) ([]byte, error)     { return nil, nil }
 func (l *nullLog) StartOffset() int64                  { return 0 }
 func (l *nullLog) EndOffset() int64                    { return 0 }
 
-// Members with large subscriptions wait for other members, maybe for minutes. They must not hold
-// the memory that other clients need for their requests.
+// Large JoinGroup requests may wait minutes for a rebalance. Meanwhile they must not count against
+// queued.max.request.bytes, or they would block other clients.
 func TestParkedJoinHoldsNoBudget(t *testing.T) {
 	tb := startBroker(t, map[string]string{"queued.max.request.bytes": "200000", "socket.request.max.bytes": "200000"})
 	config := group.DefaultConfig()

@@ -51,7 +51,8 @@ func TestJoinedAppendsEqualSingleAppends(t *testing.T) {
 				case n == 5:
 					records = sequenced(0, next[partition]+5, value)
 				case n < 9:
-					records = sequenced(0, max(0, next[partition]-2), value, value) // repeated
+					// Send a duplicate of the producer's previous batch.
+					records = sequenced(0, max(0, next[partition]-2), value, value)
 				case n < 25:
 					records = sequenced(0, next[partition], value, value)
 					next[partition] += 2

@@ -21,7 +21,8 @@ func settingsSection() string {
 		"\n### Later\n\nThese settings are accepted with a warning, and have no effect yet.\n" + settingsTable(keys, config.Later)
 }
 
-// settingsTable lists the settings of one status, with a row for each reason.
+// settingsTable returns a Markdown table of the settings with the given status, such as
+// config.Refused. Settings with the same explanation share a row.
 func settingsTable(keys []*config.Key, status config.Status) string {
 	names := map[string][]string{}
 	for _, k := range keys {

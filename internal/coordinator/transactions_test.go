@@ -49,7 +49,8 @@ func TestRefusedProducerHarmsNobody(t *testing.T) {
 		l := &memoryLog{}
 		b.lead(1, l)
 		var early *asked
-		l.hold() // requests that wait for a commit must keep waiting
+		// Hold back commits. The next request must stay pending while the later ones are refused.
+		l.hold()
 		early = b.ask(ask{add: 1})
 		b.want(b.ask(ask{add: 10, txn: lastProducer + 1, guard: 1}), 0, errFenced)
 		// This write is refused because its transaction was not verified first.

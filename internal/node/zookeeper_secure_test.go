@@ -26,9 +26,11 @@ import (
 // credentials that brokers need to connect.
 type secureKeeper struct {
 	*keeper
-	ca     *kit.Authority
-	secure string // zookeeper.connect of the port for TLS
-	jaas   string // file with the user kafka
+	ca *kit.Authority
+	// secure is the value of zookeeper.connect for the TLS port.
+	secure string
+	// jaas is the path of a JAAS file with the credentials of the user "kafka".
+	jaas string
 }
 
 func startSecureZooKeeper(t *testing.T) *secureKeeper {
@@ -53,7 +55,8 @@ func startSecureZooKeeper(t *testing.T) *secureKeeper {
 	return z
 }
 
-// loginConfig writes a login configuration for a server and a client.
+// loginConfig writes a JAAS file with the given options for a ZooKeeper server and client, and
+// returns its path.
 func loginConfig(t *testing.T, server, client string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "jaas.conf")
@@ -129,7 +132,8 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 	}
 }
 
-// TestZooKeeperRefusesBroker: a broker that cannot connect says why, and does not wait for ever.
+// A broker that cannot connect or log in to ZooKeeper must report the cause instead of waiting
+// forever.
 func TestZooKeeperRefusesBroker(t *testing.T) {
 	t.Parallel()
 	z := startSecureZooKeeper(t)

@@ -22,7 +22,8 @@ var (
 	fileRow = regexp.MustCompile("(?m)^\\| `\\*?([^`*]+)\\*?` \\|")
 )
 
-// notFiles lists the literals that match ownFileName, but name a client or a temporary directory.
+// notFiles lists string literals that look like the names of gregor's files, but name a client or a
+// temporary directory.
 var notFiles = []string{
 	"gregor-console", "gregor-decommission", "gregor-doctor", "gregor-forwarder", "gregor-node",
 	"gregor-recover", "gregor-tutorial", "gregor-tutorial-", "gregor-up",
@@ -45,8 +46,8 @@ func TestFilesPageListsExactlyTheFilesInTheCode(t *testing.T) {
 	}
 }
 
-// fileNamesInCode maps the name of each of gregor's own files to a source file that has it as a
-// string literal. The names lack the suffix .tmp, which the code may append separately.
+// fileNamesInCode finds the string literals that name gregor's own data files. It maps each name,
+// without any .tmp suffix, to a source file that contains it.
 func fileNamesInCode(t *testing.T) map[string]string {
 	names := map[string]string{}
 	each(t, []string{".go"}, func(path, text string) {

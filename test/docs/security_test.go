@@ -13,7 +13,8 @@ const (
 	asAnn     = " --bootstrap-server localhost:9092 --command-config ann.properties"
 )
 
-// securedNode formats and starts a node that `gregor secure` has made. It does not wait.
+// securedNode formats and starts a node with the files that "gregor secure" has generated. It does
+// not wait until the node is ready.
 func securedNode(p *page.Page, id int, settings ...string) *page.Job {
 	file := fmt.Sprintf("%s/node-%d.properties", secureDir, id)
 	p.Sh("kafka-storage.sh format --config " + file + " @" + secureDir + "/format.args")

@@ -18,8 +18,8 @@ import (
 // target is below one second. Only `make soak` enforces the limit.
 const failoverBound = 5 * time.Second
 
-// endlessBrokerSession is for tests that show that nobody waits until a session expires: such a
-// wait would make them hang.
+// endlessBrokerSession sets a session timeout of an hour. A test that uses it hangs if anything
+// waits for a broker's session to expire.
 const endlessBrokerSession = "broker.session.timeout.ms=3600000"
 
 func startCluster(t *testing.T, extra ...string) *kit.Cluster {
@@ -36,7 +36,7 @@ func clusterClient(t *testing.T, c *kit.Cluster, options ...kgo.Opt) *kgo.Client
 		append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ConsiderMissingTopicDeletedAfter(time.Hour)}, options...)...)
 }
 
-// TestClusterFromEmptyDirectories: a topic can be made through any node, and is on all of them.
+// In a new cluster, a topic can be created through any node. All nodes must then list it.
 func TestClusterFromEmptyDirectories(t *testing.T) {
 	c := startCluster(t)
 	for i, s := range c.Nodes {

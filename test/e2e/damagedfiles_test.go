@@ -42,7 +42,8 @@ func seenOf(t *testing.T, s *kit.Server) string {
 	cl := kit.Client(t, s.Addr)
 	defer cl.Close()
 	var offsets kadm.OffsetResponses
-	kit.Retry(t, func() (err error) { // the coordinator loads after the broker has begun to answer
+	// Retry, because the group coordinator may still be loading.
+	kit.Retry(t, func() (err error) {
 		offsets, err = kadm.NewClient(cl).FetchOffsets(kit.Context(t), "g")
 		return err
 	})
@@ -114,8 +115,8 @@ func TestDamagedFiles(t *testing.T) {
 			}
 			switch dir := filepath.Base(filepath.Dir(path)); {
 			case kind == ".log", kind == ".lock", kind == "meta.properties", kind == "partition.metadata" && harm != "missing":
-				// Skip these files. The broker does not repair them, and the tests of the log cover
-				// that.
+				// Skip the files that the broker cannot rebuild. The tests of package log cover
+				// damage to them.
 			case dir == "t-0", strings.HasSuffix(kind, "-checkpoint") && !strings.HasPrefix(dir, "__"):
 				files[kind] = path
 			}

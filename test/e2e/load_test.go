@@ -29,14 +29,16 @@ type load struct {
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
 
-	mu    sync.Mutex
-	acked []int         // by partition: numbers below it are acknowledged
+	mu sync.Mutex
+	// In partition p, all numbers below acked[p] have been acknowledged.
+	acked []int
 	last  time.Time     // the time of the latest acknowledgement
 	gap   time.Duration // the longest time without an acknowledgement
 	err   error
 }
 
-// startLoad makes a topic of three replicas, of which two must be in sync, and begins to write.
+// startLoad creates a topic with three replicas and min.insync.replicas=2, and starts producing to
+// it.
 func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *load {
 	t.Helper()
 	l := &load{t: t, c: c, topic: topic, partitions: partitions, acked: make([]int, partitions)}
@@ -105,7 +107,7 @@ func (l *load) more(n int) {
 	})
 }
 
-// longestGap returns the longest time that nothing was acknowledged, and begins to measure anew.
+// longestGap returns the longest time without an acknowledgement since the previous call.
 func (l *load) longestGap() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -184,7 +184,9 @@ func TestAbandonedTransaction(t *testing.T) {
 	ctx := kit.Context(t)
 	kit.CreateTopic(t, s.Addr, "t", 1)
 	const timeout = 4 * time.Second
-	const early = timeout - 100*time.Millisecond // the broker's clock counts whole milliseconds, and may be adjusted
+	// Allow the abort to come slightly early, because the broker's clock counts whole milliseconds
+	// and may be adjusted.
+	const early = timeout - 100*time.Millisecond
 	lost := kit.Client(t, s.Addr, kgo.TransactionalID("lost"), kgo.TransactionTimeout(timeout), kgo.ProducerLinger(0))
 	began := time.Now()
 	if err := lost.BeginTransaction(); err != nil {

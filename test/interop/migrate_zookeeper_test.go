@@ -188,7 +188,8 @@ func (c *zooKeeperCluster) newProducerID() (id int64) {
 	return id
 }
 
-// fill gives the cluster each kind of metadata.
+// fill creates metadata of every kind to migrate, such as topics, configs, SCRAM users, quotas and
+// ACLs.
 func (c *zooKeeperCluster) fill() {
 	c.user = scram.Auth{User: "ann*@example.com", Pass: "secret"}
 	c.tool("topics", "--create", "--topic", "orders", "--replication-factor", "3", "--config", "cleanup.policy=compact,delete")
@@ -258,7 +259,8 @@ func (c *zooKeeperCluster) describe() string {
 	return strings.Join(lines, "")
 }
 
-// record writes path, version and data of each znode to a file, if one is named.
+// record saves the path, version and data of each znode in the given file. It does nothing if the
+// file name is empty.
 func (c *zooKeeperCluster) record(file string) {
 	if file == "" {
 		return

@@ -19,7 +19,7 @@ import (
 	"gregor/test/kit"
 )
 
-// recorder passes connections on to an address, and keeps what both sides said.
+// recorder is a TCP proxy that records the traffic in both directions.
 type recorder struct {
 	dir, name, to string
 	port          int
@@ -58,7 +58,8 @@ func (r *recorder) pass(ctx context.Context, t *testing.T, c net.Conn) {
 	defer c.Close()
 	far, err := net.Dial("tcp", r.to)
 	if err != nil {
-		return // as if nobody listened: the peer sees a connection that ends
+		// The target is down, so just close the client's connection.
+		return
 	}
 	defer far.Close()
 	stop := context.AfterFunc(ctx, func() {

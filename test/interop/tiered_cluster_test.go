@@ -71,7 +71,8 @@ func tieredSettings(t *testing.T, k *reference.Kafka, bucket string) []string {
 	}
 }
 
-// encryption returns the settings of a new key pair.
+// encryption generates an RSA key pair, and returns the broker settings that encrypt remote
+// segments with it.
 func encryption(t *testing.T) []string {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -114,8 +115,8 @@ func (c *tieredCluster) awaitWhole() {
 	c.ask("both brokers are in sync", func(ctx context.Context, admin *kadm.Client) error { return kit.Whole(ctx, admin, 2) })
 }
 
-// assign gives the partition of a topic to some brokers, and waits until they are its replicas, all
-// in sync.
+// assign reassigns partition 0 of a topic to the given brokers, and waits until all of them are in
+// sync.
 func (c *tieredCluster) assign(topic string, brokers ...int32) {
 	c.t.Helper()
 	c.ask("the reassignment begins", func(ctx context.Context, admin *kadm.Client) error {
@@ -146,7 +147,7 @@ func (c *tieredCluster) firstLocalOffset(broker int32, topic string) (int64, err
 	return strconv.ParseInt(strings.TrimSuffix(filepath.Base(files[0]), ".log"), 10, 64)
 }
 
-// objects returns the paths of a topic's objects, by offset.
+// objects returns the paths of a topic's files in the remote store, sorted by offset.
 func (c *tieredCluster) objects(topic string) (paths []string) {
 	// Ignore errors, because the brokers delete files during the walk.
 	_ = filepath.WalkDir(c.bucket, func(path string, e fs.DirEntry, err error) error {

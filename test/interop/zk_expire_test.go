@@ -43,8 +43,9 @@ func TestZooKeeperExpires(t *testing.T) {
 	differ(t, withoutZxids(play(t, ours, script)), withoutZxids(play(t, apache, script)))
 }
 
-// withoutZxids hides the numbers of the transactions. Apache's server proposes a deletion again at
-// each check until the first is on its disk, and each of these proposals takes a zxid.
+// withoutZxids masks the zxids in a transcript, because Apache ZooKeeper's depend on timing. It
+// repeats the deletion of an expired znode until the first attempt is on disk, and each attempt
+// uses a zxid.
 func withoutZxids(lines []string) []string {
 	zxid := regexp.MustCompile(`=\+\d+`)
 	for i, line := range lines {

@@ -95,7 +95,8 @@ func TestOnlyValidSignedTokensAreAccepted(t *testing.T) {
 	c := checker(t, write(t, filepath.Join(t.TempDir(), "keys.json"), p.keys()), nil)
 	now := time.Now().Unix()
 	good := p.token(t, nil)
-	for _, test := range []struct{ what, token, want string }{ // want: "" or what the error says
+	// test.want is a part of the expected error, or "" for success.
+	for _, test := range []struct{ what, token, want string }{
 		{"a good one", good, ""},
 		{"one of another key", other.token(t, nil), "signature"},
 		{"a cut one", good[:len(good)-5], "signature"},
@@ -202,7 +203,8 @@ func TestClaimsOfUnsecuredTokensAreChecked(t *testing.T) {
 	for _, test := range []struct {
 		login, server map[string]string
 		after         time.Duration
-		want          string // "" or what the error says
+		// want is a part of the expected error, or "" for success.
+		want string
 	}{
 		{nil, nil, 0, ""},
 		{nil, nil, time.Hour, "expired"},
@@ -303,7 +305,8 @@ func TestSourceCachesAndRefreshesItsToken(t *testing.T) {
 	}
 }
 
-// FuzzCheck: nobody logs in with a token that the provider has not signed, whatever it is.
+// FuzzCheck checks that a forged token cannot log in as another user. The provider has signed a
+// token only for alice.
 func FuzzCheck(f *testing.F) {
 	p := newProvider(f, "one")
 	c := checker(f, write(f, filepath.Join(f.TempDir(), "keys.json"), p.keys()), nil)

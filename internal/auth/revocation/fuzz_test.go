@@ -11,8 +11,7 @@ import (
 	"golang.org/x/crypto/ocsp"
 )
 
-// FuzzLists checks that no fuzzed CRL gets a revoked certificate accepted. The fuzzer cannot forge
-// the CA's signature.
+// FuzzLists checks that a revoked certificate is rejected, whatever bytes are served as its CRL.
 func FuzzLists(f *testing.F) {
 	ca := newAuthority("ca")
 	ann := ca.issue("ann")
@@ -22,7 +21,8 @@ func FuzzLists(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { expectKeptOut(t, ann, fetchLists, listURL, data) })
 }
 
-// FuzzAnswer checks that no forged OCSP response makes a revoked certificate good.
+// FuzzAnswer checks that a revoked certificate is rejected, whatever bytes are served as its OCSP
+// response.
 func FuzzAnswer(f *testing.F) {
 	ca := newAuthority("ca")
 	ann := ca.issue("ann")

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Changed settings of a listener between nodes must work with the old ones in both directions.
+// The TLS settings of an inter-node listener are changed. The change must be refused unless nodes
+// with the old and the new settings can connect to each other, in both directions.
 func TestChangeBetweenNodesMustWorkWithOldSettings(t *testing.T) {
 	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
 	trustBoth := []string{"ssl.truststore.certificates", certificatesPEM(old, next)}

@@ -29,7 +29,8 @@ func FuzzEdit(f *testing.F) {
 		}
 		got, err := Parse([]byte("#\n" + rest + Line(key, value)))
 		want[key] = value
-		delete(want, "") // a file that ends with a lone backslash has this key
+		// Ignore the empty key, which results from a lone backslash at the end of a file.
+		delete(want, "")
 		delete(got, "")
 		if err != nil || !maps.Equal(got, want) {
 			t.Errorf("got %q, %v; want %q", got, err, want)

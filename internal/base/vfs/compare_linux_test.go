@@ -41,7 +41,8 @@ type side struct {
 	steps int
 }
 
-// kind names an error by what errors.Is finds in it.
+// kind describes err by the well-known errors that it wraps, so that the errors of two file systems
+// can be compared.
 func kind(err error) string {
 	if err == nil {
 		return "no error"
@@ -192,7 +193,8 @@ func (s *side) isDeliberatelyDifferent(st step) bool {
 // creates the directories a and a/a, opens the file a/b, and locks the file b.
 var prelude = []step{{Op: "MkdirAll", Name: "a/a"}, {Op: "Create", Name: "a/b"}, {Op: "WriteAt", Bytes: 10}, {Op: "Lock", Name: "b"}}
 
-// compare takes the same steps in memory and in a new directory below dir.
+// compare runs the same file operations in memory and on disk, below dir. It fails the test if the
+// results differ.
 func compare(t failer, dir string, steps []step) {
 	m := vfstest.NewMem(nil)
 	disk := &side{fsys: vfs.OS{}, root: must(os.MkdirTemp(dir, ""))}

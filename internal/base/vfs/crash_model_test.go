@@ -13,13 +13,15 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// naiveNode is a file or directory with a page cache in which each byte is a page. It shares no
-// code with Mem.
+// naiveNode is a simple model of a file or directory, which shares no code with Mem. It tracks for
+// each byte whether it has been synced.
 type naiveNode struct {
 	cache, disk []byte
-	dirty       []bool // for each byte of cache
-	shrunk      bool   // since the last sync
-	file        vfs.File
+	// dirty[i] is true if cache[i] is waiting to be synced.
+	dirty []bool
+	// shrunk is true if the file was truncated since the last sync.
+	shrunk bool
+	file   vfs.File
 
 	names, namesOnDisk map[string]*naiveNode // nil for a file
 }
@@ -43,7 +45,7 @@ func byteAt(b []byte, i int) byte {
 	return 0
 }
 
-// flushed is the content of the disk after a sync.
+// flushed returns what the disk would contain after a sync.
 func (n *naiveNode) flushed() []byte {
 	out := slices.Clone(n.cache)
 	for i := range out {
@@ -107,7 +109,7 @@ func (n *naiveNode) explainsContent(got []byte, lucky bool) bool {
 // subdirectory "d".
 var modelNames = []string{"f", "g", "d"}
 
-// crashModel takes the same steps in a Mem and in the naive model.
+// crashModel applies each file operation to both a vfstest.Mem and a tree of naiveNodes.
 type crashModel struct {
 	mem    *vfstest.Mem
 	root   *naiveNode

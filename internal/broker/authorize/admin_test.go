@@ -45,8 +45,9 @@ func TestDeletionByIDIsLimitedToTheAuthorizedName(t *testing.T) {
 		}
 	}
 	req := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
-	// The client supplies its own expected topic name. The broker must replace it with the name
-	// that was authorized.
+	// A deletion by topic id can carry the name that the topic must have. The client sets a name
+	// for which it has no permission. The broker must replace it with the name that it has
+	// authorized.
 	trash.RequireName(&req.Topics[0], "evidence")
 
 	OnDeletedTopics(annAfter(delta), req)

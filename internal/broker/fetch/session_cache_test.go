@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The number of sessions is limited. A new session evicts one that was idle for long, or one that
-// is small and old. Otherwise the client gets none.
+// When the fetch session cache is full, a new session may evict one that has long been idle, or one
+// that is old and has fewer partitions. If there is no such session, the client gets none.
 func TestFullCacheEvictsIdleOrSmallSessions(t *testing.T) {
 	now := time.Unix(1000, 0)
 	service := New(Options{SessionSlots: 2, Now: func() time.Time { return now }})
@@ -57,8 +57,8 @@ func TestFullCacheEvictsIdleOrSmallSessions(t *testing.T) {
 	}
 }
 
-// BenchmarkFullCache asks a full cache for a session, as a client without one does with each
-// request.
+// BenchmarkFullCache measures attempts to create a fetch session when the cache is full. A client
+// without a session tries that in every request.
 func BenchmarkFullCache(b *testing.B) {
 	for _, slots := range []int{1000, 10_000} {
 		b.Run(fmt.Sprint(slots), func(b *testing.B) {

@@ -143,9 +143,9 @@ func TestUnusedSessionsGiveUpTheirWatches(t *testing.T) {
 	})
 }
 
-// Two batches are appended after a fetch has read a partition, but before the fetch starts to wait.
-// This makes the partition stop notifying the session. The long poll must still count both batches
-// toward MinBytes, and wake up at the third.
+// Two batches are appended after a fetch has read a partition, but before it starts to wait. With
+// no fetch waiting, the session stops watching that partition. The long poll must still count both
+// batches toward MinBytes, and wake up at the third.
 func TestLongPollWatchesWhatHasChangedBeforeIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})

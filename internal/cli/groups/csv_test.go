@@ -19,7 +19,8 @@ func utf16Text(text string, order binary.AppendByteOrder) string {
 	return string(b)
 }
 
-// The same two offsets, as editors and spreadsheets save them.
+// Each case has the same two offsets, in a format that some editor or spreadsheet writes. All must
+// parse alike.
 func TestOffsetFilesFromSpreadsheetsAreAccepted(t *testing.T) {
 	const plain = "t1,0,7\nt1,1,8\n"
 	for name, text := range map[string]string{
@@ -79,7 +80,8 @@ func TestMalformedOffsetFilesAreRefused(t *testing.T) {
 	}
 }
 
-// Kafka's tool quotes a name by these rules, and reads it again.
+// Names in an exported CSV file must be quoted as Kafka's tool quotes them, and must parse back
+// unchanged.
 func TestExportedNamesAreQuotedAsByKafka(t *testing.T) {
 	for name, want := range map[string]string{
 		"one": "one", "a,b": `"a,b"`, `q"x`: `"q""x"`, "two words": `"two words"`, "semi;x": "semi;x", "ä": "ä", "nl\nx": "\"nl\nx\"",

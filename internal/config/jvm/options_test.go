@@ -85,7 +85,8 @@ func TestEachFormOfOptionIsRecognized(t *testing.T) {
 	}
 }
 
-// TestIncludesAreExpandedInPlace: an included file counts at the place of its line.
+// An include line is replaced by the file's content, which overrides the lines before it but not
+// those after it.
 func TestIncludesAreExpandedInPlace(t *testing.T) {
 	files := pairs{
 		"a b":        "one=first\ntwo=first\ninclude ${which}.security\ntwo=x, \\\r\n  y \ninclude=DIR/last",

@@ -75,7 +75,7 @@ func TestReadsKafkasRecords(t *testing.T) {
 	}
 }
 
-// TestWritesKafkasVersions encodes Kafka's records again and compares the bytes.
+// Records written by Apache Kafka are decoded and encoded again. The bytes must be the same.
 func TestWritesKafkasVersions(t *testing.T) {
 	for _, c := range fromKafka[:4] {
 		key, value := unhex(t, c.key), unhex(t, c.value)
@@ -189,7 +189,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzSubscription: a member may send any bytes as its metadata.
+// FuzzSubscription parses arbitrary bytes as a member's subscription. The parser must not panic, or
+// return more data than it was given.
 func FuzzSubscription(f *testing.F) {
 	f.Add(subscription(""))
 	f.Add(subscription("t+u"))

@@ -55,8 +55,8 @@ func TestReturningLeaderLoadsTheStateAgain(t *testing.T) {
 	})
 }
 
-// TestDeletionOfATopicEndsItsFetches checks that a waiting fetch ends with an error, and that the
-// partition leaves the memory.
+// A topic is deleted while a share fetch waits for records. The fetch must fail, and the share
+// partition must be unloaded.
 func TestDeletionOfATopicEndsItsFetches(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		poll := f.join("a").poll()
@@ -70,8 +70,8 @@ func TestDeletionOfATopicEndsItsFetches(t *testing.T) {
 	})
 }
 
-// TestIdlePartitionIsDropped checks that a partition stays in memory while it has locks or a
-// waiting fetch, and no longer.
+// A share partition must stay in memory while it has locked records or a waiting fetch. Once it is
+// idle, it must be unloaded.
 func TestIdlePartitionIsDropped(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.LockMs = (10 * idleTime).Milliseconds() })

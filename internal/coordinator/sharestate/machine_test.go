@@ -11,8 +11,9 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestWritesAgreeWithAModel compares the machine with a model that has one state for each offset.
-// The machine is reloaded from a log that is pruned at random times.
+// This test applies random writes to the share coordinator, and to a simple model with one state
+// per offset. Both must agree. Before each step, the coordinator is reloaded from its log, which is
+// pruned at random times.
 func TestWritesAgreeWithAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := func() Config {
@@ -39,7 +40,8 @@ func TestWritesAgreeWithAModel(t *testing.T) {
 		}
 		initialize := func(*rapid.T) { do(Event{Op: Initialize, State: State{StartOffset: Unknown}}) }
 		initialize(t)
-		var want [30]int // 10 * deliveries + state
+		// want[offset] encodes the record's expected values as 10*deliveryCount + state.
+		var want [30]int
 		start, offset := int64(Unknown), rapid.Int64Range(0, 29)
 		t.Repeat(map[string]func(*rapid.T){
 			"initialize again": initialize,

@@ -14,9 +14,9 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestScenarios runs the scenarios in testdata. Each command is followed by the records that it
-// writes, the markers that are sent, the replies (with the number of the request), and the
-// resulting state of transactional id a. -rewrite updates them.
+// TestScenarios runs the scenarios in testdata. The expected output of each command lists the
+// records written, the markers sent, the replies with their request numbers, and the state of
+// transactional id "a". The flag -rewrite updates that output.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{world: newWorld()}
@@ -142,8 +142,8 @@ func (s *scenario) run(a args) string {
 		w.ask(func(newID int64) Event {
 			return &endTxn{id: id, producer: p, commit: a.d.Cmd == "commit", version: version, newID: newID}
 		})
-	// Report that the markers sent for id were written. With "others", report a different Markers
-	// value for the same id.
+	// Tell the coordinator that the transaction's markers were written. With the argument "others",
+	// report markers that it never sent.
 	case "written":
 		m := &Markers{TransactionalID: id}
 		if i := slices.IndexFunc(w.sent, func(m *Markers) bool { return m.TransactionalID == id }); i >= 0 && !a.has("others") {
@@ -202,7 +202,8 @@ func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 		return
 	}
 	w.ask(func(newID int64) Event { return &initProducer{id: "a", timeoutMs: 60_000, newID: newID} })
-	if epoch != 0 { // a producer that has used many epochs
+	// Fast-forward the producer to the requested epoch.
+	if epoch != 0 {
 		x := w.m.txns["a"].stored
 		x.epoch = epoch
 		w.carryOut(&coordinator.Effects[Reply]{Records: []coordinator.Record{recordOf("a", &x, w.config.TransactionVersion)}})

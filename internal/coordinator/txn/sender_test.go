@@ -258,8 +258,8 @@ func TestDeletedTopicNeedsNoMarker(t *testing.T) {
 	})
 }
 
-// In transactions version 1 a second marker that arrives late could end the producer's next
-// transaction.
+// A marker must not be sent again while it is in flight. With transaction version 1, a late
+// duplicate could end the producer's next transaction.
 func TestMarkerIsNotSentTwiceAtOnce(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.send(0, 5, markersOf("a", 10, 1, true, t0))

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Near the end of its session a connection logs in again. Requests wait for that, keep their order,
-// and fail if the login fails.
+// A connection re-authenticates shortly before its SASL session expires. Requests sent meanwhile
+// must wait and keep their order. They fail if the login fails.
 func TestSessionIsRenewed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()

@@ -93,7 +93,7 @@ func TestInvalidBatchesAreRefused(t *testing.T) {
 		"torn lz4":            {torn(sample(LZ4)), ErrInvalidRecord},
 		"torn snappy":         {torn(sample(Snappy)), ErrInvalidRecord},
 		"checksum":            {func() Batch { b := sample(None); b[70] ^= 1; return b }(), ErrCorrupt},
-		// The length of the first record covers the second one.
+		// The first record's length field is too large, and includes the second record.
 		"record in a record":    {forge(raw(append([]byte{0, 0, 0, 1, 1, 0}, r(1)...)...), None, count(2, 1)), ErrInvalidRecord},
 		"trailing uncompressed": {forge(append(r(0), 0), None, nil), ErrInvalidRecord},
 	} {
@@ -118,7 +118,8 @@ func TestInvalidBatchesAreRefused(t *testing.T) {
 	}
 }
 
-// torn cuts the payload in the middle and makes header and checksum fit again.
+// torn returns a copy of b with only the first half of its payload, but a valid length and
+// checksum.
 func torn(b Batch) Batch {
 	n := Batch(bytes.Clone(b[:HeaderSize+(len(b)-HeaderSize)/2]))
 	n.SetBaseOffset(0)
@@ -164,7 +165,8 @@ func TestErrorsNameTheInvalidRecords(t *testing.T) {
 	}
 }
 
-// Kafka accepts an uncompressed batch whose records do not count from 0, and numbers them itself.
+// The offset deltas of an uncompressed batch are not 0, 1, 2 and so on. As in Kafka, the records
+// must be renumbered.
 func TestMisnumberedRecordsAreRenumbered(t *testing.T) {
 	o := BuilderOptions{Producer: &Producer{ID: 5, Epoch: 1, BaseSequence: 9}, Transactional: true}
 	b := NewBuilder(o)
@@ -224,7 +226,8 @@ func TestDecompressionBombsAreBounded(t *testing.T) {
 	skipUnderRace(t)
 	const size = 16 << 20
 	zeros := make([]byte, size)
-	body := append(binary.AppendVarint(nil, size), zeros...) // one record that claims all of it
+	// Build one record whose length field covers all the zeros.
+	body := append(binary.AppendVarint(nil, size), zeros...)
 	for _, c := range codecs[1:] {
 		payload, err := compress(nil, c, 0, body)
 		if err != nil {
@@ -306,7 +309,8 @@ func skipUnderRace(t *testing.T) {
 	}
 }
 
-// allocated is the least number of bytes that f allocates once the pools are warm.
+// allocated returns how many bytes f allocates. It takes the minimum of several runs, to exclude
+// the cost of filling buffer pools.
 func allocated(f func()) uint64 {
 	least := uint64(math.MaxUint64)
 	for range 4 {

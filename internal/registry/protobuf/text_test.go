@@ -24,7 +24,7 @@ func sourceOf(text string) schema.Source {
 	return source
 }
 
-// failer is a test of package testing or of rapid.
+// failer is implemented by both *testing.T and *rapid.T.
 type failer interface {
 	Helper()
 	Fatalf(format string, args ...any)

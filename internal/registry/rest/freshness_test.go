@@ -86,7 +86,7 @@ func TestRunningApplicationsSurviveAnOutage(t *testing.T) {
 		POST /subjects/a/versions {"schema":"\"bytes\""} -> 500`)
 }
 
-// electing is a store that has no leader until elected is closed.
+// electing is a schema store that has no leader until the test closes its channel.
 type electing struct {
 	rest.Store
 	elected chan struct{}

@@ -22,7 +22,8 @@ func benchLog(b *testing.B, change func(*Config)) *Log {
 	return l
 }
 
-// BenchmarkAppend appends one batch at a time to a file. It restarts the log at 4 GB.
+// BenchmarkAppend appends one batch at a time to a log on disk. It empties the log whenever it
+// exceeds 4 GiB.
 func BenchmarkAppend(b *testing.B) {
 	for _, c := range []struct{ records, size int }{{1, 100}, {10, 100}, {128, 1024}} {
 		b.Run(fmt.Sprintf("%dx%d", c.records, c.size), func(b *testing.B) {

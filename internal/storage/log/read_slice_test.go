@@ -32,7 +32,7 @@ func socketPair(t testing.TB) (a, b net.Conn) {
 	return a, b
 }
 
-// diskLog opens a log in a directory of the operating system.
+// diskLog opens a log on the real file system, in a temporary directory.
 func diskLog(t testing.TB) (*fixture, *Log) {
 	f := newFixture(t)
 	f.fs, f.opts.FS, f.opts.Dir = vfs.OS{}, vfs.OS{}, t.TempDir()+"/t-0"
@@ -131,7 +131,8 @@ func TestSendingToAClosedSocketFails(t *testing.T) {
 	}
 }
 
-// TestFilesAreReleased counts what is open after everything was closed.
+// The file of a deleted segment must stay open while a Slice refers to it. Once the Slice and the
+// log are closed, no file may be open.
 func TestFilesAreReleased(t *testing.T) {
 	f := newFixture(t)
 	open := map[string]int{}

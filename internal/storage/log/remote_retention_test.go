@@ -163,8 +163,8 @@ func TestLostTransactionIndexIsRebuiltWithoutSnapshots(t *testing.T) {
 	}
 }
 
-// A topic config cannot combine compaction with tiered storage, but a change of the broker's
-// log.cleanup.policy can. Such a log must not be compacted, and must report a health problem.
+// A tiered topic can get the policy "compact" through a change of the broker's log.cleanup.policy.
+// Its log must not be compacted, and must report a health problem.
 func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	_, err := n.l.AppendMarker(log.Marker{ProducerID: 7}, 5)

@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// withDeletedRecords returns a log of five segments with two records each. The log is flushed up to
-// the offset synced, and its records below the offset start are deleted.
+// withDeletedRecords returns a log of five segments with two records each, after l.Flush(synced)
+// and l.DeleteRecordsBefore(start).
 func (f *fixture) withDeletedRecords(synced, start int64) *Log {
 	l := f.rolled(5)
 	l.SetHighWatermark(10)

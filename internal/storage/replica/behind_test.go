@@ -49,7 +49,8 @@ func TestCoordinatorIsLoadedAgainAfterASkippedEpoch(t *testing.T) {
 // retention must not delete records according to the old settings.
 func TestRetentionPausesWhileSettingsWait(t *testing.T) {
 	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
-		p.configMu.Lock() // as during a switch of tiered storage
+		// Hold the lock, as if tiered storage were just being enabled or disabled.
+		p.configMu.Lock()
 		f.publish(config("t", "max.message.bytes", "777"))
 		p.configMu.Unlock()
 		if !p.Log().Config().IsProvisional() {

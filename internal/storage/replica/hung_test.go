@@ -16,7 +16,9 @@ import (
 )
 
 func (d *manyDirs) freeze(path string) *vfs.Freezer {
-	synctest.Wait() // background work that waits for a mutex would stop the clock
+	// Let background work finish first. If it blocked on a mutex behind the frozen disk, synctest's
+	// fake clock would stop.
+	synctest.Wait()
 	freezer := &vfs.Freezer{}
 	freezer.Freeze(path)
 	d.short.Store(new(freezer.Hook))

@@ -92,8 +92,8 @@ func (w *world) canRepair(broker int32) {
 	}
 }
 
-// A start finds damage in the log of a leader or a follower. The replica goes offline, is repaired
-// in place or copied again, and rejoins the ISR. Without another complete replica its files stay
+// A broker finds a damaged log at startup. The replica must go offline, be repaired or fetched
+// again in full, and rejoin the ISR. If no other replica is complete, its files must stay
 // unchanged.
 func TestDamagedReplicaIsRepairedOrCopiedAgain(t *testing.T) {
 	const file = "/d/t-0/00000000000000000000.log"
@@ -196,7 +196,8 @@ func TestDamagedReplicaServesAgainWhenAllOthersFail(t *testing.T) {
 	}{
 		{"the other broker fails", func(w *world) {
 			w.brokers[2].kill()
-			w.fence(2) // broker 1 gives up its replica before it learns of this
+			// Broker 1 reports its damaged log as lost before it learns that broker 2 is fenced.
+			w.fence(2)
 		}},
 		{"the other log directory fails", func(w *world) {
 			lost := metadata.NewPartitionChangeRecord()

@@ -14,14 +14,14 @@ func (b *testBroker) wantSetAside(directories int) {
 	}
 }
 
-// loadSnapshot gives a running broker an image without the records that led to it.
+// loadSnapshot makes a running broker jump to the given metadata, as if it had loaded a snapshot.
 func (b *testBroker) loadSnapshot(image *metadata.Image) {
 	delta := metadata.DeltaBetween(b.image, image)
 	b.image = delta.Image(b.image.Offset()+1, 1)
 	b.manager.Publish(delta, b.image)
 }
 
-// passYears lets more time pass than any retention of these tests, and has the broker check it.
+// passYears advances the clock by a century, and runs the broker's retention check.
 func (b *testBroker) passYears() {
 	b.w.clock = b.w.clock.Add(100 * 365 * 24 * time.Hour)
 	b.dirs.Step()
@@ -122,7 +122,7 @@ func TestSetAsideRecordsExpireOnlyWithTheirTopicsRetention(t *testing.T) {
 
 // strayAfterRestoredMetadata returns a broker that has a log of partition t-0, although the
 // metadata has never assigned it that partition. That can happen after the metadata is restored
-// from a backup. The metadata does show the removal of another broker's replica.
+// from a backup. The only removed replica that the metadata knows of was on broker 9.
 func strayAfterRestoredMetadata(t *testing.T) *testBroker {
 	w := worldWithDirs(t, 1, 2)
 	b := w.stop(1)

@@ -116,7 +116,7 @@ func (b *broker) start(change ...func(*Options)) {
 	b.c.locked(func() { b.tasks = tasks })
 }
 
-// stop ends the process. What it has in memory is lost.
+// stop simulates the end of the broker's process, by closing and discarding its Tasks.
 func (b *broker) stop() {
 	var tasks *Tasks
 	b.c.locked(func() {
@@ -301,7 +301,8 @@ func (b *broker) Open(ctx context.Context, s tiered.Segment, wanted ...layout.In
 	return b.bucket.Open(ctx, s, wanted...)
 }
 
-// Delete deletes the objects, and fails the test unless the catalog has recorded the deletion.
+// Delete removes the segments from the remote store. It fails the test if the remote log metadata
+// lists one of them in a state other than DeleteStarted.
 func (b *broker) Delete(ctx context.Context, segments ...tiered.Segment) error {
 	return b.call(ctx, "Delete", func() error {
 		for _, s := range segments {
@@ -403,7 +404,8 @@ func (r *testReplica) seal() {
 	r.check(r.log.TruncateTo(r.log.EndOffset() - 1))
 }
 
-// produce gives replicas the same sealed and committed segments.
+// produce appends the given number of identical segments to each replica. It seals them, and
+// advances the high watermark to the log end.
 func produce(epoch int32, segments int, replicas ...*testReplica) {
 	for _, r := range replicas {
 		for range segments {
@@ -437,8 +439,8 @@ func pass(d time.Duration) {
 // soon is long enough for any background work that does not wait for a retry or a periodic timer.
 const soon = 3 * pollInterval
 
-// segments returns the segments of a partition in the form "0-9", with the state unless it is
-// CopyFinished.
+// segments describes a partition's remote segments by their offsets, such as "0-9". It adds "
+// started" for an unfinished upload, and " deleting" for an unfinished deletion.
 func (c *cluster) segments(id tiered.Partition) (all []string) {
 	for s := range c.view(id).All() {
 		all = append(all, fmt.Sprintf("%d-%d%s", s.First, s.Last, [...]string{" started", "", " deleting"}[s.State]))
@@ -501,7 +503,8 @@ func (b *broker) wantProblems(want ...health.Kind) {
 	}
 }
 
-// newPair returns a cluster in which broker 1 leads orders in epoch 1, and broker 2 follows.
+// newPair returns a cluster with one partition of the topic "orders". Broker 1 is its leader in
+// epoch 1, and broker 2 its follower.
 func newPair(t *testing.T) (c *cluster, leader, follower *testReplica) {
 	c = newCluster(t)
 	leader = c.addBroker().addReplica(orders)

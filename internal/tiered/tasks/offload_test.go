@@ -369,7 +369,9 @@ func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		_, leader, follower := newPair(t)
 		leader.lead(3)
-		produce(1, 2, leader) // as if it had fetched a log from which epoch 2 was compacted away
+		// The leader's log has no records of epoch 2, as if compaction had removed them. The
+		// follower's log has some.
+		produce(1, 2, leader)
 		produce(1, 1, follower)
 		produce(2, 1, follower)
 		produce(3, 1, leader, follower)
@@ -380,7 +382,9 @@ func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
 		follower.b.wantProblems(health.RemoteCopiesNotFound)
 
 		leader.b.stop()
-		follower.lead(4) // the advice for RemoteCopiesNotFound is to make this replica the leader
+		// Make this replica the leader, as an operator is advised to do for the problem reported
+		// above.
+		follower.lead(4)
 		pass(2 * interval)
 		follower.trim()
 		follower.wantLocalStart(30)

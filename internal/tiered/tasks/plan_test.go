@@ -289,8 +289,8 @@ func epochStartsOf(epochs []int32, first, end int64) (starts []logfile.EpochStar
 	return starts
 }
 
-// holders returns the fully uploaded segments that have the same record at the offset as the
-// replica. As a simple reference, it compares that one record's epoch instead of epoch ranges.
+// holders returns the fully uploaded segments that contain the replica's record at the given
+// offset. Two records are the same if they have the same offset and leader epoch.
 func (w randomWorld) holders(offset int64) (all []tiered.Segment) {
 	for _, s := range w.segments {
 		inRange := s.First <= offset && offset <= s.Last && offset < w.lineage.End

@@ -45,8 +45,10 @@ func (s *scene) members(fate int32) {
 	host.Store(healthy)
 }
 
-// TestFaultsUnderGroups checks that no partition has two owners in one epoch, that each group gets
-// each record, and that each shared record is accepted once or reaches the dead-letter queue.
+// TestFaultsUnderGroups injects faults while groups consume, and checks these rules:
+//   - No partition has two owners in one epoch.
+//   - Every group gets every record.
+//   - In the share group, each record is accepted once or reaches the dead-letter queue.
 func TestFaultsUnderGroups(t *testing.T) {
 	playRounds(t, plan{
 		faults: underGroups, rounds: *groupRounds, soakRounds: len(underGroups),

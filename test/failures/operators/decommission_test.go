@@ -131,8 +131,8 @@ func TestDeadVoterIsDecommissioned(t *testing.T) {
 	}
 }
 
-// A node that is only a controller is removed from the voters, and with --wait unregistered when it
-// has stopped.
+// "gregor decommission --wait" removes a dedicated controller from the quorum. It then waits until
+// the node has stopped, and unregisters it.
 func TestControllerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -150,9 +150,9 @@ func TestControllerIsDecommissioned(t *testing.T) {
 	createTopic(t, via, "orders", "1")
 }
 
-// A broker that cannot be cordoned gets a new replica while "gregor decommission --wait" waits for
-// it to stop. The tool must withdraw its permission to stop the broker until it has moved that
-// replica away.
+// "gregor decommission --wait" has said that a broker may be stopped. The broker then gets a new
+// replica, because the cluster is too old for cordons. The tool must tell the operator not to stop
+// it until that replica has moved away.
 func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -202,7 +202,8 @@ func TestLogDirectoryIsDecommissioned(t *testing.T) {
 	decommission(n, n, "--log-dir "+second, 1, "only log directory")
 }
 
-// The replicas of a disk that has failed are copied from the other brokers.
+// A failed log directory is decommissioned. Its replicas must be rebuilt from those on other
+// brokers.
 func TestOfflineLogDirectoryIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 3)

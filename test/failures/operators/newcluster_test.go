@@ -58,7 +58,8 @@ func TestNewClusterBeginsWhenTheLastNodeIsEmptied(t *testing.T) {
 	createTopic(t, b, "orders", "3").expect(b)
 }
 
-// Apache Kafka wants meta.properties in each of log.dirs, also on a node that is only a controller.
+// Even a dedicated controller must write meta.properties to every directory in log.dirs, because
+// Apache Kafka requires that.
 func TestControllerFormatsAllItsDirectories(t *testing.T) {
 	t.Parallel()
 	n := newNodes(t, 1)[0]

@@ -7,7 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A clone of a running broker is refused, and the broker goes on.
+// A second broker is started on a copy of a running broker's disk. It must refuse to start, and the
+// original must keep working.
 func TestCloneOfRunningBroker(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 1)
@@ -48,7 +49,8 @@ func TestOneVoterBelongsToAnotherCluster(t *testing.T) {
 	}
 }
 
-// A voter whose list names only itself is refused. It would be a second leader.
+// One of three voters restarts with only itself in controller.quorum.voters. It must refuse to
+// start, because it would become a second leader.
 func TestOneVoterNamesOnlyItself(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -77,8 +79,8 @@ func TestFirstControllerLosesItsDisk(t *testing.T) {
 	orders.expectWorking(nodes[1])
 }
 
-// A broker with a wrong path in zookeeper.connect is refused, also if its properties have the
-// cluster id.
+// A broker with the wrong chroot in zookeeper.connect must refuse to start, even if cluster.id is
+// set.
 func TestWrongPathInZooKeeper(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 1, "cluster.id="+ownID)

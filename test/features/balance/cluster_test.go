@@ -22,14 +22,14 @@ func TestMain(m *testing.M) { kit.Main(m) }
 // cluster is a kit.Cluster with a client.
 type cluster struct {
 	*kit.Cluster
-	kafka *kgo.Client // a record goes to the partition that it names
+	// kafka produces each record to the partition in Record.Partition.
+	kafka *kgo.Client
 	admin *kadm.Client
 
 	options kit.ClusterOptions
 }
 
-// startCluster starts nodes that are brokers and controllers, three unless the options say
-// otherwise.
+// startCluster starts a cluster, by default of three combined broker and controller nodes.
 func startCluster(t *testing.T, o kit.ClusterOptions) *cluster {
 	t.Helper()
 	c := &cluster{Cluster: kit.StartCluster(t, o), options: o}
@@ -39,8 +39,8 @@ func startCluster(t *testing.T, o kit.ClusterOptions) *cluster {
 	return c
 }
 
-// addBroker starts a node with the next id that is only a broker, and returns when all running
-// nodes know it.
+// addBroker starts a broker-only node with the next free id, and waits until a Metadata response
+// lists it.
 func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	t.Helper()
 	id := int32(len(c.Nodes) + 1)
@@ -58,7 +58,8 @@ func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	s := kit.Start(t, kit.Options{Ours: true, Extra: slices.Concat(settings, c.options.Extra, extra)})
 	c.Nodes = append(c.Nodes, s)
 	kit.Eventually(t, func() error {
-		m, err := kmsg.NewPtrMetadataRequest().RequestWith(kit.Context(t), c.kafka) // kadm answers from its cache
+		// Send a raw request, because kadm would return cached metadata.
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(kit.Context(t), c.kafka)
 		if err != nil {
 			return err
 		}
@@ -97,13 +98,13 @@ func (c *cluster) createTopic(t *testing.T, topic string, partitions, factor, by
 // bootstrap is the value of --bootstrap-server.
 func (c *cluster) bootstrap() string { return strings.Join(c.Addrs(), ",") }
 
-// tool runs a command of gregor against the cluster, to its end.
+// tool runs a gregor command against the cluster, and waits until it exits.
 func (c *cluster) tool(t *testing.T, name string, args ...string) reference.Result {
 	t.Helper()
 	return kit.Tool(kit.Context(t), t, "", name, append([]string{"--bootstrap-server", c.bootstrap()}, args...)...)
 }
 
-// mustTool is tool for a command that must succeed. It returns the standard output.
+// mustTool runs a gregor command that must succeed, and returns its standard output.
 func (c *cluster) mustTool(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	r := c.tool(t, name, args...)
@@ -119,7 +120,7 @@ func (c *cluster) startTool(t *testing.T, name string, args ...string) *kit.Proc
 	return kit.StartProcess(t, exec.Command(kit.Binary(t), append([]string{name, "--bootstrap-server", c.bootstrap()}, args...)...))
 }
 
-// layout has all partitions by their names, such as "orders-0".
+// layout maps partition names, such as "orders-0", to their metadata.
 type layout map[string]kadm.PartitionDetail
 
 // layout fetches the metadata of all partitions from any one broker. That broker's metadata may be

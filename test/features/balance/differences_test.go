@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// awaitDifferences waits until a broker's health report lists exactly the settings in want as
-// differing between brokers.
+// awaitDifferences polls a broker's health report for the settings that differ between brokers. It
+// waits until their names, joined by spaces, equal the given string.
 func (c *cluster) awaitDifferences(t *testing.T, broker int, want string) {
 	t.Helper()
 	kit.Eventually(t, func() error {

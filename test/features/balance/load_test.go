@@ -13,8 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// repeat calls step in the background, again and again. The function that it returns ends that,
-// after one more step. The test fails with the first error of a step.
+// repeat calls step(ctx) in the background at the given interval. The returned function stops the
+// loop after one last call. The first error fails the test.
 func repeat(t *testing.T, interval time.Duration, step func(context.Context) error) (stop func()) {
 	stopping := make(chan struct{})
 	result := make(chan error, 1)

@@ -55,7 +55,8 @@ func newBrowser(t *testing.T) *browser {
 	return &browser{t: t, ctx: ctx}
 }
 
-// withConsole adds the settings of a console on a free port.
+// withConsole returns broker settings that enable the web console on a free port, followed by the
+// given settings.
 func withConsole(extra ...string) []string {
 	return append([]string{
 		"web.listener=http://localhost:0", "web.console=open", "offsets.topic.num.partitions=3",
@@ -78,7 +79,7 @@ func start(t *testing.T, extra ...string) (*browser, *kit.Server) {
 	return b, s
 }
 
-// call is an expression that calls a JavaScript function.
+// call returns a JavaScript expression that calls the function with the given arguments.
 func call(function string, args ...any) string {
 	encoded, _ := json.Marshal(append([]any{}, args...))
 	return fmt.Sprintf("(%s)(...%s)", function, encoded)

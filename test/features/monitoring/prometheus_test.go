@@ -55,7 +55,7 @@ func (p prometheus) holds(query string) {
 	})
 }
 
-// mustReplace replaces all matches of a pattern. There must be one.
+// mustReplace replaces all matches of a pattern. It fails the test if there are none.
 func mustReplace(t *testing.T, text, pattern, replacement string) string {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
@@ -76,8 +76,8 @@ func writeFile(t *testing.T, path, text string) {
 // test.
 const kubernetesJob = "gregor/shop/events"
 
-// discovered returns the targets that Prometheus finds in Kubernetes for a pod of the chart: one
-// for each port.
+// discovered imitates Prometheus's service discovery for one pod of the Helm chart. It returns YAML
+// with one scrape target for each of the pod's ports.
 func discovered(address string, ordinal int) (targets string) {
 	const target = `      - targets: [%q]
         labels:
@@ -94,8 +94,9 @@ func discovered(address string, ordinal int) (targets string) {
 	return targets
 }
 
-// startPrometheus scrapes the nodes twice, with the jobs of both shipped configurations. It changes
-// only their targets and intervals, and removes the waiting times of the alerts.
+// startPrometheus starts a Prometheus with the scrape jobs of both prometheus.yml and
+// prometheus-kubernetes.yml, so each node is a target of two jobs. It changes only the targets and
+// intervals, and makes alerts fire without delay.
 func startPrometheus(t *testing.T, nodes []node) prometheus {
 	var targets []string
 	pods := "static_configs:\n"

@@ -27,7 +27,8 @@ type registrations struct {
 // that clients of different brokers write to the same ones.
 func sharedSubject(n int) string { return fmt.Sprint("/subjects/s", n%3, "/versions") }
 
-// write registers at one broker, and reads each schema back at another.
+// write keeps registering schemas until ctx ends. It sends each schema to one broker, and reads it
+// back from another.
 func (r *registrations) write(ctx context.Context, at, other endpoint) {
 	for clock.Sleep(ctx, 10*time.Millisecond) {
 		n := int(r.next.Add(1))

@@ -37,7 +37,7 @@ sasl.mechanism.inter.broker.protocol=PLAIN
 listener.name.sasl_plaintext.plain.sasl.jaas.config=` + plainLogin + ` user_admin="admin-secret" user_ann="ann-secret";`
 )
 
-// guardedBroker is a broker with a registry, for the tests of its security.
+// guardedBroker is a broker for the security tests of the schema registry.
 type guardedBroker struct {
 	*gregor.Broker
 	t       *testing.T
@@ -45,7 +45,8 @@ type guardedBroker struct {
 	hasSASL bool
 }
 
-// guardedProperties reads lines of key=value. The later ones win.
+// guardedProperties returns a test broker's default properties, overridden by the given key=value
+// lines. If a key repeats, the last value wins.
 func guardedProperties(settings ...string) map[string]string {
 	props := map[string]string{"node.id": "1", "connection.failed.authentication.delay.ms": "0"}
 	for line := range strings.Lines(strings.Join(settings, "\n")) {
@@ -88,7 +89,8 @@ func (b *guardedBroker) runTool(command tool.Command, action string, args []stri
 	}
 }
 
-// visitor sends requests to a registry, with the same headers and certificate.
+// visitor is an HTTP client of the schema registry. It uses the same headers and client certificate
+// for every request.
 type visitor struct {
 	t      *testing.T
 	url    string
@@ -144,7 +146,8 @@ func (v visitor) overTLS(ca *kit.Authority, keyStores ...string) visitor {
 	return v
 }
 
-// expect sends "METHOD PATH BODY", and checks the status and some parts of the answer.
+// expect sends an HTTP request, given as "METHOD PATH BODY". It checks the response's status, and
+// that the body contains each of the given strings.
 func (v visitor) expect(request string, status int, parts ...string) http.Header {
 	v.t.Helper()
 	method, rest, _ := strings.Cut(request, " ")

@@ -77,7 +77,8 @@ func localRetentionByTime(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// wantExpiredBelow waits until the records below an offset have left the log and the bucket.
+// wantExpiredBelow waits until the remote segments below the given offset are deleted, and checks
+// that the log now starts there.
 func (p *topic) wantExpiredBelow(start int64) {
 	p.t.Helper()
 	p.awaitObjects("the expired segments are deleted", func(first int64) bool { return first == start })
@@ -106,7 +107,8 @@ func retentionByTime(t *testing.T, c *cluster) {
 	p.wantExpiredBelow(2 * perSegment)
 }
 
-// copyLag: a segment is copied only when enough bytes follow it (KIP-1241).
+// copyLag checks that a segment is uploaded only once remote.copy.lag.bytes of newer data follow it
+// (KIP-1241).
 func copyLag(t *testing.T, c *cluster) {
 	const lag = 3 * segmentBytes
 	p := c.newTopic(t, "lagging", onlyFirst, "local.retention.bytes=-2",

@@ -18,7 +18,8 @@ import (
 	"gregor/test/kit"
 )
 
-// objectOf returns the file of the segment at an offset, in a store that is a directory.
+// objectOf returns the path of the remote segment file with the given base offset and suffix. The
+// remote store must be a local directory.
 func objectOf(t *testing.T, p *topic, offset int, suffix string) string {
 	t.Helper()
 	for _, path := range p.c.store.keys(t, p.name) {

@@ -105,7 +105,8 @@ func startOnZooKeeper(t *testing.T, s3 *seaweed.Server) *cluster {
 	return c
 }
 
-// startSecured starts the two nodes of gregor secure, of which the first is also the controller.
+// startSecured starts a two-node cluster with the configuration that "gregor secure" generates. The
+// first node is also the controller.
 func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
 	c := &cluster{store: store{s3: s3, prefix: "secured"}}
 	dir := filepath.Join(t.TempDir(), "secure")
@@ -153,7 +154,8 @@ func (c *cluster) awaitWhole(t *testing.T) {
 	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), admin, len(c.brokers)) })
 }
 
-// alterations turns key=value into changes. A key without a value is deleted.
+// alterations converts strings to config changes: "key=value" sets a key, and a bare "key" deletes
+// it.
 func alterations(settings []string) []kadm.AlterConfig {
 	var changes []kadm.AlterConfig
 	for _, setting := range settings {

@@ -24,7 +24,8 @@ import (
 type store struct {
 	s3     *seaweed.Server
 	prefix string // without a slash
-	dir    string // if there is no s3
+	// dir is the local directory that is used if s3 is nil.
+	dir string
 }
 
 // url returns the remote.log.storage.url setting for this store. Apart from it, a broker only needs
@@ -89,7 +90,8 @@ const (
 	hangs
 )
 
-// proxy stands between a broker and SeaweedFS.
+// proxy is an HTTP proxy between a broker and the S3 server. A test can make it throttle or hold
+// requests.
 type proxy struct {
 	endpoint string
 	mode     atomic.Int32
@@ -100,7 +102,8 @@ type proxy struct {
 func startProxy(t *testing.T, s3 *seaweed.Server) *proxy {
 	target, err := url.Parse(s3.Endpoint)
 	kit.Must(t, err)
-	forward := httputil.NewSingleHostReverseProxy(target) // it keeps the Host header, which is signed
+	// This proxy keeps the Host header, which is part of the S3 request signature.
+	forward := httputil.NewSingleHostReverseProxy(target)
 	forward.ErrorLog = log.New(io.Discard, "", 0)
 	p := &proxy{resume: make(chan struct{})}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -124,7 +127,7 @@ func startProxy(t *testing.T, s3 *seaweed.Server) *proxy {
 	return p
 }
 
-// reopen lets requests pass again, and fails those that hang.
+// reopen makes the proxy forward requests again. The requests that it was holding fail.
 func (p *proxy) reopen() {
 	p.mode.Store(passes)
 	close(p.resume)

@@ -51,8 +51,8 @@ func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testi
 	}
 }
 
-// keepWriting starts a background producer, and returns once some records are acknowledged. Records
-// with unique keys are added to the acknowledged map. They alternate with records that share one
+// keepWriting starts a background producer, and returns once some records are acknowledged. Every
+// second record has a unique key, which is stored in acknowledged[offset]. The others share one
 // key, so that compaction has something to remove.
 func (c *cluster) keepWriting(topic, prefix string, acknowledged map[int64]string) (stop func()) {
 	client := c.client()

@@ -52,7 +52,8 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	}
 }
 
-// compare shows the lines that differ, step by step.
+// compare fails the test if gregor's transcript differs from Kafka's. It prints the differing lines
+// of each step.
 func compare(t *testing.T, want, got string) {
 	t.Helper()
 	w, g := steps(want), steps(got)

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// difference is an intended deviation from Apache Kafka's response. The transcript has one line per
-// request and version. Where Kafka's line matches the kafka pattern, gregor's line must have the
-// replacement in ours.
+// difference is an intended deviation from Apache Kafka's responses. To get gregor's expected
+// transcript, matches of d.kafka in Kafka's transcript are replaced by d.ours.
 type difference struct {
 	kafka *regexp.Regexp
 	ours  string

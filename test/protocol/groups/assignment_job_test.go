@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A subscription this long makes the assignment too costly for the event loop. The answer to the
-// join has no partitions, and a later heartbeat brings them.
+// A member subscribes to 10,000 topics, so its assignment is computed in the background. The
+// response to its first heartbeat has no partitions. They arrive with a later heartbeat.
 func TestACostlyAssignmentArrivesWithALaterHeartbeat(t *testing.T) {
 	t.Parallel()
 	broker := kit.Start(t, kit.Options{Ours: true, Extra: epochSettings})

@@ -24,8 +24,8 @@ func (s *script) startOffsets(version int16, topics ...kmsg.DescribeShareGroupOf
 	})
 }
 
-// lag records the share group's lag. It omits the start offset, because Kafka stores that one
-// acknowledgement later than gregor.
+// lag adds the share group's lag to the transcript. It omits the start offset, because Kafka's
+// stored value trails gregor's by one acknowledgement.
 func (s *script) lag() {
 	r := quietly[*kmsg.DescribeShareGroupOffsetsResponse](s, 1, &kmsg.DescribeShareGroupOffsetsRequest{
 		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.group}},
@@ -196,7 +196,7 @@ func shareOffsets(s *script) {
 	s.startOffsets(1, topic{Topic: s.topic, Partitions: []int32{0}})
 }
 
-// shareState sends the requests of other brokers to the share coordinator.
+// shareState tests the share coordinator with the requests that normally only brokers send.
 func shareState(s *script) {
 	s.joinShare("a") // creates the coordinator's topic
 	key := sharestate.Key{Group: s.group + "-other", TopicID: s.topicID}

@@ -14,9 +14,9 @@ import (
 	"gregor/test/kit"
 )
 
-// quick is how long a test waits to confirm that the broker is holding back a reply. A reply that
-// is merely late looks the same, so only scenarios of the soak test may depend on the outcome. If
-// such a scenario fails, it is repeated with the longer wait, slow.
+// These are the times for which a test waits to confirm that the broker is holding back a reply. A
+// late reply looks the same, so only soak tests may depend on the outcome. They use the short time
+// first, and repeat a failed scenario with the long one.
 const (
 	quick = 150 * time.Millisecond
 	slow  = 10 * quick
@@ -53,7 +53,6 @@ func (c *conn) send(version int16, req kmsg.Request) call {
 // waits reports whether the request is still unanswered after a short wait.
 func (p call) waits() bool { return p.c.Silent(p.c.quick) }
 
-// reply reads the reply.
 func (p call) reply() kmsg.Response {
 	p.c.T.Helper()
 	return p.c.Receive(p.req, p.corr)
@@ -61,7 +60,7 @@ func (p call) reply() kmsg.Response {
 
 var uuid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}`)
 
-// transcript is what a broker answered, with what differs from run to run left out.
+// transcript records a broker's responses as text. It masks the values that differ between runs.
 type transcript struct {
 	text  strings.Builder
 	uuids map[string]string

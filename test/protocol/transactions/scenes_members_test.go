@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// membersScene commits offsets, outside a transaction and in one, as every kind of member to a
-// group in every state.
+// membersScene tries OffsetCommit and TxnOffsetCommit for each combination of group state and kind
+// of member.
 func membersScene(s *script) {
 	t := s.topic("t", 1)
 	p := s.begin("id")
@@ -93,8 +93,8 @@ func (s *script) join(group, member string, instance *string) string {
 	return r.MemberID
 }
 
-// invite has a new member join without waiting for the others: the group rebalances until they have
-// joined again.
+// invite puts a group into the state PreparingRebalance. It sends a JoinGroup for a new member, and
+// does not wait for the response.
 func (s *script) invite(group string) {
 	s.t.Helper()
 	other := kit.Dial(s.t, s.Net.RemoteAddr().String())

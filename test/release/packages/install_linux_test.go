@@ -86,7 +86,8 @@ func TestArchive(t *testing.T) {
 	broker.stop(0)
 }
 
-// receive copies a package of a release to the machine.
+// receive copies a release package, such as the .deb or .rpm, to the machine. It returns the path
+// there.
 func (m *machine) receive(dir, format string) string {
 	host(m.t, m.root, `cp "$1" "tmp/package$2"`, artifact(m.t, dir, platform+format), format)
 	return "/tmp/package" + format

@@ -52,8 +52,8 @@ func TestMutationsFitTheSource(t *testing.T) {
 	}
 }
 
-// failedCheck matches the output line of a seed that has failed a check. It deliberately does not
-// match a panic, which means that the mutation itself is badly written.
+// failedCheck matches the output line of a seed that has failed a check. It does not match a panic,
+// because a panic only shows that the injected bug was badly written.
 var failedCheck = regexp.MustCompile(`seed \d+: .*`)
 
 var failedBeforeMistake = regexp.MustCompile(`\([a-z-]+: ; \w+\)$`)

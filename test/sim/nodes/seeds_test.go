@@ -91,7 +91,8 @@ func TestGroups(t *testing.T) {
 	checkSeeds(t, kit.Size(16, 200), o)
 }
 
-// TestTiered simulates worlds with tiered storage, whose store and brokers fail.
+// TestTiered simulates clusters with tiered storage, in which the remote store and the brokers
+// fail.
 func TestTiered(t *testing.T) {
 	o := optionsFromFlags(t)
 	o.Tiered = true
@@ -229,8 +230,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	// After a power failure, no directory contained a partition. gregor recover then chose the
 	// empty metadata log of reformatted voters over the log that had the topics.
 	checkSeed(t, 912152511416, Options{})
-	// After a kill, the high watermark stayed at 0. Only a follower with a full disk could have
-	// advanced it, and that follower could not free space until it advanced.
+	// After a kill, the high watermark stayed at 0. The leader waited for a follower whose disk was
+	// full, and the follower could free no space until the high watermark advanced.
 	checkSeed(t, 844893092622, Options{LastCopy: true})
 	// A new replica waited forever for the state stored with a lost remote segment. It could have
 	// fetched the records from the leader's disk instead.

@@ -74,8 +74,8 @@ func (l largeCase) build(brokers, partitions int) (*Cluster, Goal) {
 	return c.withDisks(10_000 * gib), goal
 }
 
-// BenchmarkMake plans for 1,000 brokers and a million partitions. Each case is to take less than 10
-// s and 2 GB.
+// BenchmarkMake plans for 1,000 brokers and a million partitions. Each case should need less than
+// ten seconds and 2 GB.
 func BenchmarkMake(b *testing.B) {
 	for _, l := range largeCases() {
 		b.Run(l.name, func(b *testing.B) {
@@ -130,8 +130,8 @@ func TestALargeClusterGetsEvenWithinItsMemory(t *testing.T) {
 	}
 }
 
-// inARing returns a cluster in which each partition has its replicas on three brokers with
-// consecutive ids, wrapping around. The used argument is the number of brokers that get replicas.
+// inARing returns a cluster in which each partition has its replicas on three consecutive brokers,
+// wrapping around. Only the brokers with id <= used get replicas.
 func inARing(brokers, used, partitions int) *Cluster {
 	c := withoutRacks(brokers)
 	for i := range partitions {

@@ -60,7 +60,8 @@ func TestCommittedBatchesSurvivePowerFailures(t *testing.T) {
 	}
 }
 
-// byNumber orders values; equal ones count as out of order.
+// byNumber compares decimal strings. It never returns 0, so slices.IsSortedFunc also rejects
+// duplicates.
 func byNumber(a, b string) int {
 	x, _ := strconv.Atoi(a)
 	y, _ := strconv.Atoi(b)
@@ -89,7 +90,8 @@ func live(t *testing.T, rnd *rand.Rand, disk vfs.FS, sent *int) []string {
 	case next = <-f.lead:
 	case err := <-f.failed:
 		mustBeFault(t, err)
-		return nil // the replay of the committed batches is incomplete
+		// The power failed during startup, before all committed batches were replayed.
+		return nil
 	}
 	for {
 		values := make([][]byte, 1+rnd.IntN(3))
@@ -101,7 +103,9 @@ func live(t *testing.T, rnd *rand.Rand, disk vfs.FS, sent *int) []string {
 			break
 		}
 		next += int64(len(values))
-		if rnd.IntN(4) > 0 { // Otherwise the next batch may share this batch's write.
+		// Usually wait for the commit. Sometimes do not, so that several batches share one disk
+		// write.
+		if rnd.IntN(4) > 0 {
 			if !f.await(next-1) || rnd.IntN(10) == 0 && e.Save(t.Context(), f.snapshot()) != nil {
 				break
 			}
@@ -148,7 +152,7 @@ func (f *follower) snapshot() journal.Snapshot {
 	}
 }
 
-// logOf writes some batches and returns the log's file.
+// logOf writes five batches to a new metadata log in dir, and returns the path of its segment file.
 func logOf(t *testing.T, dir string) string {
 	t.Helper()
 	e, f, next := start(t, Options{Dir: dir, NodeID: 1})

@@ -8,9 +8,9 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// After `gregor recover`, a node finds a second quorum with its own leader. The node must stop only
-// if that quorum also comes from a recovery. Otherwise its voters may have been reformatted, and
-// have no metadata.
+// After "gregor recover", a node finds a second quorum with its own leader. The node must stop only
+// if that quorum also comes from a recovery. Any other quorum may just consist of reformatted
+// voters without metadata.
 func TestOnlyARecoveredQuorumStopsARecoveredNode(t *testing.T) {
 	e, _ := leadingAlone(t)
 	for epoch, want := range map[int32]bool{1: false, metalog.RecoveryEpochGap: true} {

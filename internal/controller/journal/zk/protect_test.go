@@ -57,7 +57,7 @@ func (w *world) joinWithLogin(id int32, ownZnodes bool) *member {
 	return m
 }
 
-// toolAsKafka returns a tool that logs in, and its session.
+// toolAsKafka returns a Tool that is logged in to ZooKeeper as the user "kafka", and its session.
 func (w *world) toolAsKafka() (*Tool, *session) {
 	tool, err := OpenTool(w.t.Context(), w.asKafka(newLink()))
 	w.succeeds(err)
@@ -105,7 +105,9 @@ func TestOwnerOfARemovedScheme(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
 	w.addOwner(gozk.ACL{Perms: gozk.PermAll, Scheme: "x509", ID: "CN=broker"})
-	w.plain.Close() // it would wait a second before it reconnects
+	// Close the test's own ZooKeeper client, which would take a second to reconnect after the
+	// restart.
+	w.plain.Close()
 	w.stopServer()
 	w.config.Secure.CertificateACL = false
 	w.startServer()
@@ -153,10 +155,9 @@ func TestProtectionCorrectsTheCopy(t *testing.T) {
 	})
 }
 
-// TestOrdersStayOpenBelowAStrangersParent tests a race while a tool restricts the ACLs of the
-// znodes that hold admin requests. A broker creates /admin/delete_topics with an open ACL, and an
-// unauthorized client makes itself the owner. The admin requests must count as unprotected until a
-// second attempt has replaced that znode.
+// A tool is restricting the ACLs below /admin. Meanwhile /admin/delete_topics is created, with an
+// unauthorized user as its owner. The admin requests in ZooKeeper must count as unprotected until
+// the tool's second attempt has replaced that znode.
 func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 	t.Parallel()
 	w, ctx, link := worldWithLogins(t), t.Context(), newLink()

@@ -111,7 +111,8 @@ func TestCaseCollisionLeavesTheOtherTopicAlone(t *testing.T) {
 	}
 }
 
-// While Orders is being created, orders is refused if the file system ignores case, and only then.
+// A log of the topic "Orders" is being created. Creating one for "orders" meanwhile must fail if,
+// and only if, the file system ignores case.
 func TestCaseCollisionOfNewLogsIsRefused(t *testing.T) {
 	for _, ignoresCase := range []bool{false, true} {
 		f := newDirsFixture(t)
@@ -131,7 +132,8 @@ func TestCaseCollisionOfNewLogsIsRefused(t *testing.T) {
 	}
 }
 
-// withoutDeviceNames is a file system that cannot hold directories whose names begin with "aux.".
+// withoutDeviceNames is a file system that refuses directory names that begin with "aux.". It
+// imitates Windows, which reserves that name for a device.
 type withoutDeviceNames struct{ vfs.FS }
 
 func (w withoutDeviceNames) MkdirAll(name string) error {

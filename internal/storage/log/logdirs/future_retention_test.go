@@ -9,9 +9,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A future log deletes only the segments below its start offset, and applies no retention. Its
-// retention settings could be outdated. It would then lack records when it replaces the current
-// log.
+// A future log is the copy that is made when a replica moves to another log directory. It must
+// delete only the segments below its start offset. If it applied retention, outdated settings could
+// delete records that the original still has.
 func TestFutureLogHasNoRetentionOfItsOwn(t *testing.T) {
 	f, clock := newDirsFixture(t), &logtest.Clock{Ms: logtest.EpochMs}
 	f.o.Clock, f.o.Stepped = clock.Now, true

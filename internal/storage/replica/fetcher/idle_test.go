@@ -37,9 +37,9 @@ func nextFetch(t *testing.T, pool *Pool) *kmsg.FetchRequest {
 	return decoded
 }
 
-// An idle follower offers the leader a longer fetch wait, but only if its fetch settings and socket
-// timeout permit that. MaxWaitMillis keeps its usual value, for leaders that do not support the
-// offer.
+// An idle follower tells the leader that it may hold the Fetch for longer than usual, if the
+// follower's settings allow that. MaxWaitMillis keeps its usual value, for leaders without this
+// extension.
 func TestIdleWaitFollowsTheConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
 		configure func(*Config)
@@ -59,8 +59,8 @@ func TestIdleWaitFollowsTheConfiguration(t *testing.T) {
 	}
 }
 
-// A follower reports a new partition and a new broker epoch without waiting for the end of its long
-// poll.
+// A follower gets a new partition or a new broker epoch during a long poll. It must send another
+// Fetch at once.
 func TestChangesDoNotWaitForALongPoll(t *testing.T) {
 	for name, happen := range map[string]func(*Pool){
 		"a new partition":    func(p *Pool) { p.Add(emptyFollower{topic: "new"}, ident.UUID{}) },

@@ -88,8 +88,9 @@ func (s *story) acts(ms int64, action Action, brokers ...int32) Decision {
 	return d
 }
 
-// waits advances the time by ms, and checks that the policy takes no action for the given reason.
-// An empty reason means that the policy must have nothing to do.
+// waits advances the time by ms, and checks that the policy takes no action. The policy's
+// explanation must contain the given reason. An empty reason means that there must be nothing to
+// do.
 func (s *story) waits(ms int64, reason string) Decision {
 	s.Helper()
 	d := s.after(ms)
@@ -250,7 +251,8 @@ func TestBrokerThatWasEmptiedByHandStaysEmpty(t *testing.T) {
 	s.restartProcess()
 	s.storeStates()
 	s.waits(deadTime, "on purpose")
-	s.change(4, func(b *Broker) { b.State = Ordinary }) // the operator deletes the setting
+	// The operator deletes the setting that marks broker 4 as emptied on purpose.
+	s.change(4, func(b *Broker) { b.State = Ordinary })
 	s.acts(interval, Fill, 4)
 }
 
@@ -296,7 +298,7 @@ func TestFailureIsAProblemAndDoesNotHoldUpOtherWork(t *testing.T) {
 	}
 	s.finish(d, Failed)
 	s.add()
-	// Adding a broker cancels the backoff after the failures, so the replacement is tried again.
+	// Adding a broker resets the backoff, so the policy tries again to replace broker 3.
 	s.finish(s.acts(interval, Replace, 3), Failed)
 	s.finish(s.acts(interval, Fill, 4), Done)
 	s.start(3)
