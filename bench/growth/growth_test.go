@@ -21,8 +21,8 @@ var (
 	chosen = flag.String("requests", ".", "a regular expression for the requests to measure")
 )
 
-// request prepares the broker for a small request, or a repeatable sequence of requests. Each call
-// of the returned function sends it once.
+// request sets up one benchmark case on a broker. Each call of the returned function sends a small
+// request, or a repeatable sequence of requests.
 type request func(b *broker) (send func())
 
 // always returns a benchmark request that sends req unchanged each time.
@@ -60,7 +60,7 @@ func (b *broker) requests(yield func(name string, send func()) bool) {
 	}
 }
 
-// withoutRequest says why an API that the broker offers is not measured.
+// withoutRequest lists the broker's APIs that the benchmark does not measure, each with the reason.
 var withoutRequest = map[kmsg.Key]string{
 	kmsg.AddRaftVoter:         "it needs a second controller",
 	kmsg.RemoveRaftVoter:      "it needs a second controller",
@@ -118,7 +118,7 @@ func TestGrowth(t *testing.T) {
 	if os.Getenv("GREGOR_COMPARE") == "" {
 		t.Skip("this is a benchmark; `make bench-growth` runs it")
 	}
-	// With more processors, most of the time of a small request would go into waking threads.
+	// Use one processor. With more, waking threads would dominate the time of a small request.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, name := range slices.Sorted(maps.Keys(things())) {
 		t.Run(name, func(t *testing.T) { printGrowth(start(t), things()[name]) })

@@ -92,8 +92,8 @@ func TestBarsAreRatios(t *testing.T) {
 		}
 		return -r[1]
 	}
-	// gregor is 4 times as good as Apache Kafka in the first case, a throughput, and 40 times in
-	// the second, a startup time. NATS has half of Apache Kafka's throughput.
+	// In the sample report, gregor has 4 times the throughput of Apache Kafka, and starts 40 times
+	// as fast. NATS has half of Apache Kafka's throughput.
 	four, forty := length("gregor", 0), length("gregor", 1)
 	if got, want := forty/four, math.Log(40)/math.Log(4); math.Abs(got-want) > 0.02 {
 		t.Errorf("the bar of 40x is %.3f times that of 4x, not %.3f", got, want)

@@ -14,11 +14,11 @@ import (
 
 const (
 	producedPartitions = 3
-	producedSegment    = 16 << 20 // small, so that copying runs during nearly all of a short load
-	mostOffered        = 200      // MB/s; more would fill the disk
+	producedSegment    = 16 << 20 // small, so that uploads start early even in a short run
+	mostOffered        = 200      // the highest fixed produce rate in MB/s; more would fill the disk
 )
 
-// produced is the result of one load.
+// produced collects the results of a produce benchmark, with one value per run.
 type produced struct {
 	throughput []float64 // MB/s
 	p99        []float64 // ms

@@ -97,8 +97,8 @@ func plainDownload(t *testing.T, b *bucket) float64 {
 	return megabytesPerSecond(total.Load(), time.Since(began))
 }
 
-// measureManyPartitions has one consumer with a client's defaults read 100 partitions of 12 MiB,
-// after a restart of the broker.
+// measureManyPartitions restarts the broker, and then measures one consumer with default settings.
+// The consumer reads 100 remote partitions of 12 MiB each.
 func measureManyPartitions(t *testing.T, figures *table, s system) {
 	const partitions = 100
 	n := s.start(t)
@@ -144,8 +144,8 @@ func consume(t *testing.T, addr, topic string, partitions int, end int64) {
 	}
 }
 
-// watchMemory samples the resident memory of the broker until peak is called, which returns the
-// most in MB.
+// watchMemory starts sampling the broker's resident memory. The returned function stops the
+// sampling, and returns the peak in MB.
 func (n *node) watchMemory() (peak func() float64) {
 	pid := n.Pid()
 	stop := make(chan struct{})

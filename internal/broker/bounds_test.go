@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A request that names the same thing many times is short, but its response would be large. So each
-// thing is answered once.
+// A short request that repeats a topic or another resource could cause a huge response. So the
+// broker must answer only once for each resource.
 func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)

@@ -18,9 +18,9 @@ func startLeader(t *testing.T) *testBroker {
 	return tb
 }
 
-// A broker that was unregistered or disconnected registers again while its session stays open. Its
-// next request must report the new epoch for idle partitions too, or they would never return to the
-// ISR.
+// A follower registers again and gets a new broker epoch, while its fetch session stays open. The
+// leader must apply the new epoch to all partitions in the session, even those that the next fetch
+// omits. Otherwise the follower could never rejoin the ISR of an idle partition.
 func TestSessionAfterReregistration(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lateTier is a fake of tiered storage whose reads return records only after the test cancels the
-// context in the arrived field.
+// lateTier is a fake of tiered storage. Its reads return no records until the test cancels its
+// context.
 type lateTier struct {
-	replica.Tier // for the methods that Fetch does not use
+	replica.Tier // nil; embedded only to satisfy the interface
 	arrived      context.Context
 }
 
@@ -27,10 +27,9 @@ func (tier lateTier) Read(*log.Log, log.RemoteRead) (log.RemoteRecords, error) {
 
 func (tier lateTier) Notify(ready func()) func() bool { return context.AfterFunc(tier.arrived, ready) }
 
-// Only a few Fetch requests per connection may wait for records from the remote store. The usual
-// memory limit does not cover them: it only stops the server from reading more requests once the
-// finished responses are too large. Requests that were already read could all receive their records
-// later.
+// Only a few Fetch requests per connection may wait for records from the remote store. Otherwise
+// many could receive their records at once, and use too much memory. The usual limit on the size of
+// pending responses would not help, because it only stops the server from reading further requests.
 func TestFewFetchesOfAConnectionWaitForRemoteRecords(t *testing.T) {
 	const fetches = 100
 	arrived, arrive := context.WithCancel(t.Context())

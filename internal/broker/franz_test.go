@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A current client produces with each codec and idempotence, and consumes in sessions with topic
-// ids.
+// A franz-go client produces idempotently with each compression codec. It then consumes the
+// records, using fetch sessions and topic ids.
 func TestFranzGoProducesAndConsumes(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)

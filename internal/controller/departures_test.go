@@ -148,9 +148,10 @@ func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
 	}
 }
 
-// Normally a leader tells the controller before it commits records without a follower that has left
-// the ISR. It does not after the follower's controlled shutdown, and an Apache Kafka leader never
-// does. In these cases the follower may lack committed records, and must not be elected.
+// A follower has left the ISR. Normally the leader tells the controller before it commits records
+// that this follower lacks. There are two exceptions: the follower left in a controlled shutdown,
+// or the leader runs Apache Kafka. The controller must then assume that the follower is behind, and
+// must not elect it.
 func TestReplicaIsBehindIfTheLeaderNeedNotAsk(t *testing.T) {
 	for _, apache := range []bool{false, true} {
 		inEachCluster(t, func(w *logsWorld) {
@@ -195,8 +196,8 @@ func TestReplicaThatLeftLongAgoBlocksNothing(t *testing.T) {
 }
 
 // A leader's request to remove a follower from the ISR includes the leader's log end offset. The
-// controller must not record that offset as the end of the follower's log. The follower keeps
-// helping to commit records until the leader learns that the removal took effect.
+// controller must not record that offset as the end of the follower's log. The follower may still
+// fetch later records, and these may be committed before the leader learns of the removal.
 func TestRemovalFromTheISRNamesNoEnd(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -257,7 +258,8 @@ func TestLaterEpochDoesNotBeatCommittedRecords(t *testing.T) {
 	}{
 		"the last leader has its log": {0, logWith(0, 13), 3},
 		"the last leader has lost it": {0, logIn(logreport.Lost), 4},
-		// Here the brokers with the older epoch must have been restored from backups.
+		// Broker 3 once had epoch 1, but now reports epoch 0. So it must have been restored from a
+		// backup.
 		"the later epoch was committed": {1, logWith(0, 13), 2},
 	} {
 		t.Run(name, func(t *testing.T) {

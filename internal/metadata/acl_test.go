@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// A delta tells which ACLs changed, whether it comes from records or from another image.
+// A delta must list the changed ACLs, whether it was built by applying records or by comparing two
+// images.
 func TestADeltaListsTheChangedACLs(t *testing.T) {
 	apply := func(base *Image, records ...Record) (*Delta, *Image) {
 		d := NewDelta(base)

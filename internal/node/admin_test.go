@@ -14,12 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// at sends a request in one version to the broker.
+// at sends a request to broker 1. The client negotiates the version itself, so the given version is
+// guaranteed only with a client from [versioned].
 func at[R kmsg.Response](t *testing.T, c *kgo.Client, version int16, req kmsg.Request) R {
 	t.Helper()
 	req.SetVersion(version)
-	// The client overrides this version, unless the caller has limited the client to exactly this
-	// version.
 	resp, err := c.Broker(1).Request(kit.Context(t), req)
 	if err != nil {
 		t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)
@@ -97,7 +96,7 @@ func TestMetadataIsServedInEachVersion(t *testing.T) {
 	}
 }
 
-// versioned returns a client that uses one version of one request.
+// versioned returns a client that sends the given API at the given version.
 func versioned(t *testing.T, n *Node, key kmsg.Key, version int16) *kgo.Client {
 	t.Helper()
 	return kit.Client(t, n.Addr(""), kgo.WithHooks(), kgo.MaxVersions(versionsWith(key, version)))
@@ -172,8 +171,8 @@ func TestClientsGetTheAddressesOfTheirListener(t *testing.T) {
 	if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).CreateTopic(kit.Context(t), 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	// A client that connects to a listener that is not advertised is told that the leader has no
-	// address there.
+	// On a listener that is not advertised, Metadata must list no brokers, and return
+	// LISTENER_NOT_FOUND for the partition.
 	resp, err := c.SeedBrokers()[0].Request(kit.Context(t), kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		t.Fatal(err)
@@ -451,8 +450,7 @@ func TestClusterAndDirsAreDescribed(t *testing.T) {
 	}
 }
 
-// versionsWith returns all versions that the client knows, except that one request has only the
-// given version.
+// versionsWith returns the client's usual API versions, but sets the maximum version of one API.
 func versionsWith(key kmsg.Key, version int16) *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(key), version)

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// TestSecondStartNamesTheRunningProcess starts a broker with the properties of a running one. The
-// error says that port and directory are in use, by which process, and which settings another
-// broker needs.
+// A broker starts with the properties of one that is already running. The error must name the port,
+// the directory and the process that uses them. It must also name the settings to change for a
+// second broker.
 func TestSecondStartNamesTheRunningProcess(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux shows which process uses a port")

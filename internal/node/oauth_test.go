@@ -17,13 +17,13 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// unsignedToken is a token for development.
+// unsignedToken returns an unsigned JWT for an OAUTHBEARER login.
 func unsignedToken(user string, expires time.Time) string {
 	claims := fmt.Sprintf(`{"sub":%q,"exp":%d.%03d}`, user, expires.Unix(), expires.UnixMilli()%1000)
 	return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + "."
 }
 
-// A client logs in with a token, and may stay until the token expires.
+// A client logs in with an OAuth token. Its connection must work only until the token expires.
 func TestOAuthLoginLastsUntilTheTokenExpires(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "sasl.enabled.mechanisms=OAUTHBEARER", "connection.failed.authentication.delay.ms=1",

@@ -76,7 +76,7 @@ type cable struct {
 	cut  string // address that cannot be reached
 	open map[net.Conn]string
 
-	silence sync.RWMutex // nothing is sent while it is locked
+	silence sync.RWMutex // a test locks this to hold back all outgoing data
 }
 
 type cableEnd struct {
@@ -148,9 +148,9 @@ func startOver(t *testing.T, c *cable, dir string, props ...string) (*Node, erro
 	return n, err
 }
 
-// TestThreeBrokersFormAClusterOnZooKeeper: a cluster without a controller quorum. Clients are told
-// which broker is the controller. The requests of a quorum are not served. Brokers reach the
-// controller at its own listener.
+// Three brokers form a cluster on ZooKeeper, without KRaft controllers. Metadata responses name the
+// broker that is the controller, and the other brokers reach it at its ordinary listener. The KRaft
+// quorum APIs are not served.
 func TestThreeBrokersFormAClusterOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -204,15 +204,16 @@ func TestThreeBrokersFormAClusterOnZooKeeper(t *testing.T) {
 			t.Error("a metadata log exists on disk")
 		}
 	}
-	// The controller stops cleanly: the next one is elected before this one has gone.
+	// Shut down the controller cleanly. Another broker takes over before the shutdown ends, so
+	// creating a topic works right away.
 	stop(t, nodes[0])
 	if _, err := adm.CreateTopic(ctx, 1, 2, nil, "u"); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestStockPropertiesServe: with the server.properties of Apache Kafka 3.9, one broker can serve a
-// group.
+// A single broker with the default server.properties of Apache Kafka 3.9 must be able to serve a
+// consumer group.
 func TestStockPropertiesServe(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -230,7 +231,8 @@ func TestStockPropertiesServe(t *testing.T) {
 	}
 }
 
-// TestBrokerIDIsGenerated: brokers without an id get one above reserved.broker.max.id and keep it.
+// A broker without a configured id must get one above reserved.broker.max.id, and keep it across
+// restarts.
 func TestBrokerIDIsGenerated(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -283,8 +285,7 @@ func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 	}
 }
 
-// TestStartsBeforeZooKeeper: a broker waits for ZooKeeper for up to
-// zookeeper.connection.timeout.ms.
+// A starting broker must wait for ZooKeeper, and give up after zookeeper.connection.timeout.ms.
 func TestStartsBeforeZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -307,9 +308,9 @@ func TestStartsBeforeZooKeeper(t *testing.T) {
 	}
 }
 
-// TestControllerWithoutZooKeeperIsReplaced: only the active controller loses ZooKeeper. When its
-// session expires another one takes over. The old one does not know yet, but cannot change
-// anything, and becomes a follower when it finds out. Producers continue all the time.
+// Only the active controller loses its ZooKeeper connection. When its session expires, another
+// broker takes over. The old controller must be unable to change the metadata, and must step down
+// once it learns of the new one. Producing must work throughout.
 func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -375,9 +376,9 @@ func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	})
 }
 
-// TestBrokerWithoutZooKeeperIsFenced: only one broker loses ZooKeeper. It still reaches the
-// controller but receives no metadata, so it is fenced and leads nothing until it has reconnected.
-// If all brokers lose ZooKeeper together, none is fenced, then or later.
+// One broker loses its ZooKeeper connection. It still reaches the controller, but receives no
+// metadata. So it must be fenced until it reconnects. If all brokers lose ZooKeeper together, none
+// may be fenced, during or after the outage.
 func TestBrokerWithoutZooKeeperIsFenced(t *testing.T) {
 	t.Parallel()
 	const session = 3 * time.Second

@@ -17,7 +17,7 @@ const (
 	settingsEnd   = "<!-- end of settings -->\n"
 )
 
-// The page lists the settings that work, and those that the server refuses or warns of.
+// The table of ZooKeeper settings in the documentation must match the table in the code.
 func TestSettingsPage(t *testing.T) {
 	page, err := os.ReadFile(settingsPage)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The tests of the pages mostly wait for servers, so more of them run at once than a small
-	// machine has processors.
+	// The documentation tests mostly wait for servers, so run six at once even on a machine with
+	// fewer processors.
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}

@@ -53,7 +53,8 @@ func followTutorialByHand(t *testing.T, p *page.Page) {
 		}
 		return nil
 	})
-	// A new group starts at the end of each partition, so it misses a line that is typed too early.
+	// Keep typing until a line arrives. A new group starts at the end of each partition, so it may
+	// miss the first lines.
 	kit.Until(t, "a consumer prints what is typed", func() bool {
 		producer.Type("hello")
 		return strings.Contains(consumers[0].Output()+consumers[1].Output()+consumers[2].Output(), "hello")

@@ -54,7 +54,7 @@ func (h *heavyTopic) leader() int32 {
 	return topics["t"].Partitions[0].Leader
 }
 
-// check reads all records.
+// check reads all produced records, and verifies their values and order.
 func (h *heavyTopic) check() {
 	h.t.Helper()
 	for i, r := range kit.ReadPartition(h.t, h.c.Nodes[0].Addr, "t", 0, int64(h.n)) {

@@ -45,8 +45,8 @@ func damageThatDoesNotFit(t *testing.T, c *kit.Cluster) {
 	copied := func(id int32) {
 		t.Helper()
 		path := sealed(t, c.Node(id), "t-0")[1]
-		// Stop the broker first. A running broker remembers the file's old size, so the intact data
-		// from another replica would still fit.
+		// Stop the broker before damaging the file. A running broker remembers the file's old size,
+		// so it could still repair the file in place with bytes from another replica.
 		if err := c.Node(id).Stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func damageThatDoesNotFit(t *testing.T, c *kit.Cluster) {
 	}
 	first := h.leader()
 	copied(first%3 + 1)
-	copied(first) // stopping the leader moves leadership to another broker
+	copied(first) // now damage the leader, which loses the leadership when it stops
 	h.check()
 	h.checkFiles()
 }

@@ -42,14 +42,14 @@ type migrationLoad struct {
 	seeds                []string
 	ctx                  context.Context
 	cancel               context.CancelFunc
-	lastRound            chan struct{} // closed by finish
+	lastRound            chan struct{} // closed to tell the producers to stop
 	producing, consuming sync.WaitGroup
 
 	mu      sync.Mutex
-	current string                     // the phase
-	steps   map[string]int             // rounds or commits, by client
+	current string                     // the name of the current migration phase
+	steps   map[string]int             // rounds done by each producer, and commits by the consumer
 	rounds  map[string][]roundOutcome  // by topic
-	read    map[loadPartition][]string // by the group
+	read    map[loadPartition][]string // the values that the consumer group has received
 	longest time.Duration
 	during  string
 }
@@ -59,7 +59,8 @@ type loadPartition struct {
 	id    int32
 }
 
-// roundOutcome is what a producer knows about a round.
+// roundOutcome is what a producer knows about the result of a round, in which it wrote one record
+// to every partition.
 type roundOutcome int
 
 const (
@@ -102,11 +103,14 @@ func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
 	l.progress()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.current, l.longest = "start", 0 // the first rounds waited for the internal topics
+	// Forget the longest pause so far. The first writes were slow only because they waited for the
+	// internal topics.
+	l.current, l.longest = "start", 0
 	return l
 }
 
-// client retries as Kafka's Java clients do, and reports a loss of records instead of continuing.
+// client returns a client that retries as persistently as Kafka's Java clients. Its producer stops
+// with an error if it detects lost records.
 func (l *migrationLoad) client(more ...kgo.Opt) *kgo.Client {
 	return kit.Client(l.t, "", append([]kgo.Opt{
 		kgo.SeedBrokers(l.seeds...), kgo.WithContext(l.ctx), kgo.RequestRetries(1 << 20),

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestLogins has Java, librdkafka and franz-go (in our tools) log in with each mechanism, with and
-// without TLS. Only alice may use the topic.
+// The Java client, librdkafka and gregor's tools (which use franz-go) log in with each SASL
+// mechanism, with and without TLS. Only alice may use the topic.
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	realm, ca := startRealm(t), kit.NewAuthority(t)
@@ -44,7 +44,8 @@ func TestLogins(t *testing.T) {
 	s := kit.Start(t, kit.Options{Ours: true, Port: port, Extra: append(settings, listeners)})
 	java("", "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:alice",
 		"--producer", "--consumer", "--topic", "*", "--group", "*")
-	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} { // one request may name a user once
+	// Add the credentials one at a time, because a request may not name the same user twice.
+	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} {
 		java("", "configs", "--bootstrap-server", s.Addr, "--alter", "--entity-type", "users",
 			"--entity-name", "alice", "--add-config", mechanism+"=[iterations=8192,password="+password+"]")
 	}

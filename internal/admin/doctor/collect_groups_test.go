@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Any consumer can send a huge group assignment. The doctor must not decode it, because the web
-// console runs the doctor inside a broker, whose memory the decoding would use.
+// Any consumer can send a huge group assignment. `gregor doctor` must not decode it. The web
+// console runs the same code inside a broker, which could run out of memory.
 func TestOversizedAssignmentIsNotDecoded(t *testing.T) {
 	for topics, want := range map[int]bool{1: true, 200_000: false} {
 		assignment := kmsg.ConsumerMemberAssignment{Topics: make([]kmsg.ConsumerMemberAssignmentTopic, topics)}

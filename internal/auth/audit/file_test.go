@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// fileIn opens audit.log in a directory, with room for two lines of one letter and for two old
-// files.
+// fileIn opens audit.log in a directory. The file is rotated after two one-letter lines, and two
+// old files are kept.
 func fileIn(t *testing.T, dir string) (*file, *kit.Buffer) {
 	out := new(kit.Buffer)
 	f, err := openFile(Settings{File: filepath.Join(dir, "audit.log"), MaxFileBytes: 4, OldFiles: 2},
@@ -94,7 +94,7 @@ func TestTornLineOfACrashSpoilsNoOther(t *testing.T) {
 	wantFiles(t, dir, map[string]string{"audit.log": "{\na\n"})
 }
 
-// fullDisk has room for some bytes.
+// fullDisk is a writer that fails after a limited number of bytes.
 type fullDisk struct {
 	bytes.Buffer
 	room int
@@ -109,7 +109,8 @@ func (d *fullDisk) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-// At whichever byte the disk becomes full, each event ends up on its own line.
+// The disk fills up in the middle of a write, at each possible byte. After a retry, each event must
+// be on its own line.
 func TestFullDiskNeverJoinsTwoEvents(t *testing.T) {
 	for room := range 8 {
 		f, disk, lines := new(file), &fullDisk{room: room}, bytes.Fields([]byte("one two"))

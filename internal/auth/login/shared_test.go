@@ -28,7 +28,7 @@ const (
 	allowedURLs = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 )
 
-// keysFile writes a set with one key, and returns its URL.
+// keysFile writes a JWKS file with one key, and returns its URL.
 func keysFile(t *testing.T) string {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	if err := os.WriteFile(path, []byte(`{"keys":[{"kty":"oct","k":"`+strings.Repeat("A", 43)+`"}]}`), 0o600); err != nil {
@@ -153,7 +153,8 @@ func TestKerberosLoginCannotBePlayedAgainAtAnotherListener(t *testing.T) {
 	authenticator, errAuthenticator := types.NewAuthenticator(realm, types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, "ann"))
 	req, errRequest := messages.NewAPReq(ticket, key, authenticator)
 	body, errBody := req.Marshal()
-	const kind = "\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00" // a request of Kerberos 5 (RFC 4121, 4.1)
+	// This is the OID of Kerberos 5, followed by the token id of an AP-REQ (RFC 4121, 4.1).
+	const kind = "\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00"
 	first, errFirst := asn1.Marshal(asn1.RawValue{Class: asn1.ClassApplication, IsCompound: true, Bytes: append([]byte(kind), body...)})
 	err := errors.Join(errKey, errMarshal, errTicket, errAuthenticator,
 		errRequest, errBody, errFirst, os.WriteFile(dir+"/keytab", data, 0o600),

@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// version1 signs a list without a version and without extensions, as openssl ca -gencrl does if it
-// has no crlnumber.
+// version1 returns a signed version 1 CRL, which has no version field and no extensions. `openssl
+// ca -gencrl` writes such a CRL if no crlnumber is configured.
 func (by *identity) version1(next time.Time, serials ...*big.Int) []byte {
 	algorithm := pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 10045, 4, 3, 2}}
 	content := struct {

@@ -23,7 +23,7 @@ import (
 	"gregor/test/kit"
 )
 
-// revokingAuthority has one file with its revocation list.
+// revokingAuthority is a test CA that keeps its certificate revocation list in a file.
 type revokingAuthority struct {
 	t    *testing.T
 	pair *issue.Pair
@@ -208,8 +208,8 @@ func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 }
 
 // A configuration change must be refused if it would make the nodes reject each other's
-// certificates, because the broken cluster could not undo it. Settings that are already stored take
-// effect even so.
+// certificates, because the broken cluster could not undo it. The check applies only to requested
+// changes. Settings that are already stored still take effect.
 func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
 	ca := newRevokingAuthority(t)
 	member, own := ca.member("node")

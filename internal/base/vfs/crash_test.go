@@ -98,8 +98,8 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 	}
 }
 
-// TestCrashKeepsBlocksInAnyOrder checks that each of two overwritten blocks survives as a whole,
-// and independently of the other.
+// Two blocks are overwritten without a sync. After a power failure, each block must be entirely old
+// or entirely new, and all four combinations must occur.
 func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
 	for block, crash := range map[int]func(*vfstest.Mem, *rand.Rand) *vfstest.Mem{
 		64: (*vfstest.Mem).Crash, 512: (*vfstest.Mem).CrashSectors,
@@ -114,7 +114,7 @@ func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
 	}
 }
 
-// TestCrashRepeatsWithItsSeed checks that a seed decides what survives, so that a failed test can
+// With the same seed, a simulated power failure must lose the same data, so that a failed test can
 // be replayed.
 func TestCrashRepeatsWithItsSeed(t *testing.T) {
 	m := vfstest.NewMem(nil)
@@ -146,8 +146,8 @@ func TestCrashGivesAnotherMachine(t *testing.T) {
 	}
 }
 
-// TestKillKeepsWhatWasWritten checks that the end of a process frees its locks, and neither loses
-// nor syncs anything.
+// A simulated kill must release the process's locks. Unsynced data must stay readable, but a later
+// power failure can still lose it.
 func TestKillKeepsWhatWasWritten(t *testing.T) {
 	m, f := memWith("f", "old")
 	boot, lock := m.BootID(), must(m.Lock("lock"))

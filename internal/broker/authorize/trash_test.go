@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// guardedController accepts every topic that the rules let through.
+// guardedController is a fake controller for CreateTopics and DeleteTopics. It applies the
+// authorization rules, and accepts every topic that passes them.
 type guardedController struct{ caller *Caller }
 
 func (g guardedController) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The server resets every connection. The tool keeps retrying, because a proxy does that while its
-// broker is down. It also warns that the listener may require TLS or SASL. If the first connection
-// ends with EOF instead, the warning comes later, but must still come.
+// The server resets every connection, as a proxy does while its broker is down. The tool must keep
+// retrying, and warn that the listener may require TLS or SASL. If the first connection ends with
+// EOF instead, the warning comes later, but must still come.
 func TestWaitForTopicExplainsResets(t *testing.T) {
 	for _, closedFirst := range []bool{false, true} {
 		var dialed atomic.Bool

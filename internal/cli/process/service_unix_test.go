@@ -16,7 +16,8 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// listenAsSystemd returns a function that waits for the next report of a service.
+// listenAsSystemd listens on NOTIFY_SOCKET, as systemd does. The returned function waits for the
+// next sd_notify message.
 func listenAsSystemd(t *testing.T) (next func() string) {
 	dir, err := os.MkdirTemp("", "sd") // the path of a socket must be short
 	if err != nil {
@@ -42,14 +43,15 @@ func listenAsSystemd(t *testing.T) (next func() string) {
 	}
 }
 
-// slowContext delays its AfterFunc callbacks until the test releases them. A real context also
-// closes Done before it runs them.
+// slowContext delays its AfterFunc callback until the test runs it. This widens a gap that real
+// contexts have too, between closing Done and running the callbacks.
 type slowContext struct {
 	context.Context
 	waiting func()
 }
 
-// Value hides the inner context, so that package context calls AfterFunc.
+// Value keeps package context from finding the embedded context and registering children with it
+// directly. The package then uses the AfterFunc method below.
 func (c *slowContext) Value(any) any { return nil }
 
 func (c *slowContext) AfterFunc(f func()) (stop func() bool) {

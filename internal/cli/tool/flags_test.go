@@ -117,7 +117,8 @@ func TestTypographicQuotesCauseAWarning(t *testing.T) {
 	}
 }
 
-// Word processors and chats replace the dashes and quotes in a command line.
+// Word processors and chat apps replace dashes and quotes with Unicode lookalikes. If a user pastes
+// such a command line, the error must name the character and say what to do.
 func TestLookalikeCharactersAreExplained(t *testing.T) {
 	for args, want := range map[string]string{
 		"–topic a":              "–topic is not an option (– is U+2013, an en dash: type -- instead)",

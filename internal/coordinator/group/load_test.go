@@ -75,7 +75,7 @@ func worldFrom(log ...coordinator.Record) *world {
 	return w
 }
 
-// typesOfGroups returns the answer to ListGroups.
+// typesOfGroups returns the type of each group, according to ListGroups.
 func (w *world) typesOfGroups() map[string]string {
 	types := map[string]string{}
 	for _, g := range w.answered[w.ask(Caller{}, &kmsg.ListGroupsRequest{})].(*kmsg.ListGroupsResponse).Groups {
@@ -209,8 +209,8 @@ type kafkaGroup struct {
 	hasTargetEpoch bool
 }
 
-// loadAsKafka returns the types of the groups in a log, or an error where Apache Kafka 4.4 would
-// give up the whole partition.
+// loadAsKafka models how Apache Kafka 4.4 loads a partition of __consumer_offsets. It returns the
+// type of each group, or an error if Kafka would fail to load the partition.
 func loadAsKafka(log []coordinator.Record) (map[string]string, error) {
 	groups := map[string]*kafkaGroup{}
 	for i, r := range log {

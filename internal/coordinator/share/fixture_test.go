@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	here, elsewhere int32 = 1, 2 // brokers
+	here, elsewhere int32 = 1, 2 // the ids of the broker under test and of the fake broker
 	group                 = "g"
 	lockTime              = 30 * time.Second
 )
@@ -54,12 +54,13 @@ type fixture struct {
 	diskReads   atomic.Int64
 	tier        fakeTier
 
-	// send answers the requests to the other broker. It may block.
+	// This function plays the other broker, and answers the requests that are sent to it. It may
+	// block.
 	send func(kmsg.Request) (kmsg.Response, error)
 }
 
-// withBroker runs a test in a bubble of synctest, which also fails it if a goroutine is left after
-// Close.
+// withBroker runs a test with a new fixture, in a synctest bubble. The bubble also catches leaked
+// goroutines.
 func withBroker(t *testing.T, test func(f *fixture)) {
 	kit.Bubble(t, func(t *testing.T) { test(newFixture(t)) })
 }
@@ -227,8 +228,8 @@ func (f *fixture) replica(tp ident.TopicIDPartition) *replica.Partition {
 	return p
 }
 
-// produce appends a batch for each count. The value of a record is its offset. It returns the size
-// of the last batch.
+// produce appends one batch per count, with that many records. Each record's value is its offset.
+// The result is the size of the last batch.
 func (f *fixture) produce(tp ident.TopicIDPartition, counts ...int) (bytes int) {
 	f.t.Helper()
 	for _, n := range counts {
@@ -280,7 +281,7 @@ func start[T any](f *fixture, call func() T) pending[T] {
 	return p
 }
 
-// wantWaiting fails the test if the call returns before any more time passes.
+// wantWaiting checks that the call is still blocked. It does not advance the simulated clock.
 func (p pending[T]) wantWaiting(when string) {
 	p.f.t.Helper()
 	synctest.Wait()

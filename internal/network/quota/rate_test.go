@@ -9,7 +9,7 @@ import (
 
 var (
 	begin  = time.Unix(1000, 0)
-	kafkas = Window{11, time.Second} // the default
+	kafkas = Window{11, time.Second} // Kafka's default quota window
 )
 
 // A burst may use the quota of the whole window without being throttled. Anything beyond that is

@@ -76,8 +76,8 @@ func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at fun
 	}
 }
 
-// Clients that use all connections do not keep other brokers out: the client that was idle for
-// longest is disconnected.
+// Clients have used up max.connections. Another broker must still be able to connect. To make room,
+// the server disconnects the client that has been idle longest.
 func TestMaxConnectionsExemptsBrokers(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"max.connections": "3"})
 	oldest, other, newest := at("PLAINTEXT"), at("PLAINTEXT"), at("PLAINTEXT")

@@ -24,7 +24,7 @@ func (ts *testServer) only() (c *Conn) {
 	return c
 }
 
-// Requests of a muted client wait, also those that were already read.
+// While a connection is muted, its requests must wait, even if the server has already read them.
 func TestRequestsOfAMutedClientWait(t *testing.T) {
 	ts := start(t, nil)
 	muted := ts.dial()
@@ -127,7 +127,8 @@ func (s *slow) IsOn() bool { return s.on }
 
 func (s *slow) Count(*Request, time.Duration) time.Duration { return 100 * time.Millisecond }
 
-// The throttle time of a response is the longest that applies, and the connection is muted for it.
+// Both the handler and the request-time quota can throttle a request. The response must carry the
+// longer of the two times, and the connection must be muted for that long.
 func TestLongestThrottleTimeApplies(t *testing.T) {
 	ts := start(t, nil)
 	quota := &slow{}

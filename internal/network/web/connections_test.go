@@ -69,7 +69,7 @@ func TestOneHostCannotPushOthersOutOfThousandsOfConnections(t *testing.T) {
 	}
 }
 
-// closable is a connection that notes its Close, and can do nothing else.
+// closable is a fake connection that records whether it was closed.
 type closable struct {
 	remote
 	closed bool

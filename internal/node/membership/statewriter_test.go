@@ -14,7 +14,7 @@ import (
 	"gregor/test/kit"
 )
 
-// idleJournal has no leader.
+// idleJournal is a fake metadata log that has never heard from a leader.
 type idleJournal struct{ journal.Journal }
 
 func (idleJournal) Status() journal.Status { return journal.Status{LeaderCommitted: -1} }

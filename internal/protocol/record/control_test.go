@@ -38,7 +38,7 @@ func TestQuorumRecordsSurviveEncoding(t *testing.T) {
 	if got, err := ParseVoters(voters.AppendTo(nil)); err != nil || !reflect.DeepEqual(got, voters) {
 		t.Error(got, err)
 	}
-	// A tagged field of a later version is passed over.
+	// The parser must skip an unknown tagged field from a later version.
 	value := append(SnapshotFooter{7}.AppendTo(nil)[:2], 1, 3, 2, 0xaa, 0xbb)
 	if got, err := ParseSnapshotFooter(value); err != nil || got.Version != 7 {
 		t.Error(got, err)

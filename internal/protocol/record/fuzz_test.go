@@ -44,7 +44,7 @@ func FuzzNext(f *testing.F) {
 	})
 }
 
-// Records that can be read can be written again, and read back the same.
+// Any records that can be decoded must survive a round trip through a new batch.
 func FuzzRecords(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -107,7 +107,8 @@ func FuzzValidate(f *testing.F) {
 	})
 }
 
-// Any bytes may be given as a message set. Each message that can be read holds at least one record.
+// Reading arbitrary bytes as a legacy message set must not panic. Non-empty input must yield an
+// error or at least one record.
 func FuzzMessageSet(f *testing.F) {
 	for _, name := range []string{
 		"magic0-none.bin", "magic0-gzip.bin", "magic0-snappy.bin", "magic0-lz4.bin",

@@ -15,7 +15,7 @@ func TestValidateAndRecompressKeepsEveryByteAndEveryCheck(t *testing.T) {
 	}
 	for _, from := range []Codec{Gzip, Snappy, LZ4, Zstd} {
 		b := benchBatch(from)
-		b.SetMaxTimestamp(5) // the validation corrects it
+		b.SetMaxTimestamp(5) // a wrong value, which the validation must correct
 		got, err := r.ValidateAndRecompress(b, lenient, None, 0)
 		if err != nil || !bytes.Equal(got, plain) {
 			t.Errorf("from %s: the result is not the uncompressed batch: %v", from, err)

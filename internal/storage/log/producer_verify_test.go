@@ -161,7 +161,7 @@ func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 	logtest.ExpectError(t, mark(5, 2, 6), ErrCoordinatorFenced)
 	// The next transaction uses the marker's producer epoch, and starts at sequence 0.
 	f.append(l, logtest.TxnBatch(1, 5, 0, "next"))
-	if err := mark(5, 1, 7); err != nil { // version 1 keeps the epoch
+	if err := mark(5, 1, 7); err != nil { // transaction version 1 does not bump the epoch
 		t.Fatal(err)
 	}
 	f.append(l, logtest.TxnBatch(1, math.MaxInt16, 0, "last epoch"))

@@ -30,7 +30,7 @@ func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 		recoveryPoint int64
 		sameBoot      bool
 		end           int64  // the expected log end offset, or -1 if recovery must fail
-		message       string // part of the refusal
+		message       string // text that the error must contain if recovery fails
 	}{
 		{"last batch", second, 4*size + 65, 0, true, 9, ""},
 		{"last batch, power", second, 4*size + 65, 0, false, 9, ""},
@@ -95,7 +95,7 @@ func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 	}
 }
 
-// TestIndexesAreRebuilt loses or damages the index files of a sealed segment.
+// An index file of a sealed segment is missing or damaged. The log must rebuild it.
 func TestIndexesAreRebuilt(t *testing.T) {
 	for _, suffix := range []string{logfile.IndexSuffix, logfile.TimeIndexSuffix} {
 		for _, damage := range []string{"missing", "nonsense", "odd size", "longer than the segment"} {

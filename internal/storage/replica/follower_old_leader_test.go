@@ -2,8 +2,8 @@ package replica
 
 import "testing"
 
-// rollBackLeader lets broker 1 act as a version without tiered storage, in which the log of t
-// starts at its first local segment.
+// rollBackLeader simulates downgrading broker 1 to a release without tiered storage. The log start
+// offset of topic t then moves up to the first local segment.
 func (w *world) rollBackLeader() {
 	p := w.partition(1, "t")
 	w.must(p.Log().SetStartOffset(p.Log().LocalStartOffset()))

@@ -37,11 +37,11 @@ type world struct {
 	lag          time.Duration
 	partitionMax int32
 	steps        [][]metadata.Record
-	epoch        int64 // of the last broker registration
+	epoch        int64 // the most recently assigned broker epoch
 
-	altered   int // AlterPartition requests
+	altered   int // the number of AlterPartition requests so far
 	alterFail *kerr.Error
-	alterLost bool // answers are lost after the change was made
+	alterLost bool // AlterPartition takes effect, but its response is lost
 	alterBy   func(broker int32) (fail, lost bool)
 
 	// assignDirs handles the brokers' AssignReplicasToDirs requests. If it is nil, they send none.
@@ -125,7 +125,7 @@ func (w *world) publish(records ...metadata.Record) {
 	w.deliver(w.ids()...)
 }
 
-// deliver brings brokers up to date.
+// deliver applies all pending metadata changes to the given brokers, if they are running.
 func (w *world) deliver(ids ...int32) {
 	w.t.Helper()
 	for _, id := range ids {
@@ -218,7 +218,7 @@ func (w testWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// kill ends the process; what it wrote stays.
+// kill simulates killing the broker's process. Unlike in a power failure, unsynced data survives.
 func (b *testBroker) kill() {
 	b.up = false
 	b.manager.Close()
@@ -294,7 +294,7 @@ func (w *world) revive() {
 	}
 }
 
-// alter is the controller's AlterPartition.
+// alter handles an AlterPartition request in place of the controller.
 func (w *world) alter(_ context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
 	w.altered++
 	lost := w.alterLost
@@ -394,7 +394,7 @@ func (w *world) fetch(from, to int32) bool {
 	return true
 }
 
-// serialized is the request as it comes out of the wire at the other end.
+// serialized encodes and decodes a request, as if it had been sent over the network.
 func serialized(t testing.TB, req kmsg.Request) kmsg.Request {
 	t.Helper()
 	req.SetVersion(req.MaxVersion())
@@ -409,7 +409,8 @@ func serialized(t testing.TB, req kmsg.Request) kmsg.Request {
 	return again
 }
 
-// settle lets all brokers hear of the metadata and fetch until nothing changes any more.
+// settle runs 30 rounds of metadata delivery and replica fetches, which is enough for the cluster
+// to reach a steady state.
 func (w *world) settle() {
 	w.t.Helper()
 	for range 30 {
@@ -454,7 +455,7 @@ func (w *world) produce(leader int32, topic string, acks int16, done func(error)
 	return info
 }
 
-// values reads the log of a replica: "value@epoch" in order.
+// values returns the records of the broker's replica in order, each as "value@epoch".
 func (b *testBroker) values(topic string) []string {
 	b.w.t.Helper()
 	l := b.dirs.Get(topic, 0)
@@ -495,7 +496,7 @@ func logValues(t testing.TB, l *log.Log) (list []string) {
 	return list
 }
 
-// same fails unless the replicas hold these values.
+// same checks that the topic's replica on each given broker has exactly the wanted record values.
 func (w *world) same(topic string, want []string, brokers ...int32) {
 	w.t.Helper()
 	for _, id := range brokers {

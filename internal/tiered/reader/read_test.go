@@ -127,8 +127,8 @@ func TestAnAbortInAnotherHistoryIsForgotten(t *testing.T) {
 	})
 }
 
-// expectCommitted reads from every offset, and compares the aborted transactions with those of the
-// whole log.
+// expectCommitted reads with read_committed from every remote offset. Each read must list every
+// aborted transaction whose records it returns, and no transaction that was not aborted.
 func (l *testLog) expectCommitted(maxBytes int) {
 	l.w.t.Helper()
 	for offset := l.start; offset < l.localEnd; offset++ {

@@ -100,7 +100,8 @@ func (w *world) record(kind catalog.Kind, s tiered.Segment, state tiered.State) 
 	}
 }
 
-// testLog is a log whose batches a test writes, and seals into remote segments.
+// testLog is a fake partition log. A test appends batches to it, and then turns them into remote
+// segments.
 type testLog struct {
 	w               *world
 	partition       tiered.Partition
@@ -139,7 +140,8 @@ func (l *testLog) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 
 func timeOf(offset int64) int64 { return 1000 + 10*offset }
 
-// write appends batches of two records, with about size bytes each. producer 0 has no transaction.
+// write appends count batches. Each has two records, and about size bytes in total. The batches are
+// transactional unless the producer id is 0.
 func (l *testLog) write(count, size int, producer int64) {
 	value := make([]byte, size/2)
 	for range count {

@@ -40,7 +40,8 @@ func startBroker(t *testing.T) (addr string) {
 // fault says when and how a peer fails.
 type fault struct {
 	refuses bool // nothing listens
-	// at selects the first request that gets no response. If it is nil, no request gets one.
+	// The fault begins with the first request for which this function returns true. If it is nil,
+	// the peer answers no request at all.
 	at func(nth int, key kmsg.Key) bool
 	// dies makes the peer close its connections and its port when it fails. Otherwise it hangs.
 	dies     bool
@@ -144,7 +145,7 @@ func (p *peer) copyFrames(to io.Writer, from io.Reader, inspect func([]byte) []b
 	}
 }
 
-// onTheWire returns a host and a port as responses have them.
+// onTheWire returns the bytes of a host and port as they appear in a Kafka response.
 func onTheWire(addr string) []byte {
 	a := netip.MustParseAddrPort(addr)
 	return binary.BigEndian.AppendUint32([]byte(a.Addr().String()), uint32(a.Port()))

@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The values of $TIMEOUT. The long one is beyond kit.Patience, so a tool that waits for it fails
-// the test.
+// These are the values of $TIMEOUT, in milliseconds. The long one exceeds the test's own timeout
+// (kit.Patience), so the test fails if a tool waits that long.
 const (
 	shortTimeout = "1000"
 	longTimeout  = "600000"
@@ -25,7 +25,7 @@ const (
 // running is a command-line tool that runs concurrently with the test. It is not started through
 // cli.Execute, which abandons an interrupted tool after a timeout and would therefore hide a hang.
 type running struct {
-	out       kit.Buffer // both streams
+	out       kit.Buffer // stdout and stderr
 	interrupt func()
 	done      chan struct{}
 	code      int

@@ -44,8 +44,8 @@ func enterNamespace() (code int, ok bool) {
 	return 0, true
 }
 
-// network joins hosts, each a network namespace, by links that can be cut and slowed in each
-// direction. Host 0 is the test's own process.
+// network simulates a network in which each host is a network namespace. A test can cut or slow
+// each direction of each link. Host 0 is the test's own process.
 type network struct {
 	t     testing.TB
 	hosts []*host
@@ -66,11 +66,11 @@ type condition struct {
 	delay time.Duration
 }
 
-// host is one end: a TUN device in a namespace.
+// host is a simulated machine: a network namespace with a TUN device.
 type host struct {
 	addr  netip.Addr
 	tun   *os.File
-	hold  *exec.Cmd // keeps the namespace; nil for the test's own
+	hold  *exec.Cmd // a process that keeps the namespace alive; nil for the test's own host
 	out   []chan packet
 	write sync.Mutex
 }
@@ -80,7 +80,7 @@ type packet struct {
 	bytes []byte
 }
 
-// queueLength is how many packets wait on a link at most; more are lost, as in a router.
+// queueLength limits the packets queued on a link. Further packets are dropped, as in a router.
 const queueLength = 4096
 
 func newNetwork(t testing.TB, n int) *network {
@@ -101,7 +101,7 @@ func newNetwork(t testing.TB, n int) *network {
 	return w
 }
 
-// address is that of a host, from the range for tests of network devices (RFC 2544).
+// address returns the IP address of host i, in the range that RFC 2544 reserves for network tests.
 func address(i int) netip.Addr { return netip.AddrFrom4([4]byte{198, 18, 0, byte(i + 1)}) }
 
 func (w *network) newHost(i int) *host {
@@ -228,8 +228,8 @@ func destination(b []byte) (int, bool) {
 	return i, i >= 0
 }
 
-// deliver hands packets over when they are due, in order. One that was under way when the link was
-// cut is lost.
+// deliver forwards a link's packets in order, each after its delay. It drops a packet if the link
+// is cut at that moment.
 func (w *network) deliver(l link, queue chan packet) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -254,7 +254,7 @@ func (w *network) deliver(l link, queue chan packet) {
 		if !cut {
 			h := w.hosts[l.to]
 			h.write.Lock()
-			_, _ = h.tun.Write(p.bytes) // what does not fit is lost
+			_, _ = h.tun.Write(p.bytes) // a failed write counts as packet loss
 			h.write.Unlock()
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"gregor/test/kit"
 )
 
-// The topics and the group of the transactions.
+// These constants configure the transactional workload.
 const (
 	inputTopic    = "input"
 	outputTopic   = "output"
@@ -61,8 +61,8 @@ type transactions struct {
 	stopWriter context.CancelFunc
 	writing    sync.WaitGroup
 
-	// copied and moved count the records that are known to be committed to the output topic and to
-	// the accounts topic.
+	// These count the records that are known to be committed: the first in the output topic, and
+	// the second in the accounts topic.
 	copied, moved atomic.Int64
 	sessions      atomic.Int64
 	pending       atomic.Int64 // the number of offset commits in abandoned transactions

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A single node whose disk with the metadata log is not mounted refuses to start, and has all
-// records when the disk is back.
+// The disk with a single node's metadata log is not mounted. The node must refuse to start. Once
+// the disk is back, it must have all records.
 func TestMetadataDiskIsNotMounted(t *testing.T) {
 	t.Parallel()
 	n, first, second := singleWithTwoDisks(t)
@@ -117,7 +117,8 @@ func TestLogDirsAreReordered(t *testing.T) {
 	orders.expectWorking(n)
 }
 
-// A voter whose meta.properties was deleted gets the same ids again.
+// A voter's meta.properties is deleted. The voter must recreate it with the same cluster id, node
+// id and directory id.
 func TestMetaPropertiesAreDeleted(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)

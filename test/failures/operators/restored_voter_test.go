@@ -6,9 +6,9 @@ import (
 	"gregor/test/kit"
 )
 
-// restoreBesideALaggingVoter calls the between function while two of three voters run, and then
-// stops them. Only the first voter keeps the changes that the function made. The second is restored
-// from an earlier backup, and the third was down all the time.
+// restoreBesideALaggingVoter runs a callback while only the first two of three voters are up, and
+// then stops them. It restores the second voter from an earlier backup. So only the first voter has
+// the callback's changes.
 func restoreBesideALaggingVoter(t *testing.T, voters []*node, between func()) {
 	t.Helper()
 	stop(voters...)

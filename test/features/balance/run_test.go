@@ -15,7 +15,8 @@ import (
 func TestRunWithBadInput(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Extra: []string{
-		"replica.fetch.max.bytes=16384", // a throttle lets the first fetch through, whatever its size
+		// Keep fetches small, because the first fetch passes the throttle whatever its size.
+		"replica.fetch.max.bytes=16384",
 		"replica.fetch.wait.max.ms=50",
 	}})
 	grow := func(topic, throttle string) []string {
@@ -101,7 +102,8 @@ func TestMissingPermissionsAreNamedBeforeAnythingChanges(t *testing.T) {
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found=true",
 	}})
-	// All partitions go to the second directory, so there is something to move.
+	// Cordon the first directory while the topic is created. All partitions then land in the
+	// second, so the balancer has something to move.
 	c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-name", "1",
 		"--add-config", "cordoned.log.dirs="+c.Node(1).Dir+"/0")
 	c.createTopic(t, "guarded", 6, 1, 100)

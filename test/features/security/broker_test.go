@@ -187,7 +187,7 @@ func (b *broker) restart() {
 // log is what the node has written since its last start.
 func (b *broker) log() string { return b.process.Out.String() }
 
-// admin connects to the open listener, as User:ANONYMOUS.
+// admin connects to the ADMIN listener, which needs no login. The principal is User:ANONYMOUS.
 func (b *broker) admin() *kit.Conn { return kit.Dial(b.t, b.addr["ADMIN"]) }
 
 // alter changes settings of the running node, each written NAME=VALUE, in one request.

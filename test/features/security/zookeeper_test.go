@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// These tests use Apache's ZooKeeper with GREGOR_TARGET=apache.
+// If GREGOR_TARGET=apache is set, these tests run against Apache ZooKeeper.
 
 const (
 	digestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
@@ -31,7 +31,8 @@ const (
 
 var openACL = gozk.WorldACL(gozk.PermAll)
 
-// zooKeeper is a server with the users kafka and other, and the path of one cluster.
+// zooKeeper is a ZooKeeper server with the users "kafka" and "other", and the chroot for one Kafka
+// cluster.
 type zooKeeper struct {
 	t        *testing.T
 	addr     string
@@ -56,7 +57,7 @@ func zooKeeperLogin(user string) string {
 	return digestModule + ` required username="` + user + `" password="p";`
 }
 
-// loginAs is the setting of a broker that logs in at ZooKeeper.
+// loginAs returns the setting that makes a broker log in to ZooKeeper as the given user.
 func loginAs(user string) string { return "zookeeper.sasl.jaas.config=" + zooKeeperLogin(user) }
 
 type silent struct{}
@@ -383,7 +384,7 @@ func TestSetACLWithoutEffect(t *testing.T) {
 	wantError(t, b.try(loginAs("kafka"), setACL), "ZooKeeper does not know who this process is")
 }
 
-// TestChrootBelowClosedRoot: brokers need no permission above their path.
+// A broker must work without write permission on the znodes above its chroot.
 func TestChrootBelowClosedRoot(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "", saslProvider)

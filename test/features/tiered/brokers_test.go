@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// quotas: copies and remote reads stop above their quotas (KIP-956), and local reads go on.
+// quotas tests KIP-956. Uploads and remote reads must pause when they exceed their quotas, while
+// local reads continue.
 func quotas(t *testing.T, c *cluster) {
 	const copyQuota, fetchQuota = "remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.fetch.max.bytes.per.second"
 	unlimited := fmt.Sprint(math.MaxInt64)

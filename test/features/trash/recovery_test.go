@@ -143,8 +143,8 @@ func (c *cluster) recoverAndStart(options ...string) (plan string) {
 	return plan
 }
 
-// abortAsPlanned aborts the open transactions of topic "t", by running the command that the given
-// output of gregor recover suggests.
+// abortAsPlanned takes the output of `gregor recover`, and runs the command suggested there. That
+// command aborts the open transactions of topic "t".
 func (c *cluster) abortAsPlanned(plan string) {
 	c.awaitWaitingTopic()
 	c.run("recover --topic t", "t-0: its open transactions")

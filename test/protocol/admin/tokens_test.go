@@ -57,12 +57,13 @@ func TestSameTokensAsKafka(t *testing.T) {
 	compare(t, string(want), got)
 }
 
-// TestTokenRecordings shows that Apache Kafka still answers as testdata says. To write it anew:
+// TestTokenRecordings checks the responses recorded in testdata against a real Apache Kafka. To
+// record them again:
 //
 //	GREGOR_INTEROP=1 go test ./test/protocol/admin -run TokenRecordings -rewrite
 func TestTokenRecordings(t *testing.T) {
 	if !*rewrite {
-		kit.SoakOnly(t) // it compares Apache Kafka only with itself
+		kit.SoakOnly(t) // this test checks the recordings, and does not run gregor
 	}
 	t.Parallel()
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -243,7 +244,8 @@ func (s *script) logIn(mechanism string, who exchange.Credentials) {
 	}
 }
 
-// tokensOf are the ids of the tokens that a client sees.
+// tokensOf returns the ids of the delegation tokens that a client may describe, separated by
+// spaces.
 func (s *script) tokensOf(client *script) string {
 	var ids []string
 	for _, d := range client.Ask(3, kmsg.NewPtrDescribeDelegationTokenRequest()).(*kmsg.DescribeDelegationTokenResponse).TokenDetails {
@@ -271,7 +273,8 @@ func (s *script) permit(principal string, kind kmsg.ACLResourceType, name string
 
 var timestamps = regexp.MustCompile(`Timestamp":[0-9]{13}`)
 
-// fromNow writes a time as the hours from now.
+// fromNow rewrites a JSON timestamp field as whole hours from now, so that transcripts are the same
+// in every run.
 func fromNow(field string) string {
 	ms, _ := strconv.ParseInt(field[len(`Timestamp":`):], 10, 64)
 	return fmt.Sprintf(`Timestamp":%dh`, int(math.Round(time.Until(time.UnixMilli(ms)).Hours())))

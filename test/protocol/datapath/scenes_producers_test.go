@@ -17,7 +17,8 @@ type producer struct {
 	txn   *string
 }
 
-// newProducer asks for a producer id; txn is empty for one without transactions.
+// newProducer sends InitProducerId. The argument is the transactional id, or "" for a producer
+// without transactions.
 func (s *script) newProducer(txn string) producer {
 	s.t.Helper()
 	req := kmsg.NewPtrInitProducerIDRequest()

@@ -117,7 +117,8 @@ func quietly[R kmsg.Response](s *script, version int16, req kmsg.Request) R {
 	return s.as("quiet").send(version, req).reply().(R)
 }
 
-// until repeats a step that depends on work in the background.
+// until polls a condition until it is true. On a timeout it fails the test, and prints the
+// transcript so far.
 func (s *script) until(what string, done func() bool) {
 	s.t.Helper()
 	kit.Eventually(s.t, func() error {

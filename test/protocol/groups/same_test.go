@@ -112,8 +112,8 @@ func perform(t *testing.T, addr string, sc scene, run string, quick time.Duratio
 // idText is a topic id as encoding/json writes it.
 func idText(id [16]byte) string { return strings.ReplaceAll(fmt.Sprint(id), " ", ",") }
 
-// prepare makes the topic if it is not there, and __consumer_offsets, and waits until the broker's
-// metadata has both.
+// prepare creates the topic and __consumer_offsets if they are missing, and waits until both are
+// ready. It returns the topic's id.
 func prepare(t *testing.T, s *script, name string) [16]byte {
 	t.Helper()
 	c := s.open()

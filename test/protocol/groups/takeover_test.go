@@ -28,8 +28,8 @@ const takeoverArchive = "testdata/takeover.zip"
 
 var rewriteTakeover = flag.Bool("rewrite-takeover", false, "TestRecordingsOfTakeover rewrites "+takeoverArchive)
 
-// takeover is the history of one group, and of one topic with the same name, that begins on Apache
-// Kafka and ends on our broker.
+// takeover is a test scenario that begins on Apache Kafka and ends on gregor. It uses one group,
+// and one topic with the same name. Its steps run in the order of the fields.
 type takeover struct {
 	name    string
 	before  func(*script) // on Kafka
@@ -333,7 +333,7 @@ func (s *script) grow(partitions int) {
 	s.settle()
 }
 
-// resetTo sets the start offset of partition 0.
+// resetTo sets the share group's start offset for partition 0.
 func (s *script) resetTo(offset int64) error {
 	r := quietly[*kmsg.AlterShareGroupOffsetsResponse](s, 0, &kmsg.AlterShareGroupOffsetsRequest{
 		GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
@@ -353,13 +353,15 @@ func (s *script) mustReset(offset int64) {
 	}
 }
 
-// deliverAll lets a member join, get and accept the records of partition 0, and leave.
+// deliverAll joins the share group, fetches and accepts the records of partition 0, and leaves. The
+// acquired records must match want, which has the form "FIRST-LAST/DELIVERY_COUNT".
 func (s *script) deliverAll(want string, first, last int64) {
 	s.t.Helper()
 	s.joinShare("a")
 	a := &sharer{s: s, id: "a", version: 2}
 	var acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord
-	s.until("records", func() bool { // Kafka answers at once while it loads the partition
+	// Retry, because Kafka returns no records while it loads the share partition.
+	s.until("records", func() bool {
 		acquired = a.send("fetches", briefly(a.request(100)))
 		return len(acquired) > 0
 	})
@@ -383,7 +385,8 @@ func (s *script) askState(op sharestate.Op, state sharestate.State) (r sharestat
 	return r
 }
 
-// expectStarts waits until the initialized partitions have these start offsets.
+// expectStarts waits until DescribeShareGroupOffsets reports the given start offsets for the share
+// group.
 func (s *script) expectStarts(want string) {
 	s.t.Helper()
 	kit.Eventually(s.t, func() error {

@@ -149,7 +149,7 @@ func (f *fake) remember() {
 	f.history = append(f.history, s)
 }
 
-// view is the metadata that the brokers have.
+// view returns the metadata as the brokers see it, delayed by f.lag.
 func (f *fake) view() fakeState {
 	for len(f.history) > 1 && time.Since(f.history[1].at) >= f.lag {
 		f.history = f.history[1:]
@@ -172,7 +172,7 @@ func (f *fake) each(do func(name ident.TopicPartition, p *fakePartition)) {
 	}
 }
 
-// rate returns the limit that a broker applies, or noRate.
+// rate returns a broker's effective throttle rate of the given kind, or noRate.
 func (f *fake) rate(broker int32, kind rateKind) int64 {
 	text := f.brokers[broker][kind.setting()]
 	if text == "" && !f.old {
@@ -306,7 +306,7 @@ func (f *fake) revive(broker int32) {
 	})
 }
 
-// requestor makes a kmsg.Requestor of a function.
+// requestor adapts a function to [kmsg.Requestor].
 type requestor func(context.Context, kmsg.Request) (kmsg.Response, error)
 
 func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -485,7 +485,7 @@ func (f *fake) describeLogDirs(broker int32) kmsg.Response {
 	return resp
 }
 
-// settingsOf returns nil for a topic that does not exist.
+// settingsOf returns the dynamic settings of a broker or topic, or nil if the topic does not exist.
 func (s fakeState) settingsOf(kind kmsg.ConfigResourceType, name string) settings {
 	switch {
 	case kind == kmsg.ConfigResourceTypeBroker && name == "":

@@ -45,7 +45,8 @@ func (p *voterProcess) voter() journal.Voter {
 	}
 }
 
-// change asks whoever leads for a change of the voters.
+// change asks the current leader to change the voters. It retries if the leader changes, or if
+// another change is pending.
 func change(t *testing.T, nodes []*voterProcess, c journal.VoterChange) {
 	t.Helper()
 	ctx := kit.Context(t)

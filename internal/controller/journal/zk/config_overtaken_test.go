@@ -45,7 +45,7 @@ func (c changes) setByRequest(password string) {
 	}))
 }
 
-// whileLocked keeps the controller from reading a znode during a call.
+// whileLocked calls f while the ACL of znode p denies all reads and writes, even to the controller.
 func (c changes) whileLocked(p string, f func()) { c.whileAllowing(p, 0, f) }
 
 func (c changes) whileAllowing(p string, permissions int32, f func()) {

@@ -10,10 +10,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// TestApachesToolTakesOverNoPlantedCredential plants credentials in a user's znode while it is
-// writable for everybody. gregor's tool then restores the ACLs, while no controller runs that could
-// correct the values. A later change of that user by Apache Kafka's kafka-configs must not activate
-// the planted credentials.
+// A stranger plants SCRAM credentials in a user's znode while it is world-writable. gregor's tool
+// then restores the ACLs, but no controller is running to remove the credentials. Later, Apache
+// Kafka's kafka-configs changes that user. This must not activate the planted credentials.
 func TestApachesToolTakesOverNoPlantedCredential(t *testing.T) {
 	t.Parallel()
 	second := credential("second")

@@ -75,7 +75,7 @@ func TestLoadTreeFindsTheThreadThatAScanFinds(t *testing.T) {
 	})
 }
 
-// tagLayouts give the tags of process number p.
+// tagLayouts lists ways to assign rack tags. Each function returns the tags of process number p.
 var tagLayouts = map[string]func(p int) []string{
 	"no tags":            func(int) []string { return nil },
 	"missing tags":       func(int) []string { return []string{"", ""} },

@@ -37,7 +37,8 @@ func (f *dirsFixture) must(err error) {
 	}
 }
 
-// committed creates t-0 in a directory, with a batch for each value, all below the high watermark.
+// committed creates partition t-0 in the given log directory. It appends one batch per value, and
+// moves the high watermark to the end.
 func (f *dirsFixture) committed(d *Dirs, path string, epoch int32, values ...string) *log.Log {
 	f.t.Helper()
 	l, err := d.Create(topicT.Topic, idOfT, topicT.Partition, dirID(d, path), nil)
@@ -73,7 +74,7 @@ func (f *dirsFixture) copyTree(from, to string) {
 	}
 }
 
-// replace puts one tree in the place of another.
+// replace deletes the directory at path, and moves another directory there.
 func (f *dirsFixture) replace(path, with string) {
 	f.t.Helper()
 	f.must(f.disk.RemoveAll(path))
@@ -108,7 +109,7 @@ func (f *dirsFixture) setAside(path string) []logfile.SetAside {
 	return list
 }
 
-// wantValues fails unless a log serves these "offset:value" from its start.
+// wantValues checks all records of a log against a space-separated list of offset:value pairs.
 func wantValues(t *testing.T, l *log.Log, want string) {
 	t.Helper()
 	if l == nil {
@@ -143,9 +144,12 @@ func writeAll(b []byte) func(vfs.File) error {
 	}
 }
 
-// atEveryStep simulates a crash at every disk change of an operation. It calls the do function
-// repeatedly. In run n, the file system fails after the first n changes that follow the call of
-// arm. It stops after the first run that meets no failure.
+// atEveryStep runs a scenario repeatedly, and simulates a crash one disk change later each time.
+// The scenario calls arm() to start counting the changes. The last run is the first one that
+// completes.
+//
+// The check that the scenario returns is called twice per run: on the disk as a power failure
+// leaves it, and as a kill leaves it.
 func atEveryStep(t *testing.T, do func(f *dirsFixture, arm func()) (check func(complete bool))) {
 	for n, complete := 0, false; !complete; n++ {
 		f := newSteppedFixture(t)

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// BenchmarkTenThousandPartitions makes, leads, closes, opens and kills the directory of a broker
-// that has 10,000 replicas, one in ten of which has records, and reports what each step and each
-// idle replica costs.
+// BenchmarkTenThousandPartitions measures a log directory with 10,000 replicas, a tenth of which
+// have records. It times creating the logs, becoming their leader, closing them, and reopening them
+// after a clean shutdown and after a kill. It also reports the cost of an idle replica.
 //
 //	go test ./internal/storage/log/logdirs -run '^$' -bench TenThousandPartitions -benchtime 1x
 func BenchmarkTenThousandPartitions(b *testing.B) {
@@ -76,7 +76,7 @@ func BenchmarkTenThousandPartitions(b *testing.B) {
 	}
 }
 
-// crash leaves the directories as the end of the process would.
+// crash simulates a killed broker. It releases the logs and directories without writing anything.
 func crash(d *Dirs) {
 	d.background.stop()
 	for l := range d.All() {

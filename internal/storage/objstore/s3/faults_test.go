@@ -37,7 +37,7 @@ func put(ctx context.Context, s objstore.Store, key string, content []byte) erro
 	return s.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
 }
 
-// withMock runs a test on a simulated clock.
+// withMock runs a test against a mock S3 server, on a simulated clock.
 func withMock(t *testing.T, o Options, test func(t *testing.T, s *store, m *mock)) {
 	t.Helper()
 	kit.Bubble(t, func(t *testing.T) {
@@ -435,7 +435,8 @@ func TestKeysThatExpireAreReplacedWithoutAnError(t *testing.T) {
 	})
 }
 
-// The mock gets every connection, whatever its host is.
+// A request must use the same host and path as with Amazon's clients. No request leaves the test,
+// because the mock receives the connections for every host.
 func TestRequestsGoWhereAmazonsClientsSendThem(t *testing.T) {
 	for _, c := range []struct {
 		endpoint, bucket string
