@@ -104,8 +104,8 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 }
 
 // offsetsNotVerified returns the error code for the client when the broker could not confirm that
-// the group's __consumer_offsets partition is part of the transaction. Clients before version 4 do
-// not know TRANSACTION_ABORTABLE.
+// the group's __consumer_offsets partition is part of the transaction. Before version 4,
+// INVALID_TXN_STATE replaces TRANSACTION_ABORTABLE.
 func (b *Broker) offsetsNotVerified(err error, version int16) int16 {
 	code := errorCode(err)
 	if k := (*kerr.Error)(nil); errors.Is(err, replica.ErrNotVerified) && !errors.As(err, &k) {

@@ -27,7 +27,8 @@ func (b *Broker) deleteGroups(_ context.Context, r *server.Request) {
 	})
 }
 
-// deleteShareGroup deletes the state of a share group, and then the group. It blocks.
+// deleteShareGroup deletes a share group's state from the share coordinator, and then deletes the
+// group. It waits for both steps.
 func (b *Broker) deleteShareGroup(c group.Caller, w group.Work) (code int16, text *string) {
 	if failed := b.changeShareState(w); failed.Err != nil {
 		return failed.Fields()

@@ -25,7 +25,7 @@ func (b *Broker) describeClientQuotas(_ context.Context, r *server.Request) {
 		r.Reply(resp)
 		return
 	}
-	// Kafka sends these empty, not null
+	// Kafka sends an empty list and an empty message rather than nulls.
 	resp.Entries, resp.ErrorMessage = []kmsg.DescribeClientQuotasResponseEntry{}, new("")
 	for q := range candidateQuotas(b.image(), req) {
 		if !quotaMatches(req, q) {

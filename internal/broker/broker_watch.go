@@ -55,9 +55,10 @@ func (w *brokerWatch) noteConnection(c *server.Conn, broker int32) {
 	context.AfterFunc(c.Context(), func() { w.connectionLost(c, broker) })
 }
 
-// hasOtherProcess reports whether another live process is registered with the broker id, that is,
-// on an open connection other than c. A restarted broker is not mistaken for a duplicate, because a
-// process's connections close before its successor can start.
+// hasOtherProcess reports whether another running process uses the broker id. It assumes so if the
+// id was last used on a connection other than c, and that connection is still open. A restarted
+// broker is not mistaken for a duplicate, because the old process's connections close before the
+// new process can start.
 func (w *brokerWatch) hasOtherProcess(c *server.Conn, broker int32) bool {
 	if broker == w.self {
 		// The broker in this process registers without a network connection. So a registration that

@@ -13,5 +13,5 @@ func (b *Broker) ReportProblems(report health.Report) {
 	})
 }
 
-// ReportProblems reports that other nodes ask for parts of the metadata log that cannot be read.
+// ReportProblems reports recent failures to read the metadata log for other nodes.
 func (l *ControllerListener) ReportProblems(report health.Report) { l.failures.Report(report) }

@@ -56,9 +56,9 @@ func (s *shareCall) check(tp ident.TopicIDPartition) error {
 	return nil
 }
 
-// collect saves the acknowledgements for a partition. If a request names a partition several times,
-// they are merged, because each call of Session.Acknowledge takes time in proportion to the
-// partition's records in flight.
+// collect saves the acknowledgements for a partition. If a request names the partition several
+// times, it merges them. Session.Acknowledge scans all records in flight, so it should run only
+// once per partition.
 func (s *shareCall) collect(tp ident.TopicIDPartition, acks []flight.Ack) {
 	if i, ok := s.named[tp]; ok {
 		s.receipts[i].acks = append(s.receipts[i].acks, acks...)
@@ -101,8 +101,8 @@ func (s *shareCall) confirm(ctx context.Context) {
 	}
 }
 
-// leaderAfter returns the current leader of a partition if the error code means that the leader has
-// changed. Otherwise it returns zeros.
+// leaderAfter returns the partition's current leader and epoch if code is NOT_LEADER_OR_FOLLOWER or
+// FENCED_LEADER_EPOCH. Otherwise it returns zeros.
 func (s *shareCall) leaderAfter(code int16, tp ident.TopicIDPartition) (id, epoch int32) {
 	if code != kerr.NotLeaderForPartition.Code && code != kerr.FencedLeaderEpoch.Code {
 		return 0, 0

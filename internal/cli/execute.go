@@ -97,8 +97,8 @@ func showSwitchesWithoutValues(root *cobra.Command) {
 	})
 }
 
-// switchValue wraps a flag's value to hide its IsBoolFlag method, which makes pflag print
-// "[=true|false]".
+// switchValue wraps a flag's value to hide its IsBoolFlag method. If pflag saw that method, it
+// would print "[=true|false]" in the usage.
 type switchValue struct{ flagValue }
 
 type flagValue interface {
@@ -107,7 +107,8 @@ type flagValue interface {
 	Type() string
 }
 
-// completer offers a command's options, and an option's values if they are a short list.
+// completer returns the shell completion function of a command. It offers the command's options, or
+// an option's values if it has a fixed set of them.
 func completer(c tool.Command) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		flags := c.Flags()

@@ -68,9 +68,9 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		}
 	}
 	records = append(records, m.dirsOffline(e, b, req.OfflineLogDirs)...)
-	// The next two steps may change partitions, but do not see the metadata records collected so
-	// far. So they could overwrite an earlier change of the same partition. Each step therefore
-	// runs only if there are no records yet, and otherwise waits for the next heartbeat.
+	// handleDiskFaults and replaceUnreachedLeaders may change partitions. They do not see the
+	// records collected so far, and could overwrite an earlier change of the same partition. So
+	// each runs only if there are no records yet. Otherwise a later heartbeat runs it.
 	if hungDirs && len(records) == 0 {
 		records = m.handleDiskFaults(e, b.ID)
 	}
@@ -84,8 +84,8 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
 	d := decision{records: records, splittable: true, reply: resp}
-	// If the broker asks, tell it where the metadata log ends. To prove that the answer is current,
-	// this controller may append a no-op record.
+	// If the broker asks, tell it where the metadata log ends. This may append a no-op record,
+	// whose commit proves that this controller is still the active one.
 	//
 	// If the metadata is in ZooKeeper, brokers ask ZooKeeper instead, because the no-op records
 	// would pile up during a ZooKeeper outage.
@@ -173,10 +173,9 @@ func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []m
 	m.soft.reports.unfencedMs[b.ID] = e.nowMs
 	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
-		// Do not elect a replica in a directory that this heartbeat reports as failed, although the
-		// image still lists the directory as online. Nothing would correct the election later.
-		// Leaders are moved off a failed directory only once (dirsOffline), based on the image from
-		// before this election.
+		// Do not elect a replica in a directory that this heartbeat reports as failed. The image
+		// still lists that directory as online. dirsOffline would not move the leadership away
+		// either, because it handles each failure only once, and does not see this election.
 		if slices.Contains(failed, at.p.Dir(b.ID)) {
 			continue
 		}

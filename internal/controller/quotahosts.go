@@ -30,7 +30,7 @@ func quotaHosts(req kmsg.Request) (names []string) {
 	return names
 }
 
-// lookUp returns which host names can be resolved.
+// lookUp returns the set of the given host names that can be resolved.
 func lookUp(ctx context.Context, names []string) map[string]bool {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -25,8 +25,8 @@ import (
 
 const (
 	schemaIDsTag = 26550
-	// maxSchemaIDsBytes limits the size of all stored schema ids, which a snapshot writes as one
-	// record. It is enough for about 20,000 contexts.
+	// maxSchemaIDsBytes limits the size of all stored schema ids, because a snapshot writes them as
+	// one record. It is enough for about 20,000 schema registry contexts.
 	maxSchemaIDsBytes = 512 << 10
 	schemaIDOverhead  = 8
 	// maxSavedSchemaID caps the schema ids that the metadata stores. New schemas get ids above the
@@ -38,8 +38,8 @@ const (
 	skippedPrefix = "skipped "
 )
 
-// AsSkipped marks id as reserved by a restore, rather than assigned by this registry. If the
-// registry's topic has no schema with such an id, that does not indicate lost records.
+// AsSkipped marks id as reserved by a restore from the remote store. This registry never assigned
+// such an id, so its absence from the schemas topic does not mean that records were lost.
 func (id SchemaID) AsSkipped() SchemaID {
 	return SchemaID{Context: skippedPrefix + id.Context, Highest: id.Highest}
 }
@@ -94,8 +94,8 @@ func raiseSchemaIDs(known, given []SchemaID) []SchemaID {
 	return raised
 }
 
-// AddSchemaIDs adds the highest schema ids of some contexts to the tagged fields of a request to
-// the controller.
+// AddSchemaIDs stores byContext in a tagged field of a request to the controller. The map holds the
+// highest schema id of each schema registry context.
 func AddSchemaIDs(tags *kmsg.Tags, byContext map[string]int32) {
 	text, _ := json.Marshal(byContext) // Encoding this type of map cannot fail.
 	tags.Set(schemaIDsTag, text)

@@ -36,7 +36,7 @@ type brokerParts struct {
 	closeSchemas  func()
 	server        *broker.Broker
 	balancer      *auto.Balancer
-	ready         chan struct{} // closed when server may serve clients
+	ready         chan struct{} // closed when the broker may serve clients
 }
 
 // brokerDialer returns a dialer for the inter-broker listeners of the other brokers.

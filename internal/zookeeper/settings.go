@@ -139,8 +139,8 @@ func (r *reader) checkUnusedKeys() {
 	}
 }
 
-// servers refuses a configuration of several servers. As in ZooKeeper, a single server.N line means
-// standalone.
+// servers records an error if zoo.cfg describes an ensemble, because this server only runs
+// standalone. As in ZooKeeper, a single server.N line still means standalone.
 func (r *reader) servers() {
 	var list []string
 	for k := range r.props {

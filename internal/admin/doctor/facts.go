@@ -24,7 +24,7 @@ type facts struct {
 	OwnProblems []health.Tally `json:"clientProblems,omitempty"`
 
 	interval time.Duration // interval is the time between the two samples.
-	balance  *balance      // balance is nil if no plan could be made.
+	balance  *balance      // nil if no plan for balancing the replicas could be computed
 	gaps     []gap
 }
 
@@ -41,7 +41,7 @@ type broker struct {
 	Address     string    `json:"address"`
 	Rack        *string   `json:"rack"`
 	Fenced      bool      `json:"fenced"`
-	Unreachable string    `json:"unreachable,omitempty"` // Unreachable is the reason, if any.
+	Unreachable string    `json:"unreachable,omitempty"` // why the doctor could not reach it, or ""
 	Samples     [2]sample `json:"samples"`
 	// Transactions lists the unfinished transactions that the broker coordinates, or is nil if they
 	// are unknown. The doctor reads them between taking Samples[0] and Samples[1].
@@ -58,13 +58,13 @@ type broker struct {
 	ends     map[ident.TopicPartition]int64
 	refusals map[string]string // refusals holds the 503 responses of /health and /ready.
 	clock    *clockOffset      // The offset of the broker's clock, or nil if unknown.
-	files    *fileUse          // The use of file descriptors, or nil if unknown.
-	pages    map[string][]byte // pages holds HTTP responses by their file name in a bundle.
+	files    *fileUse          // the number of open files and its limit, or nil if unknown
+	pages    map[string][]byte // HTTP responses, by their file name in the support bundle
 }
 
 func (b *broker) String() string { return "broker " + strconv.Itoa(int(b.ID)) }
 
-// sample contains the facts of a broker that are read twice, to see how they change.
+// sample is one reading of a broker's state. The doctor takes two, to see what changes.
 type sample struct {
 	Time   time.Time         `json:"time"` // when Dirs was read
 	Dirs   []logDir          `json:"logDirs"`

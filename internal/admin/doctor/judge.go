@@ -63,8 +63,8 @@ type Result struct {
 	NotChecked []string  `json:"notChecked"`
 }
 
-// Finding describes a problem and its remedy. Advice must not contain names from the cluster,
-// because users paste it into a shell.
+// Finding describes a problem and its remedy. Users paste Advice into a shell, so it must not
+// contain names that clients can choose, such as those of topics or groups.
 type Finding struct {
 	Severity Status   `json:"severity"`
 	Problem  string   `json:"problem"`

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// spareSegments is the number of segments by which a log may exceed its limits: the active segment,
-// and a segment that is being copied or deleted.
+// spareSegments is how many segments may await upload, or exceed local.retention.bytes, before the
+// doctor reports it. It allows for the active segment and one that is being copied or deleted.
 const spareSegments = 2
 
 // copyLag is the amount of a tiered topic that is not yet in the remote store. It includes the
@@ -53,8 +53,9 @@ func (b *broker) notCopiedBytes(l tieredLog) int64 {
 	return int64(share * float64(b.Samples[0].tieredBytes[l.TopicPartition]))
 }
 
-// judgeTiered reports backlogs of tiered storage. They are only notes, because a short observation
-// cannot show whether a backlog persists. Brokers report persistent backlogs themselves.
+// judgeTiered reports segments that are overdue for upload to the remote store, or for local
+// deletion. It uses StatusNote, because a short observation cannot show whether a backlog persists.
+// Brokers report persistent backlogs themselves.
 func judgeTiered(f *facts) (found findings) {
 	var behind, kept affected
 	for _, b := range f.Brokers {
@@ -81,7 +82,7 @@ func (t *topic) copies() bool { return t.settings["remote.log.copy.disable"] != 
 
 func (t *topic) copiesAreBehind(bytes int64) bool {
 	segment, known := t.settings.number("segment.bytes")
-	// A topic can be configured to delay its copies (KIP-1241).
+	// A backlog is expected if the topic is configured to delay its uploads (KIP-1241).
 	lagMs, _ := t.settings.number("remote.copy.lag.ms")
 	lagBytes, hasLagBytes := t.settings.number("remote.copy.lag.bytes")
 	delayed := lagMs != 0 && (!hasLagBytes || lagBytes != 0)

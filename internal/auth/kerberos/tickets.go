@@ -101,8 +101,8 @@ func (id identity) exchange(kdc *client.Client, realm string, granting ticket, s
 	return t, id.config.checkEnctype("the session key", t.key.KeyType)
 }
 
-// login returns a ticket-granting ticket, from kinit's cache if useTicketCache is set, and
-// otherwise or as a fallback by using the keytab.
+// login returns a ticket-granting ticket. If useTicketCache is set, it first tries kinit's cache,
+// and falls back to the keytab only if useKeyTab is set too. Otherwise it uses the keytab.
 func (id identity) login() (*client.Client, ticket, error) {
 	if id.has("useTicketCache") {
 		if kdc, t, err := id.fromCache(); err == nil || !id.has("useKeyTab") {

@@ -22,7 +22,7 @@ const (
 	scopeKey     = "ssl.revocation.scope"
 )
 
-// Java's properties.
+// The Java properties that configure the checks for revoked certificates.
 const (
 	javaCheckKey            = "com.sun.net.ssl.checkRevocation"
 	javaPointsKey           = "com.sun.security.enableCRLDP"

@@ -31,7 +31,7 @@ func (s *Server) CheckOwnClient() error {
 	return tryHandshake(current.client, current)
 }
 
-// cutOffError refuses settings under which nodes could not connect to each other.
+// cutOffError means that nodes could not connect to each other with the proposed TLS settings.
 type cutOffError struct {
 	direction string
 	err       error
@@ -53,9 +53,10 @@ func (e *cutOffError) Error() string {
 //   - The node trusts the other nodes' certificates, but not its own.
 //   - The old certificate has expired. It must still be possible to renew it.
 
-// checkAmongNew returns an error if two nodes that both use the new settings could not connect to
-// each other. It tolerates the failure if the old settings fail too. But if the old settings fail
-// only because a certificate has expired, the new settings must not fail for a different reason.
+// checkAmongNew checks that two nodes with the new TLS settings can connect to each other. It
+// tolerates a failure if the old settings fail the same test. There is one exception: if the old
+// settings fail on a certificate's validity dates, and the new ones for another reason, it returns
+// an error.
 func checkAmongNew(old, next *serverConfig) error {
 	after := tryHandshake(next.client, next)
 	if after == nil {
@@ -69,8 +70,9 @@ func checkAmongNew(old, next *serverConfig) error {
 	return nil
 }
 
-// checkWithOld returns an error if a node with the next settings and a node with the old settings
-// could not connect in both directions.
+// checkWithOld checks that a node with the new TLS settings and a node with the old ones can
+// connect to each other, in both directions. It skips the check if the old settings fail even
+// against themselves.
 func checkWithOld(old, next *serverConfig) error {
 	if tryHandshake(old.client, old) != nil {
 		return nil

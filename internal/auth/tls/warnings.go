@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// warnings collects messages about settings and stores that are usable but questionable.
+// warnings collects messages about TLS settings, key stores and trust stores that are usable but
+// questionable.
 type warnings struct{ texts []string }
 
 // add records a warning, unless it is a duplicate. The text should name the setting, the
@@ -24,7 +25,7 @@ func (w *warnings) addAll(texts []string) {
 	}
 }
 
-// log logs the warnings that are new compared to before.
+// log logs each warning in w that the earlier set did not contain.
 func (w *warnings) log(log *slog.Logger, before warnings) {
 	for _, text := range w.texts {
 		if !slices.Contains(before.texts, text) {

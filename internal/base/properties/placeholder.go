@@ -12,8 +12,9 @@ import (
 // secret counts as unreplaced in only two cases:
 //
 //   - The whole secret is a placeholder: ${name}, ${name:...}, Kubernetes' $(NAME), or {{ name }}.
-//   - The secret contains a placeholder with a meaningful name: ${ADMIN_PASSWORD},
-//     ${admin.password}, ${file:/run/secrets:admin}.
+//   - The secret contains a placeholder that looks like an environment variable, a property or a
+//     config provider's reference: ${ADMIN_PASSWORD}, ${admin.password},
+//     ${file:/run/secrets:admin}.
 
 type placeholderPatterns struct{ any, whole, named *regexp.Regexp }
 

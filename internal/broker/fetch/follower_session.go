@@ -7,7 +7,7 @@ import (
 
 // followerPartition is the additional state of a partition in a follower's session.
 type followerPartition struct {
-	newPosition bool // the leader does not know the follower's latest position yet
+	newPosition bool // the follower's latest fetch offset has yet to be passed to the partition
 	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
 	// throttled is set if the leader's last read for this follower returned no records. If the log
 	// does have records for the follower, the replication throttle must be holding them back. So
@@ -50,8 +50,8 @@ func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {
 	}
 }
 
-// dropSuperseded ends a request, with its session and its connection, because the follower has gone
-// on to a newer connection.
+// dropSuperseded discards a follower's Fetch request and its session, and closes its connection. It
+// is called when the follower already fetches on a newer connection.
 func (c *Call) dropSuperseded(answers []wire.FetchPartition) {
 	closeRecords(answers)
 	c.releaseParts()

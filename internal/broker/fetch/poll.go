@@ -35,10 +35,10 @@ type poll struct {
 	// idle is set if a follower's poll was extended beyond max.wait.ms because nothing had changed.
 	// Any change in the session ends such a poll.
 	idle bool
-	// waiters contains one waiter for each of call.parts. It is empty if the request has a session,
-	// because the session watches its partitions itself.
+	// waiters watches each requested partition for changes. It is empty if the request has a fetch
+	// session, because the session watches its partitions itself.
 	waiters    []partWaiter
-	stopNotify []func() bool // cancels the notification of each awaited download
+	stopNotify []func() bool // one function per awaited remote download, to stop waiting for it
 
 	mu     sync.Mutex
 	ending endReason
@@ -67,7 +67,7 @@ func (c *Call) wait(timeout time.Duration, minBytes int64, pending []log.Pending
 func (p *poll) connectionClosed() {
 	p.end(closed)
 	c := p.call
-	// Drop a follower's fetch session, because it creates a new one on its next connection.
+	// A follower creates a new fetch session when it reconnects, so drop the old one.
 	if c.follower != nil && c.session != nil {
 		c.service.sessions.drop(c.session.id)
 	}
@@ -104,8 +104,8 @@ func (p *poll) end(why endReason) {
 	}
 }
 
-// resume continues the request on a worker, because the calling goroutine may be serving a
-// producer, which must not be delayed.
+// resume hands the Fetch request to a worker goroutine. The caller may be in the middle of a
+// Produce request, which must not be delayed.
 func (p *poll) resume() {
 	p.timer.Stop()
 	if !p.call.request.Resume(p) {
@@ -113,8 +113,8 @@ func (p *poll) resume() {
 	}
 }
 
-// Run implements [Task]. It reads the partitions again, and answers unless remote records are still
-// missing.
+// Run implements [Task]. It continues a Fetch request after its long poll: it reads the partitions
+// again, and responds. If remote records are still being downloaded, it may wait for them first.
 func (p *poll) Run() {
 	p.unregister()
 	c := p.call

@@ -20,7 +20,7 @@ type lineReader struct {
 	// pending holds lines that were read ahead. One read can yield several lines, because a lone \r
 	// also ends a line.
 	pending [][]byte
-	prompt  func() // called before a line is waited for
+	prompt  func() // called before each line is read
 	number  int
 
 	topic                                 string
@@ -145,7 +145,7 @@ func (r *lineReader) cut(line []byte, rest, separator, name string) (*string, st
 	if r.ignoreError {
 		return nil, rest, nil
 	}
-	//nolint:staticcheck // Kafka's words
+	//nolint:staticcheck // capitalized, to match Kafka's error message
 	return nil, "", fmt.Errorf("No %s found on line number %d: '%s'", name, r.number, line)
 }
 
@@ -162,10 +162,10 @@ func (r *lineReader) splitHeaders(text string) ([]kgo.RecordHeader, error) {
 			headers = append(headers, kgo.RecordHeader{Key: pair})
 			continue
 		case !found:
-			//nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // capitalized, to match Kafka's error message
 			return nil, fmt.Errorf("No header key separator found in pair '%s' on line number %d", pair, r.number)
 		case r.isNull(key):
-			//nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // capitalized, to match Kafka's error message
 			return nil, fmt.Errorf("Header keys should not be equal to the null marker '%s' as they can't be null", r.nullMarker)
 		}
 		h := kgo.RecordHeader{Key: key}

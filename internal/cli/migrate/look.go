@@ -91,7 +91,8 @@ func (n *nodes) close() {
 
 // look fetches the state of the cluster from the first broker that can provide it.
 func (n *nodes) look(ctx context.Context) (c *cluster, err error) {
-	// Reconnect, because a node may have switched programs and now support other API versions.
+	// Reconnect, because a node may have switched between Apache Kafka and gregor, and now support
+	// other API versions.
 	n.close()
 	for range n.brokers {
 		if c, err = n.lookFrom(ctx, n.broker()); err == nil {
@@ -128,7 +129,7 @@ func versions(ctx context.Context, a address) (*kmsg.ApiVersionsResponse, error)
 	return request.APIVersions(ctx, a, peer.SoftwareName, tool.KafkaVersion, request.CodeOnly)
 }
 
-// identify determines from ApiVersions which program each node runs.
+// identify uses ApiVersions to find out whether each node runs gregor or Apache Kafka.
 func (n *nodes) identify(ctx context.Context, c *cluster) {
 	var asking sync.WaitGroup
 	for _, m := range c.nodes {

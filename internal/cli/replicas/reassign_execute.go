@@ -191,7 +191,7 @@ func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]stri
 }
 
 // alterDirs sends AlterReplicaLogDirs to each broker, and returns the replicas whose moves were
-// accepted. The other replicas do not exist on their brokers yet.
+// accepted. A replica that does not exist on its broker yet is left out, without an error.
 func (c *reassigner) alterDirs(ctx context.Context, moves map[topicReplica]string) ([]topicReplica, error) {
 	var taken []topicReplica
 	replicas := sortedReplicas(moves)

@@ -41,7 +41,7 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 // registry. It fails if there are such settings, but the registry's URL does not use HTTPS.
 //
 // The password must not be sent to a machine that is not a broker. So if bootstrap.servers is set
-// and lacks the registry's host, inheritSecurity only prints a warning.
+// and lacks the registry's host, the settings are not applied, and a warning is printed.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])

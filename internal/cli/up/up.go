@@ -76,8 +76,8 @@ func (s *start) parse(args []string) (err error) {
 	if s.dir, err = filepath.Abs(s.data.Value()); err != nil {
 		return err
 	}
-	// --data may be a link to the path where the data directory was created. The store for tiered
-	// storage lies next to that original path, and not next to the link, so use the original path.
+	// Tiered segments are kept in a sibling of the data directory. If --data is a link, that
+	// sibling is next to the original directory, so use the original path.
 	if former := s.leftStore(); tool.SameFile(former, s.dir) {
 		s.dir = former
 	}

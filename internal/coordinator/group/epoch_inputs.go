@@ -2,10 +2,9 @@ package group
 
 import "slices"
 
-// inputs tells whether a result that is cached for a group is stale. It holds two version numbers
-// from when the result was computed: one for the cluster's topics, and one for the set of topics
-// that the group reads. Check it with isCurrent before each use of the result. The zero value
-// always counts as stale.
+// inputs records what a group's cached result was computed from: a version of the cluster's topics,
+// and a version of the set of topics that the group reads. Call isCurrent before each use of the
+// result. The zero value always counts as stale.
 //
 // Each cache has its own inputs value, so refreshing one cache cannot hide a change from another.
 type inputs struct {
@@ -19,10 +18,10 @@ func (m *Machine) inputsOf(g *epochGroup) inputs {
 	return inputs{topicsVersion: m.cluster.TopicsVersion, readsVersion: g.readsVersion}
 }
 
-// isCurrent reports whether a result that was computed for the given inputs is still valid: the
-// group reads the same topics, and none of them has been created, deleted or given more partitions.
-// If only unrelated topics have changed, isCurrent advances the inputs, so that it examines each
-// change only once.
+// isCurrent reports whether a cached result with the given inputs is still valid. It is valid if
+// the group reads the same topics, and none of them has been created, deleted or given more
+// partitions. In that case isCurrent updates in.topicsVersion, so that the next call examines only
+// newer changes.
 func (m *Machine) isCurrent(g *epochGroup, in *inputs) bool {
 	if in.topicsVersion == 0 || in.readsVersion != g.readsVersion {
 		return false

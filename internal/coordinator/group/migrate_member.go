@@ -21,7 +21,8 @@ import (
 //
 // The member sees its member epoch as the generation, and is never the group's leader.
 
-// joinAsClassic handles JoinGroup in a consumer group with members.
+// joinAsClassic handles a classic JoinGroup request for a non-empty group that uses the consumer
+// protocol (KIP-848).
 func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	req, id := j.req, cmp.Or(j.req.MemberID, j.newID)
 	subscription, ok := parseSubscription(j.protocols)
@@ -107,7 +108,8 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 		return err
 	}
 	m.renewSession(g, mb)
-	m.updateEpoch(g, false) // detect changed topics, which in a classic group is the leader's task
+	// Check for changed topics. No classic member is the group leader here, so no client does that.
+	m.updateEpoch(g, false)
 	epoch := g.epoch
 	if g.soft.assigning {
 		// Do not ask the member to rejoin until the new target assignment is computed. A consumer

@@ -39,7 +39,7 @@ func (m *Machine) initProducer(to coordinator.Token, e *initProducer) {
 	}
 }
 
-// lastEpoch returns the epoch that the producer claims, or -1 for a new producer.
+// lastEpoch returns the epoch that the producer sent in InitProducerId, or -1 for a new producer.
 func (e *initProducer) lastEpoch() int16 {
 	if e.expected == nil {
 		return noProducerEpoch
@@ -48,9 +48,10 @@ func (e *initProducer) lastEpoch() int16 {
 }
 
 // mayInit checks the producer id in an InitProducerId request. It accepts a request without an id,
-// or with the current id. A producer gets a new id when its epochs run out, and may not have
-// received the new id yet. So mayInit accepts the previous id if the request's epoch is too high to
-// be incremented.
+// or with the current id.
+//
+// It also accepts the previous id if its epochs have run out. The producer was then given a new id,
+// but may have missed that response.
 func (t *transaction) mayInit(expected *Producer) bool {
 	return expected == nil || expected.ID == t.producerID || expected.ID == t.previousID && exhausted(expected.Epoch)
 }
@@ -63,7 +64,7 @@ func (t *transaction) repeats(expected *Producer) bool {
 }
 
 // firstProducer assigns a new producer id to a transactional id that is unknown or has expired. As
-// in Kafka, it does not refuse a client that claims an earlier producer id.
+// in Kafka, any old producer id in the request is ignored.
 func (m *Machine) firstProducer(to coordinator.Token, e *initProducer) {
 	if e.newID < 0 {
 		m.out.ReplyNow(to, needsID{})

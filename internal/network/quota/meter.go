@@ -23,7 +23,7 @@ type Meter struct {
 
 	mu    sync.Mutex
 	rates map[Client]*Rate
-	// prune is the number of entries in rates at which removeExpired next looks for idle clients.
+	// prune is the size that m.rates must reach before removeExpired scans it again.
 	prune int
 }
 

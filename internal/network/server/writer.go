@@ -12,7 +12,8 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// Limits for one socket write: the number of response buffers, and their size without file ranges.
+// One socket write sends at most maxReplies buffers, and about maxReplyBytes. Records that are
+// sent directly from files do not count towards the size.
 const (
 	maxReplies    = 16
 	maxReplyBytes = 256 << 10
@@ -205,8 +206,8 @@ type progressRaw struct {
 	w *progressConn
 }
 
-// Write calls f, which must not block, until it returns true. Each wait for the socket may take as
-// long as the timeout.
+// Write calls f each time the socket is writable, until f returns true. f must not block. The
+// timeout applies to each wait separately.
 func (r progressRaw) Write(f func(fd uintptr) (done bool)) error {
 	// Clear the deadline of an earlier write, which may have passed by now.
 	if r.w.timed {

@@ -31,8 +31,8 @@ func (d Dialer) Addr(id int32) (string, error) {
 	return e.Addr(), nil
 }
 
-// Connect opens a connection to a broker. purpose is part of the client id. timeout limits each
-// request; 0 is the default.
+// Connect opens a connection to a broker. The purpose string becomes part of the client id. The
+// timeout applies to each request; 0 selects the default of [peer.Options].
 func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout time.Duration, logger *slog.Logger) (*peer.Conn, error) {
 	addr, err := d.Addr(id)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 type Facts struct {
 	Settings Settings
 	Disks    Disks
-	Process  [16]byte // a random id by which this process recognizes its own responses
+	Process  [16]byte // a random id that shows when this process has sent Hello to itself
 	NowMs    int64    // the wall clock
 
 	// Answers maps each address to the result of the last Hello request to it. An address that was
@@ -27,13 +27,13 @@ type Facts struct {
 	// connect (listenForCallers).
 	Listened bool
 
-	ZooKeeper *zk.Cluster // what the path in zookeeper.connect holds; nil until it was read
+	ZooKeeper *zk.Cluster // the cluster found in ZooKeeper; nil until ZooKeeper has been read
 
 	// Joined is the id of the cluster that the node has decided to join, or "" before that
 	// decision. Once it is set, Decide no longer checks whether the metadata log may be opened.
 	Joined string
-	// Changed is the path of a log directory whose meta.properties has changed since Disks was
-	// read, or "".
+	// Changed is the path of a log directory whose meta.properties no longer matches what
+	// [Facts.Disks] recorded, or "".
 	Changed string
 	// HadLeader is true once a leader of the metadata log has reported its high watermark to this
 	// node.
@@ -58,9 +58,9 @@ type Answer struct {
 	Err error
 }
 
-// Caller is a node of some cluster that has contacted this node's controller listeners during the
-// start. If none of the flags is set, the caller only wants to read the metadata log, and may never
-// have reached a controller.
+// Caller is a node that has contacted this node's controller listeners while this node was
+// starting. It may belong to any cluster. If Voter, HasPast and New are all false, it has only
+// asked to read the metadata log.
 type Caller struct {
 	NodeID    int32
 	ClusterID string // "" if the request had no cluster id
@@ -139,7 +139,7 @@ func (p Peer) String() string {
 	return fmt.Sprintf("%d@%s", p.ID, p.Addr)
 }
 
-// situation contains the Facts, and derived values that several rows of the decision table share.
+// situation contains the Facts, and derived values that several of the checks in [Decide] need.
 type situation struct {
 	Facts
 	// state is the newest gregor-node.json of all directories. It is never nil.

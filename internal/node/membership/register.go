@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// RegistrationOptions are the parts that the registration of a broker needs.
+// RegistrationOptions holds the dependencies of a broker's [Registration].
 type RegistrationOptions struct {
 	To    forward.Controller // sends requests to the active controller
 	Image func() *metadata.Image

@@ -131,9 +131,8 @@ func (m *Member) joined(clusterID string) {
 // directory if that is new.
 func (m *Member) DirsLocked() error {
 	m.stateWriter = newStateWriter(m)
-	// Clear the flag in gregor-node.json that says that this node once created a new cluster
-	// although an older one existed. The startup checks have passed, so the conflict between the
-	// two clusters is resolved.
+	// SecondCluster records in gregor-node.json that this node created a new cluster although one
+	// already existed. The startup checks have passed, so that conflict is resolved.
 	m.stateWriter.change(func(state *NodeState) { state.SecondCluster = false })
 	if m.facts.Settings.ZooKeeper != nil {
 		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })
@@ -266,9 +265,9 @@ func (m *Member) readMetadataCopyIfNeeded() {
 	}
 }
 
-// watchControllers checks the identities of the other controllers as their responses arrive, and
-// fails this node on a conflict. It works in the background, so that an ordinary restart need not
-// wait for the other controllers.
+// watchControllers checks the other controllers' Hello responses as they arrive. It stops this node
+// if a response conflicts with what the node knows about its cluster. It works in the background,
+// so that an ordinary restart need not wait for the other controllers.
 func (m *Member) watchControllers() {
 	facts := m.facts
 	m.peers.keepOnly(newSituation(facts).controllers())

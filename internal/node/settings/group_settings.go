@@ -67,8 +67,8 @@ func shareSettings(broker, v *config.Values, deadLetters bool) *share.Settings {
 		DeadLetterPrefix: broker.String("errors.deadletterqueue.topic.name.prefix"),
 		DeadLetterCreate: broker.Bool("errors.deadletterqueue.auto.create.topics.enable"),
 
-		// A broker closes the connection if a request exceeds socket.request.max.bytes, which would
-		// look like an outage. Leave 1 KB for the rest of the request.
+		// A Produce request to the dead-letter queue must fit in socket.request.max.bytes, or the
+		// receiving broker closes the connection. Leave 1 KB for the request's other fields.
 		DeadLetterMaxBytes: broker.Int("socket.request.max.bytes") - 1024,
 	}
 }

@@ -15,12 +15,11 @@ func FreesSpace(topic string) bool {
 	return topic == ident.RemoteLogTopic
 }
 
-// NeededBesideFull returns how many other in-sync replicas a partition must have before it can do
-// without a replica whose disk is full. Usually that is minISR.
+// NeededBesideFull returns how many other replicas must be in sync before a replica with a full
+// disk may be dropped from the ISR. Usually that is minISR.
 //
-// A replica of an internal topic can keep up even on a full disk, by using reserved space. Dropping
-// it is not worth being left with a single in-sync replica. So for these topics the result is at
-// least 2, until the reserved space is exhausted.
+// For an internal topic it is at least 2, until the disk's reserved space is exhausted. Such a
+// replica can keep up by using that space, which is better than leaving a single replica in sync.
 func NeededBesideFull(topic string, minISR int, exhausted bool) int {
 	if UsesReserve(topic) && !exhausted {
 		return max(minISR, 2)

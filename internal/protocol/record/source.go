@@ -23,7 +23,7 @@ type source struct {
 	buf     []byte // buf[pos:] is unread
 	pos     int
 	codec   Codec
-	dec     decompressor // dec is nil if the payload is uncompressed, and buf is the payload.
+	dec     decompressor // nil if the payload is uncompressed; buf is then the payload itself
 	scratch *[]byte      // scratch is the pooled memory behind buf, if dec is set.
 	budget  int64        // number of decompressed bytes that may still be read
 	eof     bool

@@ -9,10 +9,10 @@ import (
 
 // Rules are the requirements of a topic for new batches.
 type Rules struct {
-	// Compacted is set if cleanup.policy includes compact, so that every record needs a key.
+	// Compacted is set if cleanup.policy includes compact. Every record then needs a key.
 	Compacted bool
-	// LogAppendTime is set if message.timestamp.type is LogAppendTime, so that the producer's
-	// timestamps are ignored.
+	// LogAppendTime is set if message.timestamp.type is LogAppendTime. The producer's timestamps
+	// are then ignored.
 	LogAppendTime bool
 	NowMs         int64 // NowMs is the time that BeforeMaxMs and AfterMaxMs are relative to.
 	BeforeMaxMs   int64 // message.timestamp.before.max.ms

@@ -23,11 +23,12 @@ const (
 	zstdMaxLevel     = 22
 )
 
-// zstdReader reads zstd frames, as a stream if the window is small.
+// zstdReader decompresses zstd frames. It decodes them as a stream if their window size is at most
+// zstdStreamWindow, and otherwise in one step.
 type zstdReader struct {
 	src bytes.Reader
 	z   *zstd.Decoder
-	all []byte // unread output of a frame with a large window
+	all []byte // the unread output, if the frame was decoded in one step because its window is large
 	big bool
 }
 

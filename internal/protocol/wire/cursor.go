@@ -66,8 +66,8 @@ func (c *cursor) uvarint() uint32 {
 	return 0
 }
 
-// length decodes a length, and returns -1 for null. Unless the length is compact, it has four bytes
-// if wide is set, and otherwise two.
+// length decodes the length of a string, byte slice or array, and returns -1 for null. A compact
+// length is a varint, a wide one is an int32, and any other is an int16.
 func (c *cursor) length(compact, wide bool) int {
 	if compact {
 		return int(c.uvarint()) - 1

@@ -89,8 +89,8 @@ func New(o Options) (*Service, error) {
 	return &Service{o: o, address: address}, nil
 }
 
-// Open opens the port. Until Start it answers 503, so that clients try another broker during a long
-// recovery.
+// Open opens the HTTP port. Until [Service.Start] is called, requests get status 503, so that
+// clients try another broker while this one recovers its logs.
 func (s *Service) Open(ctx context.Context) error {
 	if s == nil {
 		return nil

@@ -18,8 +18,8 @@ var errNoName = errors.New("does not begin with the id or guid of a schema")
 // subject. Its message is built only if the record is refused.
 type unregistered struct {
 	name framing.Name
-	// subject is empty if the naming strategy derives it from the schema's record name, and the
-	// schema is unknown.
+	// subject is empty if it cannot be determined: the naming strategy needs the schema's record
+	// name, but the schema is unknown.
 	subject string
 }
 

@@ -338,7 +338,8 @@ func (c *cleaning) groups(end int64) [][]*segment {
 	return groups
 }
 
-// indexEntries estimates the number of entries in the segment's larger index.
+// indexEntries estimates the number of entries in the segment's offset index or time index,
+// whichever has more.
 func (s *segment) indexEntries() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -348,12 +349,12 @@ func (s *segment) indexEntries() int64 {
 	return s.size.Load()/int64(max(s.interval, 1)) + 1
 }
 
-// CleanConditions is a comparable summary of the log. A compaction that failed because of the log's
-// content would fail again as long as this value stays the same.
+// CleanConditions tells whether a failed compaction is worth retrying. If the log's content caused
+// the failure, compaction will fail again until one of these fields changes.
 type CleanConditions struct {
 	start int64 // start is the log start offset.
-	// firstBase is the base offset of the first segment, which may be deleted long after the log
-	// start offset has passed it.
+	// firstBase is the base offset of the first segment. It can change while the log start offset
+	// does not, because segments below that offset are deleted later.
 	firstBase   int64
 	truncations int
 	repairs     int64

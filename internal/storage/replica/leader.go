@@ -55,7 +55,7 @@ type leader struct {
 	// so that later leaders need not repeat the comparison.
 	recovering bool
 	resigned   bool
-	last       int64 // last is the high watermark at the time of the resignation.
+	last       int64 // the high watermark when this broker stopped leading
 	seenEnd    int64 // seenEnd is the log end offset at the last call of startLagTimers.
 }
 
@@ -286,7 +286,8 @@ func (ld *leader) maximalISRSize() int {
 	return max(len(ld.isr), len(ld.proposed.isr))
 }
 
-// highWatermark returns the high watermark of this leader epoch.
+// highWatermark returns the log's high watermark. After this leader has resigned, it returns the
+// value at that moment.
 func (ld *leader) highWatermark() int64 {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
@@ -348,7 +349,8 @@ func (ld *leader) enqueue(q *ackQueue, offset int64, done func(error)) (cancel f
 	}
 }
 
-// resign ends the waiting requests with an error. The next leader may still commit their records.
+// resign ends this leadership, and fails the waiting requests with ErrNotLeader. The next leader
+// may still commit their records.
 func (ld *leader) resign() {
 	ld.mu.Lock()
 	// Save the high watermark only in the first call of resign. By a second call, this replica may

@@ -111,9 +111,9 @@ func (ld *leader) epochOf(offset int64) int32 {
 	return -1
 }
 
-// EndOffsetForEpoch returns the log's largest leader epoch that does not exceed the asked argument,
-// and the offset at which that epoch ends (KIP-101, KIP-279). Both are -1 if there is no such
-// epoch.
+// EndOffsetForEpoch answers OffsetForLeaderEpoch (KIP-101, KIP-279). It returns the log's largest
+// leader epoch at or below the requested one, and the offset at which that epoch ends. Both are -1
+// if there is no such epoch.
 func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
 	ld, err := p.leaderIn(current)
 	if err != nil {
@@ -138,8 +138,7 @@ func (p *Partition) Producers() ([]producer.State, error) {
 	return l.Producers(), nil
 }
 
-// LeaderEnd returns the end of the leader's log, and its present epoch. It does not wait for the
-// disk.
+// LeaderEnd returns the leader's log end offset and current epoch. It does no disk I/O.
 func (p *Partition) LeaderEnd() (OffsetInfo, error) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err != nil {

@@ -42,8 +42,8 @@ type Options struct {
 	// Registered reports whether a process is the currently registered incarnation of its broker.
 	Registered func(Process) bool
 	Tokens     Tokens
-	// MayClaim decides whether this cluster may become the owner of a key prefix in the store that
-	// has no owner; see [Evidence.MayClaim]. If it is nil, that is always allowed.
+	// MayClaim decides whether this cluster may take an unowned key prefix in the remote store; see
+	// [Evidence.MayClaim]. If it is nil, that is always allowed.
 	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
 	// MayResume decides whether this process may take over write access to the remote store from
 	// broker processes that have stopped; see [Evidence.MayResume]. It may be nil. failedReadings
@@ -93,9 +93,10 @@ func New(o Options) *Guard {
 	return &Guard{Options: o, moveWanted: make(chan struct{}, 1)}
 }
 
-// Run does the Guard's background work until ctx ends: it tests the store, answers other processes
-// that request write access, and renews the ownership token. Without Run, those processes may
-// conclude that this process is dead.
+// Run does the Guard's background work until ctx ends. It checks that the remote store works, and
+// keeps this cluster's proof of ownership up to date (see moveTokens). It also answers other
+// processes that ask for write access. If they got no answer, they could conclude that this process
+// is dead.
 func (g *Guard) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -104,7 +105,7 @@ func (g *Guard) Run(ctx context.Context) {
 	})
 	running.Go(func() { g.moveTokens(ctx) })
 	for ctx.Err() == nil {
-		err := g.Allow(ctx) // Allow reports refusals itself
+		err := g.Allow(ctx) // no need to log err: Allow has reported any refusal
 		clock.Sleep(ctx, max(g.pauseAfter(err), shortestPause))
 	}
 	running.Wait()

@@ -44,7 +44,8 @@ var (
 type Catalog interface {
 	// View returns the segments of a partition. It never waits.
 	View(p tiered.Partition) (catalog.View, error)
-	// Sync waits until View reflects all records that were committed before the call.
+	// Sync waits until View reflects everything that was committed to __remote_log_metadata before
+	// the call.
 	Sync(ctx context.Context, p tiered.Partition) error
 }
 
@@ -53,11 +54,12 @@ type Options struct {
 	Bucket  *layout.Bucket
 	Catalog Catalog
 
-	// CacheBytes limits the cache of downloaded records; 0 means DefaultCacheBytes. Unsent
-	// responses may use another half of this size.
+	// CacheBytes limits the cache of downloaded records; 0 means DefaultCacheBytes. In addition,
+	// responses that are waiting to be sent may use CacheBytes/2.
 	CacheBytes int64
 	// IndexCacheBytes limits the cache of the manifests and indexes of remote segments; 0 means
-	// DefaultIndexCacheBytes. Segments that are being read may take up to three times this limit.
+	// DefaultIndexCacheBytes. The cache may grow to three times this size while its entries are in
+	// use.
 	IndexCacheBytes int64
 	// ReadAheadBytes limits the read-ahead for one consumer of one partition. With 0 only the
 	// consumer's share of the cache limits it. A negative value disables read-ahead.
@@ -85,7 +87,7 @@ type Reader struct {
 	o          Options
 	ctx        context.Context // ends with Close
 	cancel     context.CancelFunc
-	running    sync.WaitGroup // the goroutines of jobs
+	running    sync.WaitGroup // the goroutines that open segments and download records
 	stopWatch  func()
 	lines      *logging.Limiter
 	stateSlots chan struct{} // semaphore that limits concurrent calls of StateAt
@@ -150,8 +152,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// concurrency returns how many downloads may run at once. The limit for opening segments is twice
-// as high, because opening one takes two requests.
+// concurrency returns how many downloads of records may run at once. Twice as many segments may
+// load their manifests and indexes at once.
 func (r *Reader) concurrency() int {
 	if r.o.Threads == nil {
 		return 2 * DefaultThreads
@@ -159,7 +161,7 @@ func (r *Reader) concurrency() int {
 	return 2 * max(1, r.o.Threads())
 }
 
-// sweepLater schedules a sweep, unless one is already scheduled. The caller holds mu.
+// sweepLater starts a timer to free idle cache entries, unless one is running. The caller holds mu.
 func (r *Reader) sweepLater() {
 	if r.sweeper == nil && !r.closed {
 		r.sweeper = time.AfterFunc(sweepInterval, r.sweep)

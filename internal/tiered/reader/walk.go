@@ -39,8 +39,8 @@ type walk struct {
 	segment  *segment
 	contents *contents
 	place            // start of the current batch
-	below    int64   // the first batch after an index lookup must end below this offset
-	size     int64   // size of the current batch, set by header
+	below    int64   // the offset sought; the batch that the index points to must end below it
+	size     int64   // size of the current batch, set by w.header
 	needEnd  int64   // after errNotCached, the end of the missing byte range
 	pages    []*page // consecutive pages to which the walk holds references
 	head     [record.HeaderSize]byte
@@ -66,8 +66,8 @@ func (c *contents) placeBefore(s tiered.Segment, offset int64) place {
 	return place{position: position, next: -1}
 }
 
-// offsetAfter returns the first offset that is still readable if the bytes before position are
-// damaged.
+// offsetAfter returns the offset at which reading can resume after damage that ends at the given
+// byte position. It uses the next index entry, or the end of the segment if there is none.
 func (c *contents) offsetAfter(s tiered.Segment, position int64) int64 {
 	if offset, _, ok := c.offsets.After(position); ok {
 		return offset + 1
@@ -214,8 +214,8 @@ func (w *walk) bad(cause error) error {
 	return withNextReadable(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
 }
 
-// spendPassed lets the cache evict the pages of the remote segment that w has finished reading. The
-// from argument is the byte position at which to begin. The caller holds mu.
+// spendPassed lets the cache evict the pages that w has finished reading, starting at the given
+// byte position in the remote segment. The caller holds Reader.mu.
 func (w *walk) spendPassed(from int64) {
 	after := w.position / pageSize
 	if w.atEnd() {

@@ -51,7 +51,8 @@ func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *ba
 	return effective, err
 }
 
-// inheritedBy returns the defaults of the old cluster that still apply to a topic.
+// inheritedBy returns the settings that a topic inherited from the old cluster's defaults. It omits
+// those that t overrides or conflicts with.
 func inheritedBy(t *Topic, saved *backup.Saved) map[string]string {
 	if saved == nil {
 		return nil

@@ -38,8 +38,8 @@ type Options struct {
 	// recently lost data that an earlier state still contains.
 	Latest bool
 
-	// ReadOnly leaves the ownership of the remote store's key prefix unchanged, so this cluster
-	// never writes or deletes segments there.
+	// ReadOnly restores the topics without taking over the old cluster's key prefix in the remote
+	// store. This cluster then never writes or deletes segments there.
 	ReadOnly bool
 	// Force takes over the key prefix in the remote store even if the cluster that owns it is still
 	// running.
@@ -86,8 +86,8 @@ type Schemas struct {
 	Topic   string    `json:"topic"`
 	Records int       `json:"records"`
 	SavedAt time.Time `json:"savedAt"` // schemas registered after this time are lost
-	// SkippedTo is the highest reserved schema id of the default context. New schemas get higher
-	// ids. It is 0 in a read-only restore.
+	// SkippedTo is the highest schema id that the restore reserves in the default context, because
+	// the old cluster may have used it. New schemas get higher ids. It is 0 in a read-only restore.
 	SkippedTo int32 `json:"newIdsAbove,omitempty"`
 
 	history *history
@@ -163,14 +163,14 @@ type Partition struct {
 	// naturalStart is the log start offset that the leader would derive from the remote segments by
 	// itself.
 	naturalStart   int64
-	replacing      int64 // number of trailing offsets that were rewritten after the backup
+	replacing      int64 // how many offsets just below End hold other records than at the backup
 	startsAfterGap bool  // the segments before the last gap are omitted
 	// leavesOut is true if the remote store also has segments of a diverged version of the log,
 	// which are not restored.
 	leavesOut    bool
 	lastEpoch    int32     // highest known leader epoch of the old partition
 	lastProducer int64     // highest producer id in the last segment's producer snapshot
-	committed    []int64   // the producers of CommittedTransactions
+	committed    []int64   // the producer ids of the transactions counted in CommittedTransactions
 	otherHistory time.Time // upload time of the last segment lost in an unclean election, or zero
 }
 

@@ -97,8 +97,8 @@ func (t *Topic) newTopic() admin.NewTopic {
 	return admin.NewTopic{Name: t.Name, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: settings}
 }
 
-// chooseSettings gives a topic its settings and its number of replicas, and asks the cluster
-// whether it accepts them.
+// chooseSettings chooses the settings and replication factor of a topic to restore. It checks that
+// the cluster would accept them.
 func (r *restorer) chooseSettings(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved, brokers int) error {
 	t.Settings = ownSettings(t, saved)
 	maps.Copy(t.Settings, r.Settings)

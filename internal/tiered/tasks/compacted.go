@@ -21,9 +21,9 @@ func hasCopiesAfterGap(f facts, copied int64) bool {
 // closeGap handles offsets that no remote segment covers, although later offsets are uploaded. Such
 // a gap keeps local segments from being deleted.
 //
-// If the gap has no records, it may be enough to correct the log's leader epochs. Otherwise
-// closeGap returns an error on a follower. On a leader it returns nil, because the leader will
-// upload the missing records.
+// It first tries adoptEpochs, which helps if compaction has removed the gap's records. If the gap
+// remains, a follower returns an error. A leader returns nil, because it will upload the missing
+// records.
 func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts, copied int64) error {
 	if !hasCopiesAfterGap(f, copied) {
 		return nil

@@ -25,8 +25,8 @@ import (
 const (
 	// probeTimeout limits the time for checking that one remote segment is readable.
 	probeTimeout = 2 * time.Minute
-	// ProbeValidity limits the time between checking that the remote store has a segment's records,
-	// and deleting the local segment.
+	// ProbeValidity is how long the check that the remote store has a segment's records stays
+	// valid. The local segment may be deleted only within that time.
 	ProbeValidity = 5 * time.Second
 )
 
@@ -90,11 +90,11 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	if err != nil || len(openNotices(f.view)) > 0 || !slices.EqualFunc(copies, copiesBelow(f, end), isSameSegment) {
 		return err == nil, nil
 	}
-	// The remote store had the segment's records a moment ago. Tell DeleteSeen when that check no
-	// longer counts, so that it keeps the local segment:
-	//   - if the last record's epoch is no longer LastEpoch, because the local records were
-	//     replaced;
-	//   - if a slow disk delays the deletion beyond Until.
+	// The remote store had the segment's records a moment ago. DeleteSeen still keeps the local
+	// segment if that check has become stale:
+	//   - The local records were replaced, so that the last one's epoch is no longer
+	//     seen.LastEpoch.
+	//   - A slow disk has delayed the deletion beyond seen.Until.
 	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(ProbeValidity)}
 	n, err := l.DeleteSeen(seen)
 	if n == 0 && err == nil && time.Now().After(seen.Until) {

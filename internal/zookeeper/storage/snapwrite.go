@@ -60,8 +60,8 @@ type SnapshotWriter struct {
 
 const snapshotBufferBytes = 1 << 16
 
-// newSnapshot starts a snapshot of the tree after a zxid. It may include effects of later
-// transactions.
+// newSnapshot starts a snapshot that contains all transactions up to zxid. As in ZooKeeper, the
+// snapshot is fuzzy: it may also contain effects of later transactions.
 func newSnapshot(fsys vfs.FS, dir string, zxid int64, zip bool, wait func(int64) error) (*SnapshotWriter, error) {
 	file, err := vfs.CreateAtomic(fsys, filepath.Join(dir, snapshotName(zxid, zip)), vfs.AtomicOptions{Prefix: tmpPrefix})
 	if err != nil {
@@ -80,7 +80,8 @@ func newSnapshot(fsys vfs.FS, dir string, zxid int64, zip bool, wait func(int64)
 	return w, nil
 }
 
-// Write appends parts of the body in order: sessions, lists of ACLs, nodes.
+// Write appends p to the snapshot. The caller must write the sessions first, then the ACL lists,
+// and then the znodes.
 func (w *SnapshotWriter) Write(p []byte) (int, error) {
 	_, _ = w.sums.Write(p)
 	return w.out.Write(p)

@@ -12,8 +12,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// goal is what the automatic balancer asks the reassignment planner to achieve. It may cover only
-// part of what the balancer has decided to do.
+// goal is what the automatic balancer asks the reassignment planner to achieve. It may leave out
+// work that cannot be done now, such as topics that cannot be moved off a dead broker.
 type goal struct {
 	plan.Goal
 	left error // left explains why part of the work is omitted, or is nil.
@@ -53,7 +53,7 @@ func (w *worker) prepare(d policy.Decision) (goal, error) {
 	return g, nil
 }
 
-// replacing returns the goal that empties a dead broker as far as that is possible.
+// replacing returns the goal of moving as many replicas as possible off a dead broker.
 func replacing(image *metadata.Image, dead int32) (goal, error) {
 	g := goal{Goal: plan.Goal{Empty: []int32{dead}, Partial: true}}
 	movable, left := replaceableTopics(image, dead)
@@ -97,8 +97,8 @@ func (w *worker) checkNothingMoves() error {
 }
 
 // replaceableTopics returns the topics whose replicas on a dead broker can all be recreated on
-// other brokers. If it has to omit topics, the error explains the first omission. A single topic
-// that cannot be repaired would otherwise make the planner refuse the whole plan.
+// other brokers. It leaves out the other topics, because any one of them would make the planner
+// refuse the whole plan. The error explains why the first was left out.
 func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
 	running := 0
 	for b := range image.Brokers() {

@@ -7,8 +7,8 @@ type Plan struct {
 	Copies        int      // Copies counts the replicas copied between brokers or disks.
 	Bytes         int64    // Bytes is the total size of the copies.
 	Notes         []string // Notes explains what stays uneven, and why.
-	// Withheld explains which broker settings have kept moves out of the plan. That can happen if
-	// Goal.Fill or Goal.Partial is set. It is empty if no move was left out for this reason.
+	// Withheld explains which moves were left out because the brokers have different settings, such
+	// as a shorter retention, or is "". That can happen if Goal.Fill or Goal.Partial is set.
 	Withheld string
 }
 

@@ -98,7 +98,8 @@ func (f *facts) isMoving(m *move) bool {
 	return reassigning || slices.ContainsFunc(m.betweenDirs, func(broker int32) bool { return f.hasFuture(broker, m.TopicPartition) })
 }
 
-// hasFuture reports whether a broker copies its replica to another directory.
+// hasFuture reports whether a broker has a future replica of p, that is, whether it is moving p to
+// another of its log directories.
 func (f *facts) hasFuture(broker int32, p ident.TopicPartition) bool {
 	if f.disks[broker] == nil {
 		return false

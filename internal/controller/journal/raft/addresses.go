@@ -68,8 +68,8 @@ func (l *link) move(at voterAddresses) {
 	l.at = at
 }
 
-// announce records the return address in a message from the voter. A new address becomes the next
-// alternative to try.
+// announce records the address that the voter has given for itself in a message. If the address is
+// new, tryAlternative dials it next.
 func (l *link) announce(addr string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,7 +184,8 @@ func (e *Engine) confirmVoter(ctx context.Context, conn *peer.Conn, v journal.Vo
 	return err == nil && resp.(*MessageResponse).ErrorCode == 0
 }
 
-// emptyRequest returns a request without messages. It may be called on any goroutine.
+// emptyRequest returns a request to the voter that carries no Raft messages. It may be called on
+// any goroutine.
 func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 	r := &MessageRequest{ClusterID: e.o.ClusterID, From: e.o.NodeID, To: to.ID, FromDirectory: e.o.DirectoryID, ToDirectory: to.DirectoryID}
 	e.addReturnAddress(r, metalog.VoterSet{Voters: e.Voters()})

@@ -14,8 +14,9 @@ import (
 // voter set to commit. Without that majority the quorum can commit nothing, not even a change that
 // reverts the mistake. The leader therefore contacts the nodes before it proposes a change.
 
-// checkChange returns an error for a change that would leave the quorum without a majority, or give
-// a running voter's place to another process. All other validation is in proposeChange.
+// checkChange checks that a change of the voter set is safe. A majority of the new set must be
+// reachable, and no other process may take a running voter's place. All other validation is in
+// proposeChange.
 func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) error {
 	if e.o.Self.Identity == nil || e.Status().Leader != e.o.NodeID {
 		return nil

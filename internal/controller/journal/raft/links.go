@@ -34,15 +34,15 @@ type links struct {
 	to     map[int32]*link
 	closed bool
 
-	// own contains the endpoints that the log should store for this voter. It is nil until
+	// own contains this node's endpoints as the metadata log should list them. It is nil until
 	// keepEndpoints has chosen them.
 	own atomic.Pointer[[]journal.Endpoint]
 	// ownIsFinal is true once the endpoints above are settled, and need not be chosen again. Only
 	// the goroutine of keepEndpoints uses it.
 	ownIsFinal bool
 
-	// stop cancels the running snapshot download, and over is closed when the download has ended.
-	// Only the event loop uses these fields.
+	// These fields cancel the running snapshot download, and signal that it has ended. Only the
+	// event loop uses them.
 	stop context.CancelFunc
 	over chan struct{}
 }
@@ -53,7 +53,7 @@ type link struct {
 	s      *links
 	id     int32
 	cancel context.CancelFunc
-	wake   chan struct{} // wake signals that queue has requests.
+	wake   chan struct{} // signaled when a request is queued
 
 	mu   sync.Mutex
 	at   voterAddresses
@@ -63,8 +63,8 @@ type link struct {
 	confirmed bool
 	queue     []*MessageRequest
 	size      int
-	// lastResponse is the error text of the voter's latest response. It suppresses repeated log
-	// lines.
+	// lastResponse is the error text of the voter's latest response. It is kept to avoid logging
+	// the same error again.
 	lastResponse string
 }
 
@@ -84,7 +84,7 @@ func newLinks(e *Engine) *links {
 
 // start launches two background tasks:
 //   - keepEndpoints keeps this voter's addresses in the metadata log up to date.
-//   - takeBack adds the voters back that `gregor recover` has removed from the quorum.
+//   - takeBack re-adds the voters that `gregor recover` removed from the quorum.
 func (s *links) start() {
 	if s.e.o.Self.Identity != nil {
 		s.wg.Go(func() { s.keepEndpoints(s.ctx) })
@@ -340,7 +340,7 @@ func coalesce(queue []*MessageRequest) (requests []*MessageRequest) {
 
 func (l *link) answered(resp kmsg.Response, err error) {
 	if err != nil {
-		return // The connection has ended, and run reconnects.
+		return // The connection has ended. l.run will reconnect.
 	}
 	r := resp.(*MessageResponse)
 	if r.VotersOffset >= 0 {
@@ -367,12 +367,12 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	}
 }
 
-// rejection returns the name under which a health problem is reported while the voter rejects this
+// rejection returns the name of the health problem that is reported when this voter rejects this
 // node's messages.
 func (l *link) rejection() string { return fmt.Sprintf("voter %d rejects messages", l.id) }
 
-// fetch downloads a snapshot from the leader in the background, on a dedicated connection, and
-// queues endFetch with the result.
+// fetch downloads a snapshot from the leader in the background, on a dedicated connection. The
+// event loop then calls endFetch with the result.
 func (s *links) fetch(f *download) {
 	s.mu.Lock()
 	l, closed := s.to[f.leader], s.closed

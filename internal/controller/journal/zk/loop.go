@@ -69,7 +69,7 @@ func (e *Engine) run() {
 // permissions.
 const retryAfter = 5 * time.Second
 
-// errHandler wraps an error of the handler.
+// errHandler wraps the error with which the [journal.Handler] failed to apply the metadata log.
 var errHandler = errors.New("cannot apply the metadata log")
 
 func (e *Engine) fail(err error) {
@@ -87,8 +87,8 @@ func (e *Engine) dropTasks() {
 	e.tasks = nil
 }
 
-// serve follows or leads the log during one session. It returns when the session ends or an error
-// occurs.
+// serve runs the engine, as leader or follower of the metadata log, for one ZooKeeper session. It
+// returns when the session ends or an error occurs.
 func (e *Engine) serve(s *session) error {
 	var controller, changes <-chan gozk.Event
 	timer := time.NewTimer(time.Hour)
@@ -153,7 +153,7 @@ func (e *Engine) serve(s *session) error {
 }
 
 // wantsElection reports whether this node should try to become the controller, because Campaign was
-// called or another node's process has ended. Each call of Campaign counts only once.
+// called or another node's process has ended. It clears the flag that Campaign sets.
 func (e *Engine) wantsElection() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -233,7 +233,8 @@ func (e *Engine) explain(p string, err error) error {
 	return fmt.Errorf("znode %s: %w", e.c.path(p), err)
 }
 
-// follow reports the leader to the handler if it has changed.
+// follow records the current leader and epoch, and calls the handler's Follow method if either has
+// changed.
 func (e *Engine) follow(epoch, leader int32, endpoint string) {
 	e.mu.Lock()
 	e.status.Leader, e.status.Epoch, e.endpoint = leader, epoch, endpoint

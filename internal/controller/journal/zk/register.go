@@ -43,8 +43,9 @@ type registration struct {
 	data []byte
 }
 
-// process is the data of a broker's znode below processesPath. It identifies a log directory of the
-// process that registered most recently with the broker's id.
+// process is the data of a broker's znode below processesPath. It names a log directory that the
+// broker's most recently registered process had locked. If a new process holds that lock, the old
+// one must be dead.
 type process struct {
 	Version   int    `json:"version"`
 	Directory string `json:"directory"`

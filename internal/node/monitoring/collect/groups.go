@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// responseTimeout is how long a scrape waits for coordinators, and then again for leaders. Metrics
-// that arrive later are omitted.
+// responseTimeout is how long a scrape waits for the groups' offsets, and then again for the
+// partitions' end offsets. Metrics that arrive later are omitted.
 const responseTimeout = time.Second
 
 // position is the progress of a group in one partition.
@@ -85,15 +85,16 @@ func (s *scrape) lags(all []position, ends map[ident.TopicIDPartition]int64) {
 // labels counts several times, so that the size of the page is bounded too.
 func weight(labelBytes int) int { return 1 + labelBytes/256 }
 
-// admitPositions reserves room for all series of a group in one topic, or for none, because sums
-// over only some partitions would be wrong.
+// admitPositions reports whether a group's metrics for one topic fit in metrics.max.series, and
+// counts them if so. They are exported for all partitions or for none, because a sum over only some
+// partitions would be wrong.
 func (s *scrape) admitPositions(id string, partitions int) bool {
 	const ofTopic, ofPartition = 2, 3
 	return partitions > 0 && s.admit((ofTopic+ofPartition*partitions)*weight(len(id)))
 }
 
-// askCoordinators adds the metrics of the groups' states, and returns each group's offset in each
-// partition.
+// askCoordinators queries the groups that this broker coordinates. It adds the metrics about their
+// states, and returns each group's offset in each partition.
 func (s *scrape) askCoordinators(ctx context.Context) []position {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()

@@ -8,10 +8,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// restoredFromTrash returns the current names of topics that were restored from the trash, as their
-// logs show. The metadata used for the recovery is older, and still lists these topics as deleted.
-// If they stayed in the trash, they would expire, along with all records written since they were
-// restored.
+// restoredFromTrash returns the ids and current names of the topics whose logs show that they were
+// restored from the trash. The recovery starts from older metadata, which still lists them as
+// deleted. If they stayed in the trash, they would expire, along with all records written since.
 func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	names := map[metadata.UUID]string{}
 	for _, d := range b.Directories {
@@ -24,8 +23,8 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	return names
 }
 
-// showsRestore reports whether a replica's leader epoch proves that its topic was restored from the
-// trash, although the metadata used for the recovery lists the topic as deleted.
+// showsRestore reports whether the topic of r was restored from the trash after the metadata in
+// b.base was saved. It tells that from the replica's leader epoch.
 func (b *builder) showsRestore(r Replica) bool {
 	p := b.base.Trashed(r.TopicID).Partition(r.Partition)
 	return p != nil && r.LatestEpoch >= p.LeaderEpoch

@@ -64,14 +64,14 @@ type Options struct {
 	Cleaner func() CleanerConfig
 	// MaxOpenFiles limits the open segment files. The default is half of the process's limit.
 	MaxOpenFiles int64
-	// Reserve returns the free bytes of each disk that clients may not use. If it is nil or returns
-	// a negative value, the reserve is 1% of the disk, up to 1 GB.
+	// Reserve returns how many bytes of each disk must stay free of clients' writes. If it is nil
+	// or returns a negative value, the reserve is 1% of the disk, up to 1 GB.
 	Reserve func() int64
 	// Cordoned returns the paths of the directories that get new logs only on explicit request. It
 	// may be nil.
 	Cordoned func() []string
-	// Ballast is the size of a file in each directory that is deleted to make room when the disk is
-	// full. If 0, there is no such file.
+	// Ballast is the size of a placeholder file in each log directory, or 0 for none. When the disk
+	// is full, the file is deleted to free space.
 	Ballast int64
 
 	// Scrub configures the background check of stored segments for corruption. It returns the read
@@ -97,8 +97,8 @@ type Options struct {
 	// if Open succeeds, so it may safely block until Open has returned.
 	Offline func(d Dir, err error)
 
-	// LogFailed is called on its own goroutine for each log that fails while its directory works.
-	// Reopen may bring the log back.
+	// LogFailed is called on its own goroutine when a single log fails but its log directory stays
+	// online. [Dirs.Reopen] can then try to recover the log.
 	LogFailed func(topic string, partition int32, err error)
 }
 
@@ -124,7 +124,7 @@ type Dirs struct {
 	brokerEpoch atomic.Int64
 	last        lastRun
 	files       log.OpenFiles
-	loadConfig  *log.Config // loadConfig is the provisional configuration for logs loaded from disk.
+	loadConfig  *log.Config // the settings of a loaded log until its topic's settings are known
 
 	moving nameLocks // held to create, open, rename or delete the directory of a log
 
@@ -159,7 +159,8 @@ type notOpen struct {
 	copies map[ident.TopicPartition][]brokenLog
 	// missing holds the logs that had records and have disappeared.
 	missing map[ident.TopicPartition]brokenLog
-	// strays holds the stray logs, which are kept on disk but not served, that can be restored.
+	// strays holds the stray logs that can be restored. A stray log is kept on disk, but not
+	// served.
 	strays map[ident.TopicIDPartition][]strayLog
 
 	dirMissing atomic.Bool           // dirMissing is true if a whole log directory may have been lost.
@@ -192,8 +193,8 @@ type brokenLog struct {
 	err     error
 	offsets logfile.Offsets // offsets are the log's checkpoint entries, which must be preserved.
 	clean   bool            // clean is true if the log was closed by a clean shutdown.
-	// writtenByThisProcess is true if this process last wrote the log, so that no power failure can
-	// have happened since.
+	// writtenByThisProcess is true if this process was the last to write the log. In that case no
+	// power failure can have happened since.
 	writtenByThisProcess bool
 	atStop               logfile.SegmentList // atStop lists the segments at the last clean stop, if known.
 	minEnd               int64               // minEnd is the committed offset that the reopened log must reach.
@@ -202,7 +203,7 @@ type brokenLog struct {
 	wantedID [16]byte
 }
 
-// errNotOpened is the error of a brokenLog that nobody has tried to open yet.
+// errNotOpened is the value of [brokenLog.err] before the first attempt to open the log.
 var errNotOpened = errors.New("the log has not been opened yet")
 
 // noOffsets are the offsets of a log that has no entry in any checkpoint.
@@ -234,9 +235,11 @@ type logDir struct {
 	logs    int // logs counts the logs that are open, broken or being created. Dirs.mu guards it.
 
 	fs   vfs.FS          // fs is the file system that the logs in this directory use.
-	late *logio.LateSync // nil if the file system cannot sync a whole disk
+	late *logio.LateSync // replaces many fsyncs with one sync of the whole disk; nil if unsupported
 
-	checkpoints sync.Mutex // checkpoints guards written, and logState.checkpointed of each log here.
+	// checkpoints guards the field below, and [logState.checkpointed] of each log in this
+	// directory.
+	checkpoints sync.Mutex
 	// written is the number of entries last written to each checkpoint file, or -1 if unknown.
 	written [logfile.CheckpointKinds]int
 }
@@ -265,8 +268,8 @@ func (d *Dirs) Dirs() []Dir {
 	return list
 }
 
-// Offline lists the ids of failed directories. A directory that could not be read at the start has
-// no id.
+// Offline lists the ids of failed directories. The id is zero for a directory that could not be
+// read at startup.
 func (d *Dirs) Offline() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.offline() != nil })
 }
@@ -290,8 +293,9 @@ func (d *Dirs) describe(dir *logDir) Dir {
 	return out
 }
 
-// Get returns a log, or nil if this node has none or has not opened it (see Broken and Select). It
-// also returns a log whose directory failed: its methods return ErrDirOffline.
+// Get returns a partition's log, or nil if the log does not exist or is not open (see [Dirs.Broken]
+// and [Dirs.Select]). If the log's directory has failed, Get still returns the log, but its methods
+// return ErrDirOffline.
 func (d *Dirs) Get(topic string, partition int32) *log.Log {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -396,7 +400,8 @@ func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, 
 	return l, nil
 }
 
-// reserve chooses the directory of a new log, and reserves the partition for this caller.
+// reserve chooses the directory for a new log. It records the partition in d.making, so that a
+// concurrent attempt to create the log fails with ErrExists.
 func (d *Dirs) reserve(key ident.TopicPartition, dir [16]byte) (*logDir, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

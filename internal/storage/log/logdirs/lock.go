@@ -19,13 +19,12 @@ type Locked struct {
 	d *Dirs // nil after Open or Close
 }
 
-// Lock locks the directories that exist, and checks that they belong to this node. It writes only
-// their lock files. On a full disk it also deletes the file that reserves space; see
-// Options.Ballast. A directory that cannot be read goes offline, provided that another directory
-// works.
+// Lock locks the log directories that exist, and checks that they belong to this node. It writes
+// only their lock files. If a disk is full, it also deletes the ballast file to free space; see
+// [Options.Ballast]. A directory that cannot be read goes offline.
 //
-// Errors: ErrLocked with the process that uses a directory; ErrInconsistent if a directory belongs
-// to another cluster or node; the last directory's error if all fail.
+// Lock returns ErrLocked if another process uses a directory, and ErrInconsistent if a directory
+// belongs to another cluster or node. If all directories fail, it returns the last one's error.
 func Lock(o Options) (*Locked, error) {
 	o.setDefaults()
 	d := newDirs(o)
@@ -35,7 +34,9 @@ func Lock(o Options) (*Locked, error) {
 	}
 	for _, dir := range d.dirs {
 		if dir.lock != nil && dir.offline() == nil {
-			d.dropBallast(dir) // The metadata log needs space before Open is called.
+			// If the disk is full, free space now. The metadata log is written before Open is
+			// called.
+			d.dropBallast(dir)
 		}
 	}
 	return &Locked{d}, nil
@@ -176,8 +177,8 @@ func (d *Dirs) anyOnline() error {
 	return err
 }
 
-// agreeOnClusterID finds the cluster id, which must be the same in all directories. It stays empty
-// if nobody knows it.
+// agreeOnClusterID sets d.clusterID from the configuration or from meta.properties, and checks that
+// all directories agree. The id stays empty if neither has one.
 func (d *Dirs) agreeOnClusterID() error {
 	d.clusterID = d.o.ClusterID
 	from := "the configuration"

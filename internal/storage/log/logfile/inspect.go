@@ -20,7 +20,7 @@ type Inspection struct {
 	SizeBytes      int64
 	// Tiered is true if the log's gregor-remote-part file confirms that it uses tiered storage.
 	Tiered        bool
-	StartsEarlier bool // the leader epochs begin below the first segment
+	StartsEarlier bool // the first leader epoch starts before the first local segment
 
 	openTxns map[int64]bool // openTxns holds the ids of the producers with an open transaction.
 }
@@ -157,7 +157,7 @@ func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) err
 	pos := indexedBefore(fsys, dir, base, from, size)
 	if pos > 0 {
 		if _, _, err := s.Check(pos, size); err != nil {
-			pos = 0 // the index is damaged
+			pos = 0 // The index is damaged, so read from the start of the segment.
 		}
 	}
 	for pos < size {

@@ -24,8 +24,8 @@ type Table struct {
 	// are in ascending order.
 	unreplicated []endedTxn
 
-	// verifying holds the producers whose first batch of a transaction waits for the coordinator's
-	// answer.
+	// verifying holds the producers for which the broker is asking the transaction coordinator
+	// whether this partition belongs to their transaction (KIP-890).
 	verifying map[int64]*verification
 	lastGuard Guard
 	// verified lists the producers whose transaction verification ends with the current append.
@@ -112,7 +112,7 @@ func (ps *Table) Check(b record.Batch, t AppendOptions) error {
 	return err
 }
 
-// fewPending is the number of pending entries that are searched linearly. Further entries are
+// fewPending is how many entries of [Table.pending] are searched linearly. Further entries are
 // indexed in a map, because a follower's append can contain thousands of producers.
 const fewPending = 32
 
@@ -204,8 +204,8 @@ func unreplicatedAt(ended []endedTxn, highWatermark int64) []endedTxn {
 	return ended[sort.Search(len(ended), func(i int) bool { return ended[i].markerOffset >= highWatermark }):]
 }
 
-// UnstableTxns is an immutable view from which readers compute the first unstable offset for any
-// high watermark, without a lock.
+// UnstableTxns is an immutable snapshot of the transactions that hold back the last stable offset.
+// Readers can use it without a lock.
 type UnstableTxns struct {
 	logStart  int64
 	firstOpen int64
@@ -222,8 +222,8 @@ func (ps *Table) UnstableTxns(logStart int64) *UnstableTxns {
 	return &UnstableTxns{logStart, ps.FirstOpen(), ps.unreplicated}
 }
 
-// FirstAt returns the first unstable offset at the given high watermark, or MaxInt64 if there is
-// none.
+// FirstAt returns the first offset of the oldest transaction that is open, or whose marker is not
+// yet below highWatermark. It returns MaxInt64 if there is none.
 func (u *UnstableTxns) FirstAt(highWatermark int64) int64 {
 	first := u.firstOpen
 	if ended := unreplicatedAt(u.ended, highWatermark); len(ended) > 0 {
@@ -321,12 +321,12 @@ func (ps *Table) All(yield func(logfile.SnapshotEntry) bool) {
 	}
 }
 
-// AbortsPending reports whether the batches checked since Begin abort a transaction.
+// AbortsPending reports whether the append in progress aborts a transaction.
 func (ps *Table) AbortsPending() bool {
 	return slices.ContainsFunc(ps.completed, func(txn completedTxn) bool { return txn.aborted })
 }
 
-// TakeUnreplicated copies from another table of the same log the transactions whose markers are
-// written but not yet replicated. They still limit the last stable offset, but a producer snapshot
-// does not contain them.
+// TakeUnreplicated copies from other, a table of the same log, the ended transactions whose markers
+// are not yet replicated. A table that is rebuilt from a producer snapshot would lack them,
+// although they still limit the last stable offset.
 func (ps *Table) TakeUnreplicated(other *Table) { ps.unreplicated = other.unreplicated }

@@ -169,7 +169,7 @@ func (d *RetryingDisk) SyncDir(name string) error {
 type retryingFile struct {
 	vfs.File
 	disk          *RetryingDisk
-	unsynced      []func() error // unsynced replays the changes since the last sync.
+	unsynced      []func() error // one function per change since the last sync, to redo it if a sync fails
 	unsyncedBytes int
 }
 

@@ -48,7 +48,8 @@ func Inspect(fsys vfs.FS, dir string, mark journal.Mark) (Summary, error) {
 	i := inspection{fs: fsys, dir: filepath.Join(dir, TopicDir), mark: mark}
 	err := i.run()
 	i.Voters = i.voters.Voters
-	i.FormerVoters, _ = ReadFormerVoters(fsys, i.dir) // The engine warns about an unreadable list when it starts.
+	// Ignore the error. The Raft engine reads this file again at startup, and warns if it cannot.
+	i.FormerVoters, _ = ReadFormerVoters(fsys, i.dir)
 	switch {
 	case errors.Is(err, journal.ErrCorrupt):
 		i.Used, i.Damaged = true, true
@@ -112,8 +113,8 @@ func (i *inspection) readSnapshot(c Checkpoint) error {
 	return nil
 }
 
-// readSegment reads a segment up to its first invalid batch. It leaves it to Open to distinguish a
-// torn write from damage.
+// readSegment reads a segment up to its first invalid batch. It sets i.Damaged if that batch is
+// known to have been committed.
 func (i *inspection) readSegment(base int64) error {
 	s, err := openBatchFile(i.fs, logfile.SegmentPath(i.dir, base, logfile.LogSuffix))
 	if err != nil {
