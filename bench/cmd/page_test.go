@@ -12,8 +12,8 @@ import (
 	"gregor/bench/harness"
 )
 
-// TestPage: the table in docs/performance.md is what docs/performance/figures.json says. make
-// bench-page writes it.
+// The table in docs/performance.md must match docs/performance/figures.json. Run `make bench-page`
+// to regenerate it.
 func TestPage(t *testing.T) {
 	const document, figures = "../../docs/performance.md", "../../docs/performance/figures.json"
 	r, err := harness.ReadReport(figures)

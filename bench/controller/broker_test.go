@@ -35,10 +35,11 @@ type broker struct {
 	epoch    int64
 	listener net.Listener // the controller connects to it to find out whether the broker has ended
 	silence  func()       // ends the heartbeats
-	fetched  atomic.Int64 // the offset of its next fetch
+	fetched  atomic.Int64 // the offset of the broker's next metadata fetch
 }
 
-// start registers a new process of the broker, which sends heartbeats from then on.
+// start simulates a start of the broker. It registers with a new incarnation id, and begins to send
+// heartbeats.
 func (b *broker) start() (err error) {
 	b.listener, err = net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -139,7 +140,8 @@ func (b *broker) fetch(ctx context.Context, l *link) error {
 		return err
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	b.fetched.Store(max(p.FetchOffset, answer.SnapshotID.EndOffset)) // a snapshot is skipped
+	// If the controller offers a snapshot, continue after it without downloading it.
+	b.fetched.Store(max(p.FetchOffset, answer.SnapshotID.EndOffset))
 	for rest := answer.RecordBatches; len(rest) > 0; {
 		var batch record.Batch
 		batch, rest, err = record.Next(rest)

@@ -24,7 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The controllers have the ids 0 to 2.
+// These node ids must not collide with those of the controllers, which are 0 to 2.
 const (
 	observerID    = 9
 	firstBrokerID = 10

@@ -64,7 +64,7 @@ func askRegistry(method, path, body string) request {
 	}
 }
 
-// schemaOf returns the body of a request with a schema that no other subject has.
+// schemaOf returns a request body for registering a schema. The schema differs for each subject.
 func schemaOf(subject string) string {
 	return fmt.Sprintf(`{"schema":%q}`, `{"type":"record","name":"R","fields":[{"name":"f","type":"string","default":"`+subject+`"}]}`)
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // measureReplacing measures adding a replica to a 1 GB partition, with and without tiered storage.
-// With tiered storage, only a tenth of the partition is on the leader's disk. Local retention is
-// disabled first, so the final size of the new replica shows how much it has copied.
+// With tiered storage, only a tenth of the partition is on the leader's disk. Local deletion is
+// switched off before the replica is added, so its final size shows how much it has copied.
 func measureReplacing(t *testing.T, figures *table, s system) {
 	const segment = 16 << 20
 	segments := scaled(64)
@@ -60,7 +60,7 @@ func keepLocalRecords(t *testing.T, admin *kadm.Client, topic string) {
 	}
 }
 
-// addReplica returns how long it takes until a second replica is in sync.
+// addReplica adds a second replica to partition 0, and returns how long it took to join the ISR.
 func addReplica(t *testing.T, admin *kadm.Client, addr, topic string, leader, newcomer int32) time.Duration {
 	var assignment kadm.AlterPartitionAssignmentsReq
 	assignment.Assign(topic, 0, []int32{leader, newcomer})

@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// worldOf returns an image of five brokers: 1 answers the requests, 2 is alive, 3 is fenced, 4 has
-// no such listener, and 5 has a failed log directory. Broker 9 is not registered.
+// worldOf starts broker 1, with four more brokers in its metadata: 2 is healthy, 3 is fenced, 4
+// lacks the client's listener, and 5 has a failed log directory. Topic "t" also has a replica on
+// broker 9, which is not registered.
 func worldOf(t *testing.T) *testBroker {
 	tb := startBroker(t, nil)
 	good, bad := metadata.UUID{1, 15: 200}, metadata.UUID{2, 15: 200}
@@ -191,7 +192,7 @@ func TestDescribeClientQuotasAppliesItsFilter(t *testing.T) {
 	}
 }
 
-// A node without metadata answers ApiVersions too, with the kraft.version of its quorum.
+// ApiVersions must report the quorum's kraft.version, even before the node has loaded any metadata.
 func TestApiVersionsOfAnUpgradedQuorum(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.b.kraftVersion = func() int16 { return 1 }

@@ -149,8 +149,8 @@ func (c *testCluster) lead(topic string, leader int32, isr ...int32) {
 	c.publish(r)
 }
 
-// Records reach every replica, acknowledgements wait for that, and a new leader continues with the
-// records of the old one.
+// Records that are produced with acks=all must reach all three replicas. After a leader change, the
+// new leader must continue at the next offset.
 func TestReplicationOverConnections(t *testing.T) {
 	c := startCluster(t, 3, 30*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)
@@ -176,7 +176,7 @@ func TestReplicationOverConnections(t *testing.T) {
 	}
 }
 
-// A follower also lists its producers.
+// DescribeProducers must work on a follower as well as on the leader.
 func TestDescribeProducersOfFollower(t *testing.T) {
 	c := startCluster(t, 2, 30*time.Second)
 	c.createTopic("t", 1, 1, 2)
@@ -195,8 +195,8 @@ func TestDescribeProducersOfFollower(t *testing.T) {
 	}
 }
 
-// A follower that stops fetching leaves the ISR, so that waiting requests continue. Later it
-// returns to the ISR.
+// A follower that stops fetching is removed from the ISR, so that a waiting acks=all request
+// completes. The healthy follower must end up in the ISR.
 func TestISRShrinksAndGrows(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 2*time.Second)
@@ -210,7 +210,7 @@ func TestISRShrinksAndGrows(t *testing.T) {
 		defer c.mu.Unlock()
 		return slices.Sorted(slices.Values(c.truth.Topic("t").Partitions[0].ISR))
 	}
-	c.brokers[2].manager.Close() // its fetchers end
+	c.brokers[2].manager.Close() // broker 3 stops fetching
 	if got := client.produce(13, "t", 0, -1, batch("b")); got.ErrorCode != 0 {
 		t.Fatalf("%+v", got)
 	}
@@ -243,8 +243,8 @@ func followerFetch(id, epoch int32, waitMs int32, topic string, offsets map[int3
 	return req
 }
 
-// A follower's session returns only changes. The follower does not have to name idle partitions
-// again, and a new request ends the long poll of the previous one.
+// In a follower's fetch session, responses contain only the partitions that have changed, and
+// requests need not repeat idle partitions. A new request ends the long poll of the previous one.
 func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	tb := startBroker(t, nil)
 	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: topicID("t")},
@@ -294,7 +294,7 @@ func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	c.Send(followerFetch(id, 7, 60_000, "t", map[int32]int64{3: 0}))
 	want("the first", "", c.fetched(1))
 	want("the second", "3: 1 records", c.fetched(0))
-	// A new leader ends the long poll.
+	// A leader change ends the long poll.
 	c.Send(followerFetch(id, 8, 60_000, "t", nil))
 	tb.waitParked(id)
 	tb.publish(&metadata.PartitionChangeRecord{TopicID: topicID("t"), PartitionID: 2, Leader: 2, LeaderRecoveryState: -1})
@@ -326,8 +326,8 @@ func (tb *testBroker) waitParked(id int32) {
 	})
 }
 
-// Fetches are refused from a broker that has no replica of the partition, and from an older process
-// of a broker.
+// A leader must refuse a follower's fetch if that broker has no replica of the partition, or if its
+// broker epoch is stale.
 func TestUnknownAndStaleFollowersAreRefused(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()
@@ -352,8 +352,8 @@ func TestUnknownAndStaleFollowersAreRefused(t *testing.T) {
 	}
 }
 
-// Commits, timeouts and closed connections occur at the same time. The first event answers the
-// request, exactly once.
+// For an acks=all request, the commit of its records races with its timeout and with the closing of
+// its connection. Whichever comes first must complete the request, exactly once.
 func TestCommitAndTimeoutRace(t *testing.T) {
 	c := startCluster(t, 2, 30*time.Second)
 	c.createTopic("t", 1, 1, 2)
@@ -412,8 +412,8 @@ func BenchmarkFollowerRound(b *testing.B) {
 	}
 }
 
-// If each write waits for the disk, a follower writes to many partitions in parallel. It confirms
-// records only after they are on disk.
+// With flush.messages=1, a follower flushes many partitions in parallel. It must confirm records
+// only after they are on disk.
 func TestFollowerFlushesManyPartitions(t *testing.T) {
 	c := startCluster(t, 2, 30*time.Second)
 	value := "1"
@@ -476,7 +476,7 @@ func TestCoordinatorMoves(t *testing.T) {
 		}
 		return resp.Topics[0].Partitions[0].Offset, 0
 	}
-	settled := func(code int16) bool { // clients retry after these errors
+	settled := func(code int16) bool { // false while the coordinator is still loading
 		return code != kerr.CoordinatorLoadInProgress.Code
 	}
 	for round, leader := range []int32{1, 2, 3, 1, 2} {

@@ -93,7 +93,8 @@ func TestProduceAllocatesNothing(t *testing.T) {
 	}
 }
 
-// A reused request contains nothing of an earlier response.
+// The broker reuses the memory of Produce requests and responses. An error from an earlier response
+// must not show up in a later one.
 func TestReusedRequestsKeepNoOldState(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 2)

@@ -67,7 +67,7 @@ func TestTransactionalProduceWaitsForItsCoordinator(t *testing.T) {
 		len(q.Partitions) != 1 || q.Partitions[0] != (ident.TopicPartition{Topic: "t"}) {
 		t.Fatalf("%+v", q.Verification)
 	}
-	// Other connections are served while the batch waits.
+	// Other connections are served while the batch waits for the transaction coordinator.
 	if got := tb.dial().produce(9, "t", 0, -1, batch("plain")); got.ErrorCode != 0 || got.BaseOffset != 0 {
 		t.Fatalf("%+v", got)
 	}
@@ -157,8 +157,8 @@ func TestClientDisconnectsWhileItsBatchIsVerified(t *testing.T) {
 	kit.Until(t, "the batch is written", func() bool { return p.Log().EndOffset() == 1 })
 }
 
-// A read_committed consumer sees only finished transactions, gets a list of the aborted ones, and
-// is woken by the marker.
+// A read_committed consumer sees only finished transactions, and gets a list of the aborted ones. A
+// transaction marker ends its long poll.
 func TestReadCommittedSeesOnlyFinishedTransactions(t *testing.T) {
 	tb, questions := startTransactional(t)
 	c := tb.dial()

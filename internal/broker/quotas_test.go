@@ -11,22 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shortWindow makes quotas easy to calculate: a client may use what its quota allows in a second,
-// and then waits.
+// shortWindow shortens the quota window, so that throttle times are easy to calculate. A client is
+// throttled once it has used one second's worth of its quota.
 var shortWindow = map[string]string{"quota.window.num": "2"}
 
-// quota sets a quota of all users; 0 removes it.
+// quota sets the default quota for users. A limit of 0 removes it.
 func (tb *testBroker) quota(name string, limit float64) {
 	tb.t.Helper()
 	before := tb.b.image()
 	tb.publish(&metadata.ClientQuotaRecord{
 		Entity: []metadata.QuotaEntity{{EntityType: "user"}}, Key: name, Value: limit, Remove: limit == 0,
 	})
-	tb.advanceClock(0) // throttle times must not depend on how fast the test runs
+	// Stop the broker's clock, so that throttle times do not depend on how fast the test runs.
+	tb.advanceClock(0)
 	tb.b.SetQuotas(before, tb.b.image())
 }
 
-// near checks a throttle time. It is a little longer than planned, because headers count too.
+// near checks that a throttle time is between 50% and 110% of want. It can exceed want, because
+// headers count towards the quota too.
 func near(t *testing.T, what string, got int32, want time.Duration) {
 	t.Helper()
 	if d := want - time.Duration(got)*time.Millisecond; d < -want/10 || d > want/2 {
@@ -34,9 +36,8 @@ func near(t *testing.T, what string, got int32, want time.Duration) {
 	}
 }
 
-// takesAtLeast checks that a client is throttled. It sends a request, which must not be answered
-// before began+least. The caller takes the start time before it sends the request that exceeds the
-// quota.
+// takesAtLeast checks that a client is throttled: its next request must not be answered before
+// began.Add(least). Take the start time before sending the request that exceeds the quota.
 func takesAtLeast(t *testing.T, c *client, began time.Time, least time.Duration) {
 	t.Helper()
 	kit.Do[*kmsg.ApiVersionsResponse](c.Conn, kmsg.NewPtrApiVersionsRequest())
@@ -68,10 +69,11 @@ func TestProducerQuotaThrottlesProducers(t *testing.T) {
 	tb.quota("producer_byte_rate", 10_000)
 	began := time.Now()
 	near(t, "too much", send(1).ThrottleMillis, 200*time.Millisecond)
-	kit.Do[*kmsg.ApiVersionsResponse](other.Conn, kmsg.NewPtrApiVersionsRequest()) // not muted
+	// Only the connection that exceeded the quota is muted. The other one is still served.
+	kit.Do[*kmsg.ApiVersionsResponse](other.Conn, kmsg.NewPtrApiVersionsRequest())
 	takesAtLeast(t, c, began, 100*time.Millisecond)
 	began = time.Now()
-	send(0) // there is no response, but the client waits
+	send(0) // with acks=0 there is no response, but the connection is still throttled
 	takesAtLeast(t, c, began, 500*time.Millisecond)
 	tb.quota("producer_byte_rate", 0)
 	if ms := send(1).ThrottleMillis; ms != 0 {
@@ -150,7 +152,8 @@ func TestRequestQuotaExemptsOtherNodes(t *testing.T) {
 	tb.createTopic("t", 1)
 	c := tb.dial()
 	kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 15_000))))
-	// With the coarse clock of Windows, a request may count as just one nanosecond.
+	// Use a quota so small that any request exceeds it. With the coarse clock of Windows, a request
+	// may count as just one nanosecond.
 	tb.quota("request_percentage", 1e-9)
 	tb.quota("consumer_byte_rate", 1)
 	follower := fetchRequest(12, "t", 0)

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// searchResult is what a request got from a searchQueue.
+// searchResult counts the outcomes of one request's offset lookups, and records how long they took.
 type searchResult struct {
 	found, timedOut, refused int
 	took                     time.Duration
@@ -113,7 +113,8 @@ func (tier searchedTier) OffsetForTimestamp(ctx context.Context, l *log.Log, tim
 	return -1, -1, -1, ctx.Err()
 }
 
-// listByTime returns a request for one time in some partitions of the topic "t".
+// listByTime returns a ListOffsets request that looks up a timestamp in the given partitions of
+// topic "t".
 func listByTime(version int16, timeoutMs int32, partitions ...int32) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version = version
@@ -129,8 +130,8 @@ func listByTime(version int16, timeoutMs int32, partitions ...int32) *kmsg.ListO
 	return req
 }
 
-// startTiered starts a broker with the topic "t". Its partitions 0 to 2 have 100 remote records,
-// and 3 is empty.
+// startTiered starts a broker with the topic "t". Partitions 0 to 2 each have 100 records in the
+// remote store. Partition 3 is empty.
 func startTiered(t *testing.T, tier replica.Tier, props map[string]string) *testBroker {
 	tb := startNode(t, testNode, props, func(o *replica.Options) { o.Tier = tier })
 	tb.publish(tb.registration)

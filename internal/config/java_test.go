@@ -12,8 +12,8 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// withJava returns the properties of a broker whose only listener has this protocol, with
-// KAFKA_OPTS and further lines.
+// withJava returns the properties of a broker with one listener of the given protocol. The options
+// are parsed as KAFKA_OPTS, and each line is an additional key=value property.
 func withJava(protocol, options string, lines ...string) map[string]string {
 	props := map[string]string{"listeners": protocol + "://localhost:9092", "security.inter.broker.protocol": protocol}
 	for _, line := range lines {
@@ -111,9 +111,9 @@ func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 	}
 }
 
-// A Java property takes effect whether it is given with -D or in a java.security file. The
-// exception is a property that weakens security: it is ignored in a place where Java would ignore
-// it too.
+// Java reads some properties only from -D options, and others only from a java.security file.
+// gregor accepts them in either place. But a property that weakens security takes effect only where
+// Java reads it.
 func TestJavaOptionsAreSettings(t *testing.T) {
 	const weakening = "com.sun.security.onlyCheckRevocationOfEECert"
 	v := parse(t, withJava("PLAINTEXT",

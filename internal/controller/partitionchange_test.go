@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawnPartition is a random valid partition, and the circumstances of a change.
+// drawnPartition is a random valid partition, with the live brokers and settings that affect its
+// elections.
 type drawnPartition struct {
 	*metadata.Partition
 	alive  []int32
@@ -43,7 +44,7 @@ func drawPartition(t *rapid.T) drawnPartition {
 	return d
 }
 
-// change starts a change that keeps the replicas.
+// change returns a partitionChange for d that starts from its current replicas and ISR.
 func (d drawnPartition) change() *partitionChange {
 	return &partitionChange{
 		topic: metadata.OneUUID, old: d.Partition, replicas: d.Replicas, isr: d.ISR, recovery: d.RecoveryState, unclean: none,

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An unclean election waits for the log reports of running brokers. It is answered when the reports
-// arrive, when the wait times out, or when the controller loses the leadership.
+// Before an unclean election, the controller waits for the running brokers to report where their
+// logs end. It answers ElectLeaders when the reports arrive, when the wait times out, or when it
+// stops being the active controller.
 func TestUncleanElectionWaitsForReports(t *testing.T) {
 	for _, ending := range []string{"report", "timeout", "failover"} {
 		t.Run(ending, func(t *testing.T) {

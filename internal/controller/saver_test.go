@@ -13,7 +13,7 @@ import (
 	"gregor/test/kit/problems"
 )
 
-// savingJournal answers each snapshot with err.
+// savingJournal is a fake journal that returns err from every attempt to save a snapshot.
 type savingJournal struct {
 	journal.Journal
 	err error

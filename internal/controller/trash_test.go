@@ -23,7 +23,7 @@ var trashedID = metadata.UUID{7}
 type trashWorld struct {
 	*scenario
 	t    *testing.T
-	open []logreport.OpenTxn // in each log
+	open []logreport.OpenTxn // the open transactions that each replica reports
 }
 
 func newTrashWorld(t *testing.T) trashWorld {
@@ -38,7 +38,7 @@ func newTrashWorld(t *testing.T) trashWorld {
 
 func (w trashWorld) write(records ...metadata.Record) { w.decide(w.t, decision{records: records}) }
 
-// register begins a new process of a broker.
+// register registers a broker with a new incarnation id, as after a restart.
 func (w trashWorld) register(id int32, fenced bool, features ...string) {
 	r := &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: w.e.newUUID(), Fenced: fenced}
 	for _, name := range slices.Concat([]string{
@@ -168,7 +168,7 @@ func TestARestoreReplacesABrokerThatHasLeftAndContinuesAMove(t *testing.T) {
 	w.delete("t", nil)
 	w.write(&metadata.UnregisterBrokerRecord{BrokerID: 2})
 	w.restore(nil)
-	w.restore(nil) // as after a failover
+	w.restore(nil) // a retry, as after a controller failover, must succeed too
 	if err := trash.Empty(t.Context(), w, trashedID); !errors.Is(err, kerr.TopicAlreadyExists) {
 		t.Errorf("emptying the trash of a restored topic gives %v, want a refusal", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naive is the metadata as plain maps, changed in place.
+// naive is a simple model of the metadata, made of mutable maps. Tests compare an Image with it.
 type naive struct {
 	topics   map[string]map[int32]string // name -> partition -> leader and epochs
 	ids      map[string]UUID
@@ -255,8 +255,8 @@ func checkDelta(t *rapid.T, d *Delta, before, after *Image) {
 	}
 }
 
-// checkBetween checks the delta that takes a node from one image straight to the snapshot of a
-// later image.
+// checkBetween checks DeltaBetween, which a node uses when it replaces its image with a newer
+// snapshot. The delta must turn the earlier image into the later one.
 func checkBetween(t *rapid.T, before, after *Image) {
 	loaded := replayed(t, after)
 	d := DeltaBetween(before, loaded.Image(after.offset, after.epoch))
@@ -333,7 +333,7 @@ func apply(t testing.TB, d *Delta, records ...Record) {
 	}
 }
 
-// imageOf has topics of ten partitions.
+// imageOf returns an image with the given total number of partitions, ten per topic.
 func imageOf(t testing.TB, partitions int) *Image {
 	d := NewDelta(NewImage(""))
 	for i := range partitions / 10 {
@@ -346,7 +346,8 @@ func imageOf(t testing.TB, partitions int) *Image {
 	return d.Image(0, 0)
 }
 
-// The cost of a change does not grow with the image.
+// BenchmarkChangeOnePartition measures one leader change in images of several sizes. The cost
+// should not grow with the size.
 func BenchmarkChangeOnePartition(b *testing.B) {
 	for _, partitions := range []int{1_000, 10_000, 100_000} {
 		image := imageOf(b, partitions)

@@ -15,9 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestDynamicQuorumOutlivesItsFirstVoter extends a quorum of one controller that keeps its voters
-// in the metadata log (KIP-853). Controllers that were formatted without voters are observers until
-// they are added. The quorum works on without the first controller.
+// A dynamic quorum (KIP-853) starts with one voter. Two more controllers start as observers, and
+// are then added as voters. The quorum must keep working without the first controller.
 func TestDynamicQuorumOutlivesItsFirstVoter(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)

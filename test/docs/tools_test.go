@@ -16,7 +16,7 @@ func TestToolsPage(t *testing.T) {
 	p.Run("metadata-shell", "billing-totals-changelog\norders\n")
 	p.Run("GetOffsetShell", "orders:0:2")
 
-	// According to the page, kafka-run-class.sh runs the tool that corresponds to a Java class
+	// According to docs/tools.md, kafka-run-class.sh runs the tool that corresponds to a Java class
 	// name. Check that this also works with --dry-run and with -daemon.
 	p.Sh("kafka-run-class.sh kafka.tools.StreamsResetter --bootstrap-servers localhost:9092 --application-id billing --dry-run", "Dry run")
 	p.Sh("kafka-run-class.sh -daemon -name list -loggc kafka.admin.TopicCommand --bootstrap-server localhost:9092 --list")

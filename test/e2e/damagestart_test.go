@@ -13,7 +13,7 @@ import (
 	"gregor/test/kit"
 )
 
-// batchesOf gives where the batches of a segment begin, and its bytes.
+// batchesOf reads a segment file. It returns the position of each batch, and the file's contents.
 func batchesOf(t *testing.T, path string) (at []int64, b []byte) {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -60,7 +60,7 @@ func segmentsOf(t *testing.T, s *kit.Server, partition string) []string {
 	return files
 }
 
-// restart starts a broker again, and returns its log without what earlier runs have written.
+// restart restarts a broker. The returned function returns what the broker has logged since then.
 func restart(t *testing.T, s *kit.Server) (log func() string) {
 	t.Helper()
 	earlier := len(s.Log())
@@ -73,7 +73,7 @@ func restart(t *testing.T, s *kit.Server) (log func() string) {
 type damageDone struct {
 	name   string
 	killed bool
-	active bool                        // the segment that is appended to
+	active bool                        // corrupt the active segment
 	place  func(batches []int64) int64 // chooses the file position to corrupt
 }
 
@@ -147,7 +147,7 @@ func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 	for i := range n {
 		kit.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Appendf(nil, "%d %s", i, strings.Repeat("x", 100_000))})
 	}
-	if err := s.Stop(); err != nil { // so that the recovery point is the end
+	if err := s.Stop(); err != nil { // a clean stop moves the recovery point to the log end
 		t.Fatal(err)
 	}
 	files := segmentsOf(t, s, "t-0")

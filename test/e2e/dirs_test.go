@@ -24,7 +24,7 @@ type placement struct {
 	failed []int // directories that are offline
 }
 
-// placedOn asks a node where its replicas are.
+// placedOn asks a node which of its log directories holds each partition of a topic.
 func placedOn(t *testing.T, s *kit.Server, topic string) placement {
 	t.Helper()
 	cl := kit.Client(t, s.Addr)
@@ -58,7 +58,7 @@ func placedOn(t *testing.T, s *kit.Server, topic string) placement {
 	return p
 }
 
-// nodeOf is the id of the node that listens at an address.
+// nodeOf returns the broker id of s, which it finds by address in a Metadata response.
 func nodeOf(t *testing.T, cl *kgo.Client, s *kit.Server) int {
 	t.Helper()
 	var id int

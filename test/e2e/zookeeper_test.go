@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shortSession is for the tests in which sessions expire. Brokers ask for an hour in all others.
+// shortSession is the ZooKeeper session timeout for tests that wait for a session to expire. Other
+// tests use one hour.
 const shortSession = 3 * time.Second
 
 var withShortSession = fmt.Sprintf("zookeeper.session.timeout.ms=%d", shortSession.Milliseconds())
@@ -41,7 +42,7 @@ func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *kit.Clust
 	return z, c
 }
 
-// controllerOf is the active controller, as a client is told.
+// controllerOf returns the id of the active controller, according to a Metadata response.
 func controllerOf(t *testing.T, c *kit.Cluster) int32 {
 	t.Helper()
 	cl := clusterClient(t, c)
@@ -55,7 +56,8 @@ func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 	t.Helper()
 	var id int32
 	seeds, next := cl.SeedBrokers(), 0
-	kit.Eventually(t, func() error { // kadm's BrokerMetadata would repeat its first answer
+	// Send Metadata requests directly, because kadm's BrokerMetadata caches its result.
+	kit.Eventually(t, func() error {
 		next++
 		m, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), seeds[next%len(seeds)])
 		if err != nil {
@@ -70,7 +72,8 @@ func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 	return id
 }
 
-// change has the controller change something: it makes a topic.
+// change creates a topic, which proves that there is a working controller. It sends the request to
+// the given brokers, or to any broker if none is given.
 func change(t *testing.T, c *kit.Cluster, topic string, through ...int32) {
 	t.Helper()
 	addrs := c.Addrs()
@@ -123,7 +126,7 @@ func sameEverywhere(t *testing.T, c *kit.Cluster) {
 	})
 }
 
-// describeAt is all topics as one broker sees them.
+// describeAt connects to the broker at addr, and returns each partition's leader and ISR as text.
 func describeAt(ctx context.Context, addr string) (string, error) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	if err != nil {
@@ -232,8 +235,7 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 	l.check()
 }
 
-// controllerSeenBy asks one broker which node is the active controller. It retries until the answer
-// differs from the last argument.
+// controllerSeenBy is like controllerBut, but asks only one broker.
 func controllerSeenBy(t *testing.T, c *kit.Cluster, by, not int32) int32 {
 	t.Helper()
 	cl := kit.Client(t, c.Node(by).Addr)
@@ -302,9 +304,9 @@ func TestZooKeeperWipedBroker(t *testing.T) {
 	l.check()
 }
 
-// TestZooKeeperSameID: a second broker of the same id is refused, and told where the first one
-// answers. A broker whose directory belongs to a cluster that this ZooKeeper does not know is
-// refused too.
+// TestZooKeeperSameID starts a second broker with an id that is in use. It must refuse to start,
+// and print the first broker's address. A broker must also refuse to start if its log directory
+// belongs to a cluster that this ZooKeeper does not know.
 func TestZooKeeperSameID(t *testing.T) {
 	parallelInGate(t)
 	z, c := startOnZooKeeper(t)

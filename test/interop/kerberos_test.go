@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// realm is a key distribution center of MIT Kerberos. It knows kafka/localhost, alice and mallory,
-// each with a keytab. Mallory's is out of date. Alice has run kinit.
+// realm is a running MIT Kerberos KDC with the principals kafka/localhost, alice and mallory. Each
+// has a keytab, but mallory's is out of date. Alice also has a ticket from kinit.
 type realm struct {
 	dir string
 	env []string // the environment variables for programs that use the realm
@@ -49,7 +49,8 @@ func startRealm(t *testing.T) *realm {
 
 func (r *realm) file(name string) string { return filepath.Join(r.dir, name) }
 
-// config is the setting, or the system property, that names krb5.conf.
+// config returns a key=value pair that points to the realm's krb5.conf. It works both as a setting
+// and as a Java system property.
 func (r *realm) config() string { return "java.security.krb5.conf=" + r.file("krb5.conf") }
 
 const kerberosLogin = "sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required serviceName=kafka "

@@ -63,9 +63,9 @@ func TestMetadataShellShowsKafkasTree(t *testing.T) {
 
 const showProvenance = "cat /image/provenance\n"
 
-// apacheDialogue runs the commands in dialogue in Apache Kafka's metadata shell. That shell accepts
-// commands before it has loaded the whole file. So the function first polls the loaded offset until
-// it matches gregor's output, which is passed in ours. The result omits all polls but the last.
+// apacheDialogue runs commands in Apache Kafka's metadata shell. That shell accepts commands before
+// it has loaded the whole file. So apacheDialogue first polls the loaded offset until it matches
+// the offset in gregor's output. The result includes only the last poll.
 func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, args []string) reference.Result {
 	cmd, err := k.Tool(kit.Context(t), "metadata-shell", args...)
 	if err != nil {
@@ -82,7 +82,7 @@ func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, arg
 	kit.Eventually(t, func() error {
 		fmt.Fprint(in, showProvenance)
 		line, err := out.ReadString('\n')
-		for err == nil && !strings.Contains(line, "offset") { // the greeting
+		for err == nil && !strings.Contains(line, "offset") { // read past the shell's welcome message
 			stdout.WriteString(line)
 			line, err = out.ReadString('\n')
 		}
@@ -101,8 +101,8 @@ func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, arg
 	return reference.Result{Stdout: stdout.String(), Stderr: stderr.String()}
 }
 
-// writeMetadata runs a node until it has metadata of several kinds, and returns its first segment
-// and its newest snapshot.
+// writeMetadata starts a node, and creates topics, users, quotas and ACLs. It returns the paths of
+// the metadata log's first segment and newest snapshot.
 func writeMetadata(t *testing.T, o kit.Options) (segment, snapshot string) {
 	o.Extra = []string{
 		"metadata.log.max.record.bytes.between.snapshots=1000", "super.users=User:ANONYMOUS",
@@ -122,7 +122,8 @@ func writeMetadata(t *testing.T, o kit.Options) (segment, snapshot string) {
 	}
 	dir := filepath.Join(s.Dir, "__cluster_metadata-0")
 	newestSnapshot := func() string {
-		files, _ := filepath.Glob(filepath.Join(dir, "*[1-9]*.checkpoint")) // not the first, of offset 0
+		// The pattern excludes the initial snapshot, whose name is all zeros.
+		files, _ := filepath.Glob(filepath.Join(dir, "*[1-9]*.checkpoint"))
 		if len(files) == 0 {
 			return ""
 		}

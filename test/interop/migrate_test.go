@@ -107,7 +107,7 @@ func TestMigrationToNewNodes(t *testing.T) {
 	}
 	write("before")
 
-	// gregor's controllers join Apache Kafka's, without a format step.
+	// Add two gregor controllers to Apache Kafka's quorum, without formatting their directories.
 	for _, m := range []*machine{second, third} {
 		m.configure("controller", quorum)
 		m.start("gregor")

@@ -29,7 +29,7 @@ func briskGroups() []string {
 	return all
 }
 
-// TestJavaGroups runs java/NewGroups.java on three brokers, and on one.
+// TestJavaGroups runs java/NewGroups.java against a cluster of three brokers.
 func TestJavaGroups(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -120,7 +120,8 @@ func TestGroupsChangeHands(t *testing.T) {
 	}
 }
 
-// joinAll sends a heartbeat to a group of each kind. The groups are named after their kinds.
+// joinAll sends a heartbeat to a consumer group, a share group and a streams group. Each group's id
+// is its type plus suffix.
 func joinAll(t *testing.T, cl *kgo.Client, suffix, member string, epoch int32) {
 	topics, none := []string{"t"}, []kmsg.TaskIDs{}
 	streams := &kmsg.StreamsGroupHeartbeatRequest{

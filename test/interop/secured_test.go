@@ -100,7 +100,7 @@ func TestSecuredMixedCluster(t *testing.T) {
 	}
 }
 
-// throttled remembers that a broker has told its client to wait.
+// throttled is a client hook that records whether a broker has throttled the client.
 type throttled struct{ atomic.Bool }
 
 func (h *throttled) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) { h.Store(true) }

@@ -10,10 +10,12 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTools runs every scenario of testdata on one broker and one JVM.
+// TestTools compares gregor's tools with Apache Kafka's, using the scenarios in testdata. All
+// scenarios share one broker and one JVM.
 func TestTools(t *testing.T) {
 	t.Parallel()
-	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=1"}}) // one file to look at
+	// With one partition, the scenarios find all of __consumer_offsets in one segment file.
+	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=1"}})
 	p := newPair(t, s)
 	prepare(t, p)
 	files, err := filepath.Glob("testdata/*.txt")
@@ -25,7 +27,7 @@ func TestTools(t *testing.T) {
 	}
 }
 
-// prepare writes the files that scenarios name below TMP.
+// prepare writes the input files that the scenarios refer to as TMP/<name>.
 func prepare(t *testing.T, p *pair) {
 	t.Helper()
 	for _, name := range []string{"ours", "them"} {

@@ -26,7 +26,7 @@ func TestVoterReportsToApacheKafka(t *testing.T) {
 	leader.stop(syscall.SIGTERM)
 	leader.start("apache")
 	for awaitTool(t, `LeaderId:\s+(\d)`, "metadata-quorum", status...)[1] != "1" {
-		voter.stop(syscall.SIGTERM) // it hands the leadership over
+		voter.stop(syscall.SIGTERM) // a clean stop hands the leadership to the Apache Kafka node
 		voter.start("gregor")
 	}
 	awaitTool(t, "upgraded", "features", "--bootstrap-controller", leader.controller(), "upgrade", "--feature", "kraft.version=1")

@@ -32,7 +32,8 @@ func await(t *testing.T, what string, attempt func(context.Context) error) time.
 	return time.Since(began)
 }
 
-// numbers writes numbers to a topic, and has a group read them.
+// numbers is a background workload. It produces numbers to a topic, and reads them with a consumer
+// group.
 type numbers struct {
 	t      *testing.T
 	cancel context.CancelFunc
@@ -103,7 +104,7 @@ func (l *numbers) goesOn(what string) {
 	l.t.Logf("%s: 100 more acknowledged and seen after %v", what, took.Round(time.Millisecond))
 }
 
-// finish waits until the group has everything that was acknowledged.
+// finish waits until the consumer group has read every acknowledged record.
 func (l *numbers) finish() {
 	l.t.Helper()
 	l.mu.Lock()

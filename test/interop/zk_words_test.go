@@ -130,7 +130,8 @@ func zkSortBlocks(lines []string) []string {
 	return blocks
 }
 
-// TestZooKeeperWords compares the answers to four-letter words, line by line.
+// TestZooKeeperWords sends four-letter commands such as "stat" to gregor's server and to Apache
+// ZooKeeper, and compares the output line by line.
 func TestZooKeeperWords(t *testing.T) {
 	t.Parallel()
 	words := []string{
@@ -140,7 +141,8 @@ func TestZooKeeperWords(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		ours, apache := zkPair(t, zk.Options{})
 		compare(t, ours, apache, func(s *side) {
-			for _, word := range []string{"dump", "cons", "wchs", "wchc", "wchp"} { // of an empty server
+			// First compare the servers while they have no sessions or watches.
+			for _, word := range []string{"dump", "cons", "wchs", "wchc", "wchp"} {
 				scriptWords(s, word)
 			}
 			s.connect("a", 10_000)

@@ -18,7 +18,7 @@ import (
 	"gregor/test/kit"
 )
 
-// memory is a Destination that fails while it is broken.
+// memory is an in-memory Destination. Its writes fail while the broken field is set.
 type memory struct {
 	mu       sync.Mutex
 	broken   bool
@@ -57,7 +57,8 @@ func (m *memory) events(t *testing.T) (events []Event) {
 	return events
 }
 
-// openLog returns a Log whose topic is not open yet, and what it writes to the node's log.
+// openLog returns an audit Log that is not connected to its topic yet, and a buffer with its
+// logger's output.
 func openLog(t *testing.T) (*Log, *kit.Buffer) {
 	out := new(kit.Buffer)
 	l := New(Settings{Topic: "audit"}, slog.New(slog.NewTextHandler(out, nil)))
@@ -238,8 +239,8 @@ func TestUnavailableTopicLeavesTheStopItsTime(t *testing.T) {
 	})
 }
 
-// For any client input, an event is one bounded line of printable JSON, and a short string is
-// preserved.
+// Whatever text a client supplies, an audit event must be encoded as one line of printable JSON of
+// limited size. Short, valid UTF-8 must not be changed.
 func FuzzLine(f *testing.F) {
 	for _, text := range []string{
 		"a\nb\r\"}\n{\"type\":\"stop\"}", "\xff\xc0", "\u0085\u2028\u202e\x7f\x1b[2J\U000e0001", "Zoë <&> 😀", strings.Repeat("€", 5000),

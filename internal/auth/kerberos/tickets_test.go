@@ -24,8 +24,8 @@ import (
 
 const otherRealm = "OTHER.COM"
 
-// referringKDC is the KDC of two realms. The first refers every request for a service to the other.
-// All its keys are the same.
+// referringKDC is a fake KDC for two realms. In the first realm, it answers each request for a
+// service ticket with a referral to the second. It uses one key for everything.
 type referringKDC struct{ key types.EncryptionKey }
 
 func (k referringKDC) answer(request []byte) ([]byte, error) {
@@ -55,7 +55,8 @@ func (k referringKDC) issue(req messages.KDCReqBody, service types.PrincipalName
 		EndTime: now.Add(time.Hour), SRealm: req.Realm, SName: service,
 	}).Marshal()
 	sealed, errSeal := crypto.GetEncryptedData(plain, k.key, usage, 1)
-	ticket := messages.Ticket{TktVNO: iana.PVNO, Realm: req.Realm, SName: service, EncPart: sealed} // a client cannot read it
+	// Any bytes will do as the ticket's encrypted part, because a client never decrypts it.
+	ticket := messages.Ticket{TktVNO: iana.PVNO, Realm: req.Realm, SName: service, EncPart: sealed}
 	return messages.KDCRepFields{PVNO: iana.PVNO, MsgType: kind, CRealm: realm,
 		CName: req.CName, Ticket: ticket, EncPart: sealed}, errors.Join(err, errSeal)
 }

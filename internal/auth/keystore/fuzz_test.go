@@ -85,7 +85,7 @@ func FuzzCertificate(f *testing.F) {
 		if err != nil {
 			return
 		}
-		_ = c.restrict(rest) // it must only not panic
+		_ = c.restrict(rest) // may fail, but must not panic
 		if c.parsed != nil && !bytes.Equal(c.parsed.Raw, c.raw) {
 			t.Error("the parsed certificate has other bytes")
 		}

@@ -13,7 +13,7 @@ func digestPassword(user string) (string, bool) {
 	return password, ok
 }
 
-// TestDigestMatchesTheRFCExample is the example of RFC 2831.
+// The inputs and the expected digests come from the example in RFC 2831.
 func TestDigestMatchesTheRFCExample(t *testing.T) {
 	l := digestLogin{
 		user: "chris", realm: "elwood.innosoft.com", nonce: "OA6MG9tEQGm2hh", cnonce: "OA6MHXh6VqTrRk", uri: "imap/elwood.innosoft.com",
@@ -83,7 +83,8 @@ func TestDigestServerAcceptsJavasClient(t *testing.T) {
 	}
 }
 
-// TestDigestClientRefusesBadServers gives the client servers that it must not trust.
+// The client must reject a malformed or unsupported challenge, and a server that cannot prove that
+// it knows the password.
 func TestDigestClientRefusesBadServers(t *testing.T) {
 	for challenge, want := range map[string]string{
 		`realm="r",algorithm=md5-sess`:                       "no nonce",
@@ -136,7 +137,7 @@ func FuzzDigestClient(f *testing.F) {
 		_, _, _ = c.Next(nil)
 		message, _, err := c.Next(challenge)
 		if err == nil {
-			// The server reads what the client wrote.
+			// The client's message must be parsable, and repeat the challenge's nonce and realm.
 			asked, _ := directives(challenge)
 			if got, err := directives(message); len(message) <= maxDigestBytes &&
 				(err != nil || got["nonce"] != asked["nonce"] || got["realm"] != asked["realm"]) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The wanted texts are those of Java 17's X500Principal.getName.
+// The expected strings come from Java 17's X500Principal.getName.
 func TestDNIsFormattedAsInJava(t *testing.T) {
 	for _, c := range []struct {
 		name pkix.Name

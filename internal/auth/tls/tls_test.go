@@ -33,7 +33,8 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// handshake connects a client to a server, and returns the error of each, after a byte each way.
+// handshake performs a TLS handshake, and then sends one byte from the server to the client. It
+// returns each side's error.
 func handshake(t *testing.T, server *Server, client *Client, host string) (serverErr, clientErr error) {
 	t.Helper()
 	near, far := net.Pipe()
@@ -181,7 +182,7 @@ func TestHandshakeErrorsNameTheCause(t *testing.T) {
 	for _, c := range []struct {
 		name, host string
 		settings   map[string]string
-		want       string // "" for none
+		want       string // part of the expected error; "" if the handshake must succeed
 	}{
 		{"the certificate's host", "localhost", trust, ""},
 		{"its address", "127.0.0.1", trust, ""},

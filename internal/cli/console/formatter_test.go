@@ -41,7 +41,7 @@ func TestDefaultFormatterPrintsTheSelectedColumns(t *testing.T) {
 	}
 }
 
-// format prints records with the formatter of a class.
+// format formats the records with the formatter that has the given Java class name.
 func format(t *testing.T, class, props string, records ...*kgo.Record) string {
 	t.Helper()
 	f, err := newFormatter(class, tool.KeyValues(strings.Fields(props)), &bytes.Buffer{})
@@ -96,7 +96,7 @@ func TestDeserializersPrintValuesAsJavaDoes(t *testing.T) {
 	}
 }
 
-// TestCoordinatorFormattersMatchKafka compares with lines that Apache Kafka 4.3.0 printed.
+// The formatters for __consumer_offsets must print the same lines as Apache Kafka 4.3.0.
 func TestCoordinatorFormattersMatchKafka(t *testing.T) {
 	offsetKey := (&kmsg.OffsetCommitKey{Version: 1, Group: "g1", Topic: "t3", Partition: 1}).AppendTo(nil)
 	id, err := client.ParseTopicID("g2Dqfjd9SWiqRlBPbtb2QA")
@@ -134,7 +134,7 @@ func TestCoordinatorFormattersMatchKafka(t *testing.T) {
 	}
 }
 
-// FuzzCoordinatorFormatters: what is in the log of a coordinator never makes the tool panic.
+// The formatters for __consumer_offsets must not panic on any key or value.
 func FuzzCoordinatorFormatters(f *testing.F) {
 	f.Add([]byte{0, 1, 0, 1, 'g', 0, 1, 't', 0, 0, 0, 0}, []byte{0, 3, 0, 0})
 	f.Add([]byte{0, 2, 0, 1, 'g'}, []byte{0, 3, 0, 0})
@@ -145,7 +145,7 @@ func FuzzCoordinatorFormatters(f *testing.F) {
 	})
 }
 
-// TestTransactionFormatterMatchesKafka compares with what Apache Kafka 4.4.0 prints.
+// The formatter for __transaction_state must print the same text as Apache Kafka 4.4.0.
 func TestTransactionFormatterMatchesKafka(t *testing.T) {
 	id, topic := "tx1", "t"
 	key := append([]byte{0, 0, 0, byte(len(id))}, id...)

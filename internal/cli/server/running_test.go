@@ -44,7 +44,7 @@ func TestBrokersAreFoundByTheirCommandLines(t *testing.T) {
 		{"9", "", nil},
 		{"", "controller", []int{1, 3, 4, 8}},
 		{"", "broker", []int{1, 3, 4}},
-		{"8", "broker", []int{8}}, // the id has precedence
+		{"8", "broker", []int{8}}, // --node-id overrides --process-role
 		{"", "gardener", nil},
 	} {
 		got := pids(slices.DeleteFunc(slices.Clone(brokers), func(s runningServer) bool { return !isNode(s, c.nodeID, c.role) }))

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Two requests are under way when the server resets the connection. The client library fails them
-// with different errors, and the user reads the same cause for both.
+// Two requests are in flight when the server resets the connection. The client library fails them
+// with different errors, but Explain must name the same cause for both.
 func TestEveryRequestOnAResetConnectionIsExplained(t *testing.T) {
 	const requests = 2
 	cl, err := kgo.NewClient(kgo.SeedBrokers(tooltest.ResettingBroker(t, requests)), kgo.RequestRetries(0))

@@ -22,8 +22,8 @@ func TestErrorsOfSeveralBrokersAreSummarized(t *testing.T) {
 	}
 }
 
-// A ZooKeeper server, a controller, or a listener without SASL may simply close the client's
-// connection.
+// A tool gets only EOF if it connects to ZooKeeper or a controller by mistake, or uses the wrong
+// security protocol. Its error message must suggest such causes.
 func TestClosedConnectionIsExplained(t *testing.T) {
 	text := tool.Explain(fmt.Errorf("unable to begin: %w", io.EOF))
 	for _, want := range []string{"unable to begin: EOF\n", "ZooKeeper's (2181)", "security.protocol"} {

@@ -174,7 +174,7 @@ func BenchmarkRebalance(b *testing.B) {
 	}
 }
 
-// BenchmarkReplay measures how many bytes of the log are loaded per second.
+// BenchmarkReplay measures how fast the coordinator applies the records of __consumer_offsets.
 func BenchmarkReplay(b *testing.B) {
 	r := offsetRecord("a-group-of-consumers", "a-topic-with-a-name", 7,
 		&offset{at: 123456, leaderEpoch: 3, committedMs: 1_000_000, expiresMs: -1})

@@ -28,8 +28,8 @@ func regexHeartbeat(group, member string, epoch int32, regex string) *kmsg.Consu
 	return req
 }
 
-// regexMember is a client that subscribes with a regular expression, and at once takes what it is
-// assigned.
+// regexMember is a group member that subscribes with a regular expression. It accepts each
+// assignment immediately.
 type regexMember struct {
 	w                *world
 	group, id, regex string
@@ -56,7 +56,8 @@ func (c *regexMember) send() {
 	}}, req)
 }
 
-// receive reads the answer to the last heartbeat, if it is there.
+// receive applies and returns the response to the last heartbeat. ok is false if it has not
+// arrived.
 func (c *regexMember) receive() (a beatAnswer, ok bool) {
 	resp := c.w.answered[c.pending]
 	if resp == nil {
@@ -89,7 +90,7 @@ func (c *regexMember) expect(t *testing.T, want ...string) {
 	}
 }
 
-// addTopics creates topics with one partition, all in one change.
+// addTopics creates single-partition topics, all in one metadata update.
 func (w *world) addTopics(names ...string) {
 	cluster := w.config.Cluster
 	topics := topicSizes{}
@@ -103,8 +104,8 @@ func (w *world) addTopics(names ...string) {
 	cluster.NoteTopicChanges(cluster.TopicsVersion+1, names)
 }
 
-// addSlowTopics creates topics whose names have little in common, and returns those that slowRegex
-// matches.
+// addSlowTopics creates n topics, and returns those that slowRegex matches. The names are random,
+// so the matcher's cache helps little, and matching is slow.
 func (w *world) addSlowTopics(n int) (matching []string) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var names []string
@@ -263,7 +264,8 @@ func TestCostlyExpressionsTakeTurns(t *testing.T) {
 		w.runJob(0)
 		if _, ok := slow[0].receive(); ok {
 			answeredWhileScanning = w.m.epochGroups["slow0"].soft.expressions[slowRegex].scanning
-			w.addTopics("0000000000000007") // sorts before the name that the scan has reached
+			// Add a topic that the running scan will miss, because it has already passed this name.
+			w.addTopics("0000000000000007")
 		}
 	}
 	if !answeredWhileScanning {

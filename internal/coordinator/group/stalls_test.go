@@ -14,7 +14,7 @@ func (w *world) stall(ms int64) {
 }
 
 func TestDeadMemberIsRemovedAlthoughTheLoopAlwaysStalls(t *testing.T) {
-	for _, pauseMs := range []int64{0, 400, 999, 1000, 2000} { // between two stalls
+	for _, pauseMs := range []int64{0, 400, 999, 1000, 2000} { // the time between two stalls
 		s := &scenario{world: newWorld()}
 		s.given(t, "stable", false)
 		w, members := s.world, s.world.m.groups["g"].live.members
@@ -23,9 +23,9 @@ func TestDeadMemberIsRemovedAlthoughTheLoopAlwaysStalls(t *testing.T) {
 			if turn > sessionMs/clockCheckMs+1 {
 				t.Fatalf("with %d ms between stalls the dead member is still there after %d of them", pauseMs, turn)
 			}
-			// The live member sends a heartbeat only in every other iteration. The response arrives
-			// at the end of an iteration, so a real client's next heartbeat could be too late for
-			// the following one.
+			// The live member sends a heartbeat only before every second stall. A real client can
+			// be that slow: it gets its response when one stall ends, and the next may begin before
+			// it sends again.
 			if turn%2 == 0 {
 				w.ask(Caller{}, &kmsg.HeartbeatRequest{Group: "g", MemberID: "c-1", Generation: 1})
 			}

@@ -18,7 +18,8 @@ import (
 // coordinator's event loop.
 const manyGroups = 2*stepWork + 500
 
-// worldOfManyGroups has groups with one offset of each of the topics t and u.
+// worldOfManyGroups returns a coordinator with many groups, and their ids. Each group has one
+// committed offset in topic "t", and one in "u".
 func worldOfManyGroups() (w *world, ids []string) {
 	w = newWorld()
 	for i := range manyGroups {
@@ -128,8 +129,7 @@ func TestTopicIsCreatedAgainWhileItsOldOffsetsAreDeleted(t *testing.T) {
 	want(unmanagedCommit(last, "t/0=1"), "commit: t-0 ok")
 	want(fetchOfT, "fetch: "+last+"( t-0=1 )")
 	want(inTransaction, "txn-offset-commit: t-0 COORDINATOR_LOAD_IN_PROGRESS")
-	// Delete a second topic when the cleanup of the offsets for t has already processed the first
-	// groups.
+	// Delete topic "u" while the coordinator is partway through removing the offsets of topic "t".
 	deleteTopic("u")
 	if _, records := w.runSteps(); records > stepWork {
 		t.Errorf("a step wrote %d records", records)

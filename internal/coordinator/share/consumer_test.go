@@ -37,7 +37,7 @@ func (f *fixture) join(member string, more ...ident.TopicIDPartition) *consumer 
 	return &consumer{s, f, request, disconnect}
 }
 
-// fetch waits for records, and checks that the batches contain all that were acquired.
+// fetch waits for records. It checks that the returned batches contain every acquired offset.
 func (c *consumer) fetch(wait time.Duration) []Fetched {
 	ctx, stop := context.WithTimeout(context.Background(), wait)
 	defer stop()
@@ -48,7 +48,8 @@ func (c *consumer) fetch(wait time.Duration) []Fetched {
 	return all
 }
 
-// recordsIn returns the records of batches, and the offsets of their markers.
+// recordsIn decodes batches. It returns the data records, and the offsets of the transaction
+// markers.
 func recordsIn(t *testing.T, batches []byte) (records []record.Record, markers []int64) {
 	for len(batches) > 0 {
 		b, rest, err := record.Next(batches)
@@ -64,7 +65,7 @@ func recordsIn(t *testing.T, batches []byte) (records []record.Record, markers [
 			case b.IsControl():
 				markers = append(markers, r.Offset)
 			default:
-				r.Headers = slices.Clone(r.Headers) // the iterator uses the slice again
+				r.Headers = slices.Clone(r.Headers) // the iterator reuses the slice
 				records = append(records, r)
 			}
 		}
@@ -124,18 +125,18 @@ func (c *consumer) wantFetchError(want error) {
 	c.f.wantError("the fetch of "+c.member, got[0].Err, want)
 }
 
-// poll starts a fetch that waits for an hour.
+// poll starts a fetch in the background, with a maximum wait of one hour.
 func (c *consumer) poll() pending[string] {
 	return start(c.f, func() string { return show(c.fetch(time.Hour)) })
 }
 
-// acknowledge acknowledges records of t0, and starts to wait for the confirmation.
+// acknowledge acknowledges records of partition t0, and waits for the result in the background.
 func (c *consumer) acknowledge(kind int8, first, last int64) pending[error] {
 	receipt := c.Acknowledge(t0, []flight.Ack{{First: first, Last: last, Types: []int8{kind}}})
 	return start(c.f, func() error { return receipt.Wait(c.f.t.Context()) })
 }
 
-// wantAnswer acknowledges records of t0, and compares the answer.
+// wantAnswer acknowledges records of partition t0, and checks the resulting error.
 func (c *consumer) wantAnswer(kind int8, first, last int64, want error) {
 	c.f.t.Helper()
 	what := fmt.Sprintf("the acknowledgement of %d-%d by %s", first, last, c.member)

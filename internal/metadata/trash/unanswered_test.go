@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// silentController is a broker that answers REQUEST_TIMED_OUT, or whose connection fails with an
-// error.
+// silentController fakes a broker that gets no response from the controller. Each request fails
+// with REQUEST_TIMED_OUT, or with err if that is set.
 type silentController struct{ err error }
 
 func (s silentController) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {

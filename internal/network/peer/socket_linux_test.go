@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The socket options for detecting a lost connection are set. test/failures/faults measures their
-// effect.
+// DialTCP must set the socket options that detect a dead peer. Their effect is tested in
+// test/failures/faults.
 func TestConnectionsNoticeLoss(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

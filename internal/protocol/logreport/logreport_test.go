@@ -17,8 +17,8 @@ func example() *Request {
 	}}
 }
 
-// Messages are decoded as they were encoded, also with more bytes at their end. Messages that are
-// cut short are refused.
+// Each message must survive encoding and decoding, even with extra bytes appended. A truncated
+// message must be refused, unless it ends where an older broker's request would.
 func TestMessagesSurviveEncoding(t *testing.T) {
 	type message interface {
 		AppendTo([]byte) []byte

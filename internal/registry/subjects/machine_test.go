@@ -35,12 +35,12 @@ func load(lines ...string) *topic {
 func (t *topic) append(r Record) {
 	r.Offset = int64(len(t.log))
 	t.log = append(t.log, r)
-	_ = t.Apply(r) // skipped records show up in Counts
+	_ = t.Apply(r) // an invalid record is skipped; tests check that through Counts
 }
 
-// change applies the change that the fill function describes, and returns all appended records as
-// text lines. If the registry must write corrective records first, change appends those and tries
-// again.
+// change calls fill to build a batch, appends the batch's records to the topic, and returns them as
+// text lines. If the registry must first write records that repair its state, change appends those
+// and calls fill again.
 func (t *topic) change(fill func(*State, *Batch)) (lines []string) {
 	for range 100 {
 		batch := t.State().NewBatch()

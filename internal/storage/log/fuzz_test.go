@@ -27,7 +27,8 @@ func FuzzSnapshot(f *testing.F) {
 	})
 }
 
-// FuzzSegment opens a log whose segment holds any bytes. It is refused, or cut to intact batches.
+// FuzzSegment opens a log whose segment holds arbitrary bytes. Open must either fail, or truncate
+// the segment to its intact batches.
 func FuzzSegment(f *testing.F) {
 	kit.SeedFiles(f, "testdata/kafka-4.3.0/*/*.log")
 	f.Fuzz(func(t *testing.T, b []byte) {

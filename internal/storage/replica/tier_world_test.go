@@ -28,7 +28,7 @@ type fakeTier struct {
 
 type remoteSegment struct {
 	base, end int64
-	epochs    []logfile.EpochStart // from the log start on
+	epochs    []logfile.EpochStart // all leader epochs since the log start, not only this segment's
 	producers []byte
 	batches   []record.Batch
 }

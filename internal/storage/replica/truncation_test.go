@@ -22,7 +22,7 @@ func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w.fetch(2, 1)
 	var acked error = errRoleEnded
 	w.produce(1, "t", AcksAll, func(err error) { acked = err }, "m2")
-	w.fetch(2, 1) // has m2
+	w.fetch(2, 1) // the follower now has m2
 	req := w.brokers[2].manager.NextFetch(1)
 	// This fetch tells the leader that the follower has m2. The response, which carries the new
 	// high watermark, is dropped.
@@ -36,7 +36,8 @@ func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w.brokers[2].kill()
 	w.brokers[2].start()
 	w.brokers[1].kill()
-	w.change(elect("t", 2, 2, 1)) // both are in the ISR; the broker was away for less than a session
+	// Broker 2 restarted before its session expired, so it is still in the ISR, and can be elected.
+	w.change(elect("t", 2, 2, 1))
 	w.deliver(2)
 	w.brokers[1].start()
 	w.settle()
@@ -87,7 +88,7 @@ func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w.produce(1, "t", AcksLeader, nil, "a0")
 	w.settle()
 	w.produce(1, "t", AcksLeader, nil, "a1", "a2") // B does not fetch them
-	w.change(elect("t", 2, 2))                     // unclean, as A is cut off
+	w.change(elect("t", 2, 2))                     // A is cut off, and B wins an unclean election
 	w.deliver(2)
 	w.produce(2, "t", AcksLeader, nil, "b1", "b2", "b3")
 	w.change(elect("t", 1, 1)) // A leads again, without having fetched from B
@@ -184,7 +185,8 @@ func TestFollowerStartsAnewAtTheLeadersStart(t *testing.T) {
 	w.deliver(1)
 	w.produce(1, "t", AcksLeader, nil, "b", "c")
 	w.produce(1, "t", AcksLeader, nil, "d", "e", "f")
-	if _, err := w.partition(1, "t").Log().DeleteRecordsBefore(4); err != nil { // inside a batch
+	// Move the log start offset into the middle of the last batch.
+	if _, err := w.partition(1, "t").Log().DeleteRecordsBefore(4); err != nil {
 		t.Fatal(err)
 	}
 	w.brokers[2].start()
@@ -218,7 +220,7 @@ func TestFollowerStartsAnewOverABadConnection(t *testing.T) {
 			for range broken {
 				w.fetch(2, 1)
 			}
-			w.brokers[2].manager.NextFetch(1) // is under way when the connection breaks
+			w.brokers[2].manager.NextFetch(1) // this fetch is in flight when the connection breaks
 			if again {
 				w.change(elect("t", 1))
 				w.deliver(2)

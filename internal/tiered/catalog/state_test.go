@@ -19,7 +19,7 @@ import (
 
 var orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{7}}
 
-// epochs takes pairs of an epoch and its start.
+// epochs builds a list of leader epochs from alternating epochs and start offsets.
 func epochs(pairs ...int64) []logfile.EpochStart {
 	var all []logfile.EpochStart
 	for pair := range slices.Chunk(pairs, 2) {
@@ -72,7 +72,7 @@ func TestViewsKeepTheirSegmentsWhileTheStateChanges(t *testing.T) {
 	model := map[int]tiered.Segment{}
 	var views []View
 	var wanted [][]tiered.Segment
-	const ids = 6000 // three levels of the tree
+	const ids = 6000 // enough segments to make the state's tree three levels deep
 	for step := range 10 * ids {
 		id := random.IntN(ids)
 		s, exists := model[id]

@@ -21,7 +21,7 @@ func newTwentyOne(t *testing.T, change ...func(*Options)) (*cluster, *broker) {
 	return c, b
 }
 
-// partlyOffline is a catalog that has no leader for the partitions with an index above 0.
+// partlyOffline is a fake of the remote segment metadata that is reachable only for partition 0.
 type partlyOffline struct{ *broker }
 
 func (c partlyOffline) Reachable(id tiered.Partition) error {

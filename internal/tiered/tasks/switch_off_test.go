@@ -59,8 +59,8 @@ func TestGivenUpCopiesCountAgainIfNoDeletionArrives(t *testing.T) {
 		leader.b.stop()
 		follower.b.failAt("before DeleteStarted", context.DeadlineExceeded)
 		pass(time.Hour)
-		// While writes to the remote segment catalog fail, the earlier deletion could still take
-		// effect. So no segment counts as uploaded yet.
+		// The leader's attempt to mark the remote segments as deleted has timed out, and could
+		// still take effect. While metadata writes keep failing, no segment may count as uploaded.
 		follower.wantCopied(0)
 		follower.b.wantProblems(health.RemoteMetadataUnavailable)
 		follower.b.setHook(nil)

@@ -124,7 +124,7 @@ func TestModeDeterminesTheTypeOfACreateInAMulti(t *testing.T) {
 	for _, c := range []struct {
 		typ   Op
 		flags int32
-		want  Op // 0: malformed
+		want  Op // 0 if the request must be rejected as malformed
 	}{
 		{OpCreate, 0, OpCreate}, {OpCreate2, 2, OpCreate2}, {OpCreate, 4, OpCreateContainer}, {OpCreate2, 4, OpCreateContainer},
 		{OpCreateContainer, 0, OpCreate}, {OpCreateTTL, 0, OpCreate},

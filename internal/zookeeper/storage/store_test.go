@@ -36,8 +36,8 @@ func TestReopenLoadsWhatWasWritten(t *testing.T) {
 	}
 }
 
-// TestLogFormatIsStable spells out the bytes of a log, so that a change of the format cannot go
-// unseen.
+// TestLogFormatIsStable compares a transaction log and a snapshot with literal bytes, to catch
+// accidental changes of the file formats.
 func TestLogFormatIsStable(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()

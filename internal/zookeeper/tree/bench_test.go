@@ -88,7 +88,7 @@ func BenchmarkFire(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1000, "ns/watch")
 }
 
-// BenchmarkLoad reads a snapshot of 100,000 nodes, BenchmarkReplay a log of as many creations.
+// BenchmarkLoad measures building a tree from a snapshot of 100,000 znodes.
 func BenchmarkLoad(b *testing.B) {
 	s := planted(b, 100_000).tree.Snapshot()
 	var nodes []NodeImage

@@ -36,7 +36,7 @@ type reader struct {
 	leaders     [partitions]int32
 	epoch       int32
 	owned       []int32
-	finished    [partitions][]int64 // per partition, at most one offset that was successfully accepted
+	finished    [partitions][]int64 // per partition, up to one accepted offset, for acknowledge to accept again
 }
 
 // live sends heartbeats and consumes records until the member is killed.
@@ -186,7 +186,7 @@ func (r *reader) asSharer() (code int16, epoch int32, owned []int32) {
 	return resp.ErrorCode, resp.MemberEpoch, owned
 }
 
-// consume reads a partition from its committed offset, and commits.
+// consume fetches from a partition at the group's committed offset, and commits the new position.
 func (r *reader) consume(p int32) {
 	offsets := ask[*kmsg.OffsetFetchResponse](r, r.coordinator,
 		&kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{

@@ -38,7 +38,7 @@ func parsePlan(t *testing.T, text string) planFile {
 	return p
 }
 
-// copiesBetween counts the replicas that are on a broker where they were not before.
+// copiesBetween counts the replicas that were copied to a new broker between two layouts.
 func copiesBetween(before, after layout) int {
 	copies := 0
 	for name, p := range after {
@@ -73,7 +73,7 @@ func TestAFourthBrokerGetsItsShareUnderLoad(t *testing.T) {
 	stopWatching()
 	stopLoad()
 
-	// The command has returned, so nothing may be left to wait for.
+	// Check without retrying: all moves must be complete when the command returns.
 	after := c.layout(t)
 	replicas, leaders := after.counts()
 	for id := int32(1); id <= 4; id++ {

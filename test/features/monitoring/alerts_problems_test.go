@@ -73,7 +73,8 @@ func TestProblemsHaveAlerts(t *testing.T) {
 	keepEnd(t, problemAlertsFile, problemAlertsBegin, rules)
 }
 
-// Routes, silences and inhibitions select alerts by name.
+// Alert names must be unique, because Alertmanager's routes, silences and inhibitions select alerts
+// by name.
 func TestAlertsHaveDifferentNames(t *testing.T) {
 	text, err := os.ReadFile(problemAlertsFile)
 	if err != nil {

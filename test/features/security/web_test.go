@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// statusOf asks on a new connection. host is the Host header; empty: the address.
+// statusOf sends a GET request on a new connection, and returns the status code. If host is not
+// empty, it overrides the Host header.
 func statusOf(t *testing.T, addr, path, host string) int {
 	t.Helper()
 	req, err := http.NewRequestWithContext(kit.Context(t), http.MethodGet, "http://"+addr+path, nil)

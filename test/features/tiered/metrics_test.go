@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// awaitMetrics waits until a broker has metrics of the topic with values that match patterns.
+// awaitMetrics waits until a broker exports the expected metrics for the topic. The map gives a
+// regular expression for each metric's value.
 func (p *topic) awaitMetrics(broker int32, values map[string]string) {
 	p.t.Helper()
 	url := kit.AwaitMatch(p.t, p.c.broker(broker).Log, `(?s).*serving HTTP url=(\S+)`)[1]

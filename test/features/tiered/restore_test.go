@@ -32,7 +32,8 @@ func startSingle(t *testing.T, s store, settings ...string) *cluster {
 	return c
 }
 
-// tiered runs a command of gregor tiered, and demands an exit code and parts of the output.
+// tiered runs `gregor tiered` with args. It checks the exit code, and that the output contains each
+// string in want.
 func (c *cluster) tiered(t *testing.T, code int, args string, want ...string) (stdout string) {
 	t.Helper()
 	all := slices.Concat(strings.Fields(args), []string{"--bootstrap-server", c.seed()}, c.toolLogin)
@@ -101,12 +102,13 @@ func (c *cluster) crash() {
 	}
 }
 
-// oldTopics are the topics of the cluster that is lost.
+// oldTopics holds the topics of the original cluster, which the test restores into a new one.
 type oldTopics struct {
-	// The log start offset of orders is ordersStart. Several groups have offsets for this topic.
+	// The topic "orders" has the log start offset ordersStart, and committed offsets of several
+	// groups.
 	orders *topic
-	// The uploaded records of payments end in the middle of two transactions. One is later
-	// committed, and the other aborted.
+	// In the topic "payments", two transactions are open at the end of the uploaded records. One is
+	// later committed, and the other aborted.
 	payments *topic
 }
 

@@ -95,8 +95,8 @@ func (c *cluster) produce(topic, values string) {
 	}
 }
 
-// wantRecords appends the record "end" to partition 0, and compares the committed ones before it,
-// each as OFFSET:VALUE.
+// wantRecords checks what a read_committed consumer sees in partition 0, given as "OFFSET:VALUE
+// ...". To know where to stop, it first appends the record "end", which is not compared.
 func (c *cluster) wantRecords(topic, want string) {
 	c.t.Helper()
 	end := &kgo.Record{Topic: topic, Key: []byte("end"), Value: []byte("end")}

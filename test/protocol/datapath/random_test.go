@@ -19,7 +19,7 @@ var steps = flag.Int("steps", kit.Size(500, 1000), "how many random requests")
 // TestRandom sends the same random requests to Apache Kafka and to gregor, and compares the
 // responses. If it finds a difference, add that case to one of the fixed scenarios.
 func TestRandom(t *testing.T) {
-	t.Parallel() // Java takes its time to start
+	t.Parallel() // Apache Kafka is slow to start
 	theirs := apache(t)
 	ours := kit.Start(t, kit.Options{Ours: true, Extra: settings}).Addr
 	run := func(addr string) *script {

@@ -28,7 +28,7 @@ func records(n int, o record.BuilderOptions) record.Batch {
 	return b.Build()
 }
 
-// plain is a batch of n records without a codec or producer.
+// plain returns an uncompressed batch of n records without a producer id.
 func plain(n int) record.Batch { return records(n, record.BuilderOptions{}) }
 
 // changed applies change to the batch, updates the checksum, and returns the batch.
@@ -38,7 +38,7 @@ func changed(b record.Batch, change func(record.Batch)) record.Batch {
 	return b
 }
 
-// to is the records of one partition in a Produce request.
+// The type to holds the records for one partition of a Produce request.
 type to struct {
 	topic     string
 	partition int32
@@ -88,7 +88,7 @@ func (s *script) produceAs(version int16, req *kmsg.ProduceRequest) string {
 	return s.produced(resp.(*kmsg.ProduceResponse))
 }
 
-// fill writes records that the scene needs.
+// fill produces batches to set up a scenario. It fails the test on an error.
 func (s *script) fill(topic string, partition int32, batches ...record.Batch) {
 	s.t.Helper()
 	for _, b := range batches {
@@ -99,12 +99,12 @@ func (s *script) fill(topic string, partition int32, batches ...record.Batch) {
 	}
 }
 
-// from is a partition in a Fetch request.
+// The type from describes one partition of a Fetch request.
 type from struct {
 	topic     string
 	partition int32
 	offset    int64
-	maxBytes  int32 // 0: 1 MB
+	maxBytes  int32 // 0 means 1 MB
 	more      func(*kmsg.FetchRequestTopicPartition)
 }
 
@@ -198,7 +198,7 @@ func (s *script) endOf(version int16, topic string, partition, epoch, current in
 	return s.ended(resp.(*kmsg.OffsetForLeaderEpochResponse))
 }
 
-// delete moves the start of a log.
+// delete sends DeleteRecords for one partition, and returns the response as text.
 func (s *script) delete(version int16, topic string, partition int32, offset int64) string {
 	s.t.Helper()
 	req := kmsg.NewPtrDeleteRecordsRequest()
@@ -216,5 +216,5 @@ func (s *script) delete(version int16, topic string, partition int32, offset int
 	return s.deleted(resp.(*kmsg.DeleteRecordsResponse))
 }
 
-// crcIEEE is the checksum of formats 0 and 1.
+// crcIEEE computes the checksum of Kafka's old message formats 0 and 1.
 func crcIEEE(p []byte) uint32 { return crc32.ChecksumIEEE(p) }

@@ -28,7 +28,7 @@ type sharer struct {
 	s       *script
 	id      string
 	version int16
-	epoch   int32 // of its session
+	epoch   int32 // the share session epoch
 }
 
 func (c *sharer) request(maxRecords int32, list ...ack) *kmsg.ShareFetchRequest {

@@ -31,8 +31,8 @@ func loadImage(t *testing.T, release string) *image {
 	return i
 }
 
-// container has a read-only root. Only the image's volumes and the directories in writable can be
-// written.
+// container creates a container from the image. Its file system is read-only, except for the
+// image's volumes and the given directories.
 func (i *image) container(t *testing.T, name, variables string, writable ...string) *machine {
 	m := newMachine(t, name, i.layer)
 	m.env = append(strings.Fields(variables), i.Config.Env...)
@@ -136,8 +136,8 @@ func TestComposeSecured(t *testing.T) {
 	m.consume("localhost:9094 --command-config /opt/kafka/config/consumer.properties", "a")
 }
 
-// TestComposeCluster runs three controllers and three brokers. The containers get meaningless host
-// names, as they do by default in Docker Compose.
+// TestComposeCluster runs three controllers and three brokers. As in Docker Compose, a container's
+// host name is an arbitrary id, and not the service name by which the others reach it.
 func TestComposeCluster(t *testing.T) {
 	begin(t)
 	i := loadImage(t, dist())

@@ -25,8 +25,8 @@ import (
 // that stay active across the upgrade.
 type data struct {
 	*site
-	seen     []string    // facts that clients saw at the last call of remember
-	open     *kgo.Client // has a transaction with a record and an offset
+	seen     []string    // the cluster's state as clients last saw it; set by d.remember
+	open     *kgo.Client // its open transaction contains a record and an offset commit
 	producer int64       // the id of the idempotent producer of topic "once"
 	sequence int32       // the sequence number of that producer's last batch
 }
@@ -137,7 +137,8 @@ func (d *data) fillCompacted() {
 		kgo.KeyStringRecord("kept", "1"), kgo.KeyStringRecord("changed", "overwritten"), kgo.KeyStringRecord("removed", "overwritten"),
 		kgo.KeyStringRecord("changed", "2"), {Key: []byte("removed")}, kgo.KeyStringRecord("last", "3"),
 	} {
-		r.Topic, r.Timestamp = "compacted", time.Now().Add(time.Duration(i-10)*time.Second) // each begins a segment
+		// With segment.ms=1, timestamps that are a second apart put each record in a new segment.
+		r.Topic, r.Timestamp = "compacted", time.Now().Add(time.Duration(i-10)*time.Second)
 		kit.Produce(d.t, c, r)
 	}
 	for _, n := range d.nodes {
@@ -231,7 +232,8 @@ func (d *data) send(sequence int32) {
 	})
 }
 
-// carryOn finishes what the producers began on the old version, and remembers the result.
+// carryOn resumes the producers that were started on the old version, and ends their open
+// transactions. It checks the committed records, and updates d.seen.
 func (d *data) carryOn() {
 	ctx := kit.Context(d.t)
 	d.send(2)

@@ -53,8 +53,8 @@ func copyFolderOfUp(t *testing.T, old release, mode string) {
 	topicOnUp(t, old.binary, args, data, "--describe")
 }
 
-// topicOnUp runs gregor up for one action of kafka-topics, which must succeed, and returns what
-// gregor up has printed.
+// topicOnUp starts `gregor up`, runs kafka-topics with the given action on the topic "kept", and
+// stops it again. It returns the output of `gregor up`.
 func topicOnUp(t *testing.T, binary string, args []string, data, action string) string {
 	t.Helper()
 	up := kit.StartProcess(t, exec.Command(binary, append(args, "--data", data)...))

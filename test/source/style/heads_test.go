@@ -56,8 +56,8 @@ func hiddenStatements(t *testing.T, path string, source any) (found []token.Posi
 	return found
 }
 
-// head returns the statement before the semicolon of an if or a switch, and the expressions that
-// choose the branch.
+// head returns the init statement of an if or switch statement, and its condition, or its tag and
+// case expressions.
 func head(node ast.Node) (statement ast.Stmt, conditions []ast.Node) {
 	switch n := node.(type) {
 	case *ast.IfStmt:

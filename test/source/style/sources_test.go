@@ -32,7 +32,7 @@ func goFiles(t *testing.T, folder string) (paths []string) {
 	return paths
 }
 
-// parse reads the file at path if source is nil.
+// parse parses a Go file. If source is nil, it reads the file at path.
 func parse(t *testing.T, path string, source any) (*token.FileSet, *ast.File) {
 	t.Helper()
 	files := token.NewFileSet()

@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// withShortRetention lets some brokers keep the first topic for a shorter time than the others.
+// withShortRetention gives the first topic a shorter retention on the given brokers than on the
+// others.
 func (c *Cluster) withShortRetention(short ...int32) *Cluster {
 	d := &Differences{Group: map[int32]int{}, Harms: [][]*Harm{{nil, {Has: "a short retention", Remedy: "Raise it."}}, {nil, nil}}}
 	for _, b := range c.Brokers {

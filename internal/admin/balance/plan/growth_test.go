@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// placedCluster returns a cluster whose partitions are cut into topics at random, and placed as a
-// controller would.
+// placedCluster adds topics of random sizes to c, with the given total number of partitions. It
+// assigns their replicas as the controller would.
 func placedCluster(random *rand.Rand, c *Cluster, partitions, factor int, size func() int64) *Cluster {
 	largest := []int{1, 3, 10, partitions / 2, partitions}[random.IntN(5)]
 	dirCounts := map[Place]int{}

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// changingBefore returns a client that simulates a concurrent change to the cluster. It calls
-// change just before the nth request with the given API key, where n is the count argument.
+// changingBefore returns a client that simulates a concurrent change to the cluster. It counts the
+// requests with the given API key, and calls change() just before request number count.
 func changingBefore(f *fake, key kmsg.Key, count int, change func()) Client {
 	return func(broker int32) kmsg.Requestor {
 		return requestor(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {

@@ -84,7 +84,7 @@ func (s *server) read(e process, req *kmsg.FetchRequest, p *kmsg.FetchResponseTo
 	}
 }
 
-// watcher is an observer with the events that its handler has received.
+// watcher holds an Observer under test, and records its log output and the events that it delivers.
 type watcher struct {
 	o    ObserverOptions
 	e    *Observer
@@ -118,7 +118,7 @@ func (w *watcher) start(t *testing.T) {
 	}
 }
 
-// until waits until the observer knows these values and no others.
+// until waits until the observer has applied exactly the given values.
 func (w *watcher) until(t *testing.T, want []string) {
 	t.Helper()
 	w.await(t, fmt.Sprint(want), func() bool { return slices.Equal(w.state, want) })
@@ -173,7 +173,7 @@ func TestObserverFollowsAcrossElectionsAndRestarts(t *testing.T) {
 	put(rest, 3)
 	w.until(t, all)
 
-	// The observer restarts without a controller in reach.
+	// The observer restarts while all controllers are down.
 	for _, p := range rest {
 		p.kill()
 	}
@@ -264,7 +264,8 @@ func snapshotOfState(last journal.Batch, state []string) journal.Snapshot {
 	}
 }
 
-// A controller that answers wrongly neither stops the observer nor gets anything into its log.
+// A controller sends invalid fetch responses. The observer must keep running, and must not write
+// their contents to its log.
 func TestObserverSurvivesBadAnswers(t *testing.T) {
 	batch := func(offset int64, epoch int32, value string) record.Batch {
 		b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch})
@@ -354,7 +355,8 @@ func TestObserverSurvivesBadAnswers(t *testing.T) {
 	}
 }
 
-// Controller addresses from a response stay valid after later responses have reused its buffer.
+// An observer learns a controller's address from a fetch response. The address must stay intact
+// when later responses reuse the buffer.
 func TestObserverKeepsWhereControllersAre(t *testing.T) {
 	nodes := cluster(t, 1)
 	nodes[0].s.mu.Lock()

@@ -22,9 +22,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The simulation runs several engines on one goroutine, with a network that loses, delays, repeats
-// and reorders messages and is cut, one way or both, and with disks that lose what was not synced.
-// All chance comes from the seed.
+// The simulation runs several Raft engines on one goroutine. Its network loses, delays, repeats and
+// reorders messages, and can be partitioned in one or both directions. Its disks lose unsynced
+// writes. All randomness comes from the seed.
 
 // world is the state of one simulation run: the nodes, the network and the committed batches.
 type world struct {
@@ -199,7 +199,8 @@ func (n *simNode) startAndEnd() {
 	}
 }
 
-// run calls a function on the engine, and then processes all resulting work.
+// run calls do, and then steps the node's engine until it is idle. It does nothing if the node is
+// stopped.
 func (n *simNode) run(do func()) {
 	if n.e == nil {
 		return
@@ -457,13 +458,13 @@ func (w *world) node(id int32) *simNode {
 
 func (w *world) any() *simNode { return w.nodes[w.rnd.IntN(len(w.nodes))] }
 
-// work generates the load of clients.
+// work generates random load: leaders append batches, and nodes sometimes save a snapshot.
 func (w *world) work() {
 	for _, n := range w.nodes {
 		if n.e != nil && n.epoch != 0 && w.rnd.IntN(4) == 0 {
 			batches := 1 + w.rnd.IntN(3)
 			if w.rnd.IntN(8) == 0 {
-				batches = 15 // one write of several sectors
+				batches = 15 // enough for the write to span several disk sectors
 			}
 			n.run(func() {
 				for range batches {
@@ -615,7 +616,8 @@ func (w *world) heal() {
 	w.fatal("healed, but not all have what was committed up to %d (before: %d):\n%s", w.highest, before, strings.Join(where, "\n"))
 }
 
-// votes reports whether a node is one of the voters that the newest leader has.
+// votes reports whether n is in the newest leader's voter set. It returns true if there is no
+// leader.
 func (w *world) votes(n *simNode) bool {
 	newest := w.leader()
 	if newest == nil {
@@ -625,7 +627,7 @@ func (w *world) votes(n *simNode) bool {
 	return v != nil && (newest.e.voters.Version == 0 || v.DirectoryID == n.o.DirectoryID)
 }
 
-// operate asks the leader for a change of the voters.
+// operate picks a random node, and asks the leader to add it to the voters or to remove it.
 func (w *world) operate(leader *simNode) {
 	current := leader.e.Voters()
 	n := w.any()
@@ -723,11 +725,12 @@ func seeds(n int) []uint64 {
 	return slices.Collect(kit.Seeds(kit.Size(n/4, n)))
 }
 
-// Committed batches are the same on all nodes, in order, and none is ever lost. To repeat a world,
-// set GREGOR_SEED=7 and run TestSimulation/seed=7$. RAFT_TRACE prints what happens.
+// Under random faults, all nodes must commit the same batches in the same order, and never lose
+// one. To repeat a run, such as seed 7, set GREGOR_SEED=7 and run TestSimulation/seed=7$. Set
+// RAFT_TRACE to print the events.
 func TestSimulation(t *testing.T) {
-	// Seed 1023 covers a rare case. A voter whose Raft messages have no log offsets learns of a
-	// commit at an index whose entry is being replaced.
+	// Seed 1023 covers a rare case: a voter with format1 set learns that a Raft index is committed
+	// while its own entry at that index is being replaced.
 	for _, seed := range append(seeds(80), 1023) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			w := newWorld(t, seed, 3+2*int(seed%2))

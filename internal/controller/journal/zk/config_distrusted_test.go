@@ -102,8 +102,9 @@ func TestUsersAreChangedBesideALockedParent(t *testing.T) {
 	r.awaitOnlyPassword("ann", "first")
 }
 
-// While a user's znode has a wrong ACL, it holds a credential that is not in the metadata. The ACL
-// is then repaired while no controller runs. The next controller must not import that credential.
+// While a user's znode has a wrong ACL, it can come to hold a credential that the metadata lacks: a
+// planted one, or one that could not be deleted. The ACL is then repaired while no controller runs.
+// The next controller must not import that credential.
 func TestFreedZnodeBringsNoCredential(t *testing.T) {
 	t.Parallel()
 	plant := func(r protectedRoot) {

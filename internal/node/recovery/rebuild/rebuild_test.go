@@ -205,7 +205,7 @@ func TestInternalTopicsKeepTheirNumberOfPartitions(t *testing.T) {
 		want    int
 	}{
 		{50, false, []int32{0, 1, 47}, 50}, // partitions 48 and 49 are on other brokers
-		{50, false, []int32{0, 1, 2}, 3},   // the count was configured only on the brokers
+		{50, false, []int32{0, 1, 2}, 3},   // only the brokers were configured with 3 partitions
 		{50, true, []int32{0, 1, 2}, 3},    // the setting was changed after the topic's creation
 		{50, true, []int32{0, 20}, 50},
 		{3, true, []int32{49}, 50},

@@ -120,7 +120,9 @@ func TestRemovedFilesFailOnlyTheirLog(t *testing.T) {
 			put(t, l, "b")
 			l.SetHighWatermark(2)
 			f.must(f.disk.RemoveAll(c.path))
-			l.Maintenance().Sweep() // The second sweep finds the file idle.
+			// Close the active segment's file. Sweep returns it only if it was unused since the
+			// previous sweep, so sweep twice.
+			l.Maintenance().Sweep()
 			f.must(l.Maintenance().Sweep().Close(true))
 			if _, err := appendLeader(l, logtest.Batch("c"), 0, log.Coordinator); err == nil {
 				t.Fatal("an append to a file that is gone has succeeded")

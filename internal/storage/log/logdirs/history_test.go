@@ -35,7 +35,7 @@ type history struct {
 	d *Dirs
 	l *log.Log
 
-	written []string // "offset:value" of all that may be in the log
+	written []string // each record that may be in the log, as "offset:value"
 	end     int64    // the log end offset after the written records
 	acked   int      // the number of records that must survive a process crash
 	flushed int      // the number of records that must also survive a power failure
@@ -64,13 +64,14 @@ func (h *history) failf(format string, args ...any) {
 	h.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), strings.Join(h.steps, "\n"))
 }
 
-// hook kills the process when h.fuse reaches zero.
+// hook injects faults into disk writes. It simulates a crash when h.fuse reaches zero, and a failed
+// sync if h.loseSync is set.
 func (h *history) hook(op vfs.Op, name string) error {
 	if !op.Changes() {
 		return nil
 	}
-	// After a failed sync, the broker records the failure in the lock file. A crash before that
-	// write is a known unprotected case, so never crash on an operation on the lock file.
+	// Never crash during an operation on the lock file. The broker notes a failed sync in that
+	// file, and has no protection against a crash before it has done so.
 	if h.fuse > 0 && !h.dead && !strings.HasSuffix(name, logfile.LockFile) {
 		h.fuse--
 		h.dead = h.fuse == 0

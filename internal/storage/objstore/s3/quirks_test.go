@@ -98,7 +98,7 @@ func TestArchivedObjectsAreRecognized(t *testing.T) {
 	}
 }
 
-// The connections of the mock are in memory, whatever host a request names.
+// This test names other hosts, but uses no network: every request goes to the in-memory mock.
 func TestATemporaryRedirectIsFollowedOnlyToAnotherRegion(t *testing.T) {
 	withMock(t, Options{}, func(t *testing.T, s *store, m *mock) {
 		location := "http://localhost:1/bucket/k"
