@@ -73,9 +73,10 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 // the topic is unknown.
 func (b *Broker) groupTopic(image *metadata.Image, byID bool, name string, id [16]byte) (*metadata.Topic, *kerr.Error) {
 	if byID {
-		// The ACL check has resolved the topic id, and stored the name in the request ("" if
-		// unknown). If the id has a different name now, the topic was created or restored since,
-		// and its ACLs were not checked. Return UNKNOWN_TOPIC_ID then, so that the client retries.
+		// The ACLs were checked against name, which the topic id resolved to at that time ("" if
+		// unknown). Since then the topic may have been created, or restored from the trash under
+		// another name. Its ACLs are then unchecked, so return UNKNOWN_TOPIC_ID and let the client
+		// retry.
 		if t := image.TopicByID(id); t != nil && (b.authorizer == nil || t.Name == name) {
 			return t, nil
 		}

@@ -18,7 +18,8 @@ import (
 // refused if a path in it loses its backslashes. The exception is a server that already has data
 // under the mangled name. It must still start, so it only logs a warning.
 
-// ErrBackslashes is returned for a properties file with a path that loses its backslashes.
+// ErrBackslashes is returned if the backslashes of a path in a properties file would be parsed as
+// escapes.
 var ErrBackslashes = errors.New("a single backslash is an escape character in a properties file")
 
 const backslashAdvice = `write paths with slashes (C:/kafka/logs), or double each backslash (C:\\kafka\\logs)`
@@ -29,8 +30,8 @@ var pathKeys = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?i)(dirs?|directory|location|files?|paths?|keytab|keystore|truststore|\.(conf|login\.config|root|cmd))$`)
 })
 
-// innerPaths matches the paths within other values: in a reference to a config provider, in a file
-// URL, and in a JAAS entry.
+// innerPaths matches a file path that is only part of a setting's value: in a reference to a config
+// provider, in a file URL, or in a JAAS entry.
 var innerPaths = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\$\{\w+\\?:([^}]+):[^:}]*\}|^file\\?:(.+)|(?:keyTab|ticketCache|\.location)\s*\\?=\s*\\?"(.*?)\\?"`)
 })
@@ -40,7 +41,8 @@ func dataKeys() []string {
 	return []string{"log.dirs", "log.dir", "metadata.log.dir", "dataDir", "dataLogDir"}
 }
 
-// damagedPath is a path whose backslashes the parser consumes as escapes.
+// damagedPath is a path in a properties file that is misread, because its backslashes are parsed as
+// escapes.
 type damagedPath struct {
 	readAs string
 	// problem describes the mistake. It never quotes the next line or the rest of the value, which
@@ -48,9 +50,9 @@ type damagedPath struct {
 	problem string
 }
 
-// checkBackslashes looks for paths in a properties file that lose their backslashes. It skips the
-// keys in overrides, which come from the command line. props contains the settings with the
-// overrides applied.
+// checkBackslashes looks in a properties file for paths whose backslashes would be parsed as
+// escapes. It skips the keys in overrides, which come from the command line. props contains the
+// settings with the overrides applied.
 func checkBackslashes(data []byte, props, overrides map[string]string) (warnings []Warning, _ error) {
 	if bytes.IndexByte(data, '\\') < 0 {
 		return nil, nil

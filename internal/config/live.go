@@ -89,7 +89,7 @@ func (l *Live) Update(defaults, own map[string]string) error {
 	return nil
 }
 
-// Preview returns the values that Update would put in force.
+// Preview returns the configuration that Update would produce, without applying it.
 func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 	old := l.Load()
 	static := old.layers[len(old.layers)-1]

@@ -19,8 +19,8 @@ func BrokerOnlyCleanupKeys() []string {
 	return []string{CleanerKey, OffsetsRetentionKey, TransactionRetentionKey}
 }
 
-// BrokerOnlyCleanup returns a broker's value, or else the default, for one of the
-// [BrokerOnlyCleanupKeys].
+// BrokerOnlyCleanup looks up key in a broker's settings, and returns its value or default in lower
+// case. The key must be one of [BrokerOnlyCleanupKeys].
 func BrokerOnlyCleanup(key string, broker map[string]string) string {
 	return strings.ToLower(cmp.Or(trim(broker[key]), *Lookup(ScopeBroker, key).Default))
 }

@@ -70,7 +70,8 @@ func rangeRule(text string, exception *float64) (rule, error) {
 		}
 	}
 	return func(v any) string {
-		// float64 represents the bounds exactly. For a large int64 the comparison is still correct.
+		// Compare all numbers as float64. It represents the bounds exactly, and rounding a very
+		// large int64 does not change the result.
 		var f float64
 		switch n := v.(type) {
 		case int64:
@@ -92,7 +93,8 @@ func rangeRule(text string, exception *float64) (rule, error) {
 	}, nil
 }
 
-// oneOf allows the words of "[a, b, c]". In a list, each element must be one of them.
+// oneOf returns a rule that allows only the values listed in text, such as "[compact, delete]". For
+// a list setting, the rule checks each element.
 func oneOf(text string, foldCase bool) (rule, error) {
 	words := splitList(strings.Trim(text, "[]"))
 	if len(words) == 0 || !strings.HasPrefix(text, "[") {

@@ -26,8 +26,8 @@ type history struct {
 // maxRemovals is how many removed replicas a partition remembers.
 const maxRemovals = 8
 
-// CleanSince returns the leader epoch since which all elections are known to be clean. The current
-// leader has every committed record that the leader of that epoch, or of any later epoch, had.
+// CleanSince returns the leader epoch since which all elections are known to be clean. No election
+// after the start of that epoch has lost a committed record.
 func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanEpochs }
 
 // UncleanEpoch returns the last leader epoch that is known to have begun with an unclean election,
@@ -36,8 +36,8 @@ func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanE
 //   - the re-election of the last leader, when it returns with its log after a crash
 func (p *Partition) UncleanEpoch() int32 { return p.history.uncleanEpoch }
 
-// RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0
-// if none is known.
+// RemovalEpoch returns the leader epoch that began when the broker was last removed from the
+// partition's replicas, or 0 if no removal is known.
 func (p *Partition) RemovalEpoch(broker int32) int32 {
 	for _, r := range slices.Backward(p.history.removals) {
 		if r.BrokerID == broker {

@@ -26,19 +26,18 @@ type Options struct {
 	Logs   *logging.Logs  // nil discards the log
 	Dial   peer.Dialer    // connects to other nodes; nil means plain TCP
 	Hooks  Hooks
-	// Now is the wall clock for the metadata, the coordinators and Hello requests. The default is
-	// [time.Now]. The clock may jump at any moment, because it is used only for timestamps:
-	// sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of
-	// the machine.
+	// Now is the wall clock for the metadata, the coordinators and Hello requests, but not for
+	// partition logs. The default is [time.Now]. It only supplies timestamps, so a jump does not
+	// affect sessions or timers, which use Go's monotonic clock.
 	Now func() time.Time
 	// NoOlderCluster promises that no existing cluster has used this node's addresses. Normally, a
 	// node that starts for the first time waits a moment, in case members of an existing cluster
 	// contact it. This option skips the wait.
 	NoOlderCluster bool
-	// ProcessProblems contains the problems of the enclosing process, which the node reports along
-	// with its own. It may be nil.
+	// ProcessProblems holds health problems that concern the whole process. The node reports them
+	// along with its own. It may be nil.
 	ProcessProblems *health.Board
-	// Store, if not nil, replaces the object store that the settings of tiered storage name. The
+	// Store, if not nil, is used for tiered storage instead of the configured object store. The
 	// node closes it.
 	Store objstore.Store
 }

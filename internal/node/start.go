@@ -116,9 +116,9 @@ func (n *Node) configure(o Options) error {
 	return n.configureRegistry()
 }
 
-// listen opens the listeners. If Apache Kafka on ZooKeeper was the last to use the directories,
-// listen first waits for `gregor migrate zookeeper`. The caller must call started when the start
-// has succeeded or failed.
+// listen opens the listeners. If the directories were last used by Apache Kafka in ZooKeeper mode,
+// it first waits for the operator to run `gregor migrate zookeeper`. The caller must call the
+// returned function once the node's startup has succeeded or failed.
 func (n *Node) listen(ctx context.Context) (started func(), err error) {
 	v := n.live.Load()
 	if !standby.Needed(n.disk, v) {
@@ -148,7 +148,7 @@ func (n *Node) listen(ctx context.Context) (started func(), err error) {
 }
 
 // standBy waits for the migration from Apache Kafka. That may take days, so the node serves its
-// metrics meanwhile. The metrics port is free even while Apache Kafka runs.
+// metrics meanwhile. It can open that port because Apache Kafka does not use it.
 func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby, error) {
 	if err := n.monitoring.Open(ctx); err != nil {
 		return nil, err
@@ -170,9 +170,8 @@ func (n *Node) start(ctx context.Context) error {
 			return err
 		}
 	}
-	// Start answering Hello, the request with which nodes exchange their identities, before sending
-	// it. Nodes that start together wait for each other's responses in Join, and would otherwise
-	// deadlock.
+	// In Join, nodes exchange their identities with Hello requests. Start answering those first, or
+	// nodes that start together would wait for each other forever.
 	n.member.OpenStartupServer()
 	// Join checks whether this node may start, and must run before the directories are locked or
 	// formatted. An unmounted disk looks like an empty directory. Suppose the node formatted it,

@@ -72,8 +72,8 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 	return &Client{mechanism: mechanism, credentials: c}, nil
 }
 
-// Keep takes over the cached token or tickets of the client that c replaces, if the credentials are
-// unchanged. old may be nil.
+// Keep reuses the cached OAuth token or Kerberos tickets of old, the client that c replaces, if the
+// credentials are unchanged. old may be nil.
 func (c *Client) Keep(old *Client) {
 	if c.tokens != nil && old != nil {
 		c.tokens.Keep(old.tokens)

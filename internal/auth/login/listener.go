@@ -96,8 +96,7 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 		}
 		l.scram[mechanism] = users
 	}
-	// Enable the mechanisms last, so that every error return above yields a Listener without
-	// mechanisms.
+	// Enable the mechanisms last, so that a Listener returned with an error refuses every login.
 	l.mechanisms = enabled
 	return l, nil
 }

@@ -35,7 +35,7 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 		// Use the salt that an unknown user would get. A salt in another format would reveal that
 		// this user exists.
 		unknown := sasl.Decoy(mechanism, "", c.User, stored(&noUsers))
-		// fails only for an unknown mechanism
+		// NewScramCredential fails only for an unknown mechanism.
 		own, _ := sasl.NewScramCredential(mechanism, c.Password, unknown.Salt, unknown.Iterations)
 		return own
 	})}

@@ -61,11 +61,13 @@ type keys struct {
 	hadKeys atomic.Bool            // a usable key has been loaded at least once
 	reading sync.Mutex             // one read at a time, so that an old answer never replaces a newer one
 
-	mu            sync.Mutex      // guards the fields below, and is never held during a request
-	failed        error           // why the last read gave no usable key
-	failedSince   time.Time       // zero unless reads fail
-	file          os.FileInfo     // the JWKS file's state just before the last read
-	demanded      chan struct{}   // closed when the running on-demand read ends; nil if none runs
+	mu          sync.Mutex  // guards the fields below, and is never held during a request
+	failed      error       // why the last read gave no usable key
+	failedSince time.Time   // zero unless reads fail
+	file        os.FileInfo // the JWKS file's state just before the last read
+	// A token with an unknown key triggers an on-demand read of the keys. The demanded channel is
+	// closed when that read ends, and is nil if none is running.
+	demanded      chan struct{}
 	nextDemand    time.Time       // earliest time for the next on-demand read
 	demandRetries backoff.Backoff // pauses after failed on-demand reads
 }
@@ -214,8 +216,8 @@ func (k *keys) readOnDemand(old *keySet) {
 	}
 }
 
-// read reads the keys, and logs what has changed. It fails if it finds no usable key. The caller
-// holds k.reading.
+// read loads the keys from the JWKS file or URL, and logs new failures and recoveries. It fails if
+// it finds no usable key. The caller holds k.reading.
 func (k *keys) read() error {
 	text, err := k.text()
 	if k.ctx.Err() != nil {
@@ -279,8 +281,8 @@ func (k *keys) replace(text string) error {
 	return nil
 }
 
-// report logs the result of a read if the state has changed between working, failing and having no
-// usable key. The caller holds k.mu.
+// report logs when reading the keys starts to fail, and when it works again. It logs a further
+// failure only if the cause changes to or from errNoUsableKey. The caller holds k.mu.
 func (k *keys) report(err error) {
 	wasFailing := k.failed != nil && !errors.Is(k.failed, errNotAnswered)
 	if err == nil {

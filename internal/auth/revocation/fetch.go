@@ -16,7 +16,7 @@ import (
 	"gregor/internal/auth/proxy"
 )
 
-// maxFetchTime limits a whole request, however steadily its answer arrives.
+// maxFetchTime limits the total time of an HTTP request, even while data keeps arriving.
 const maxFetchTime = time.Minute
 
 // timeouts limits the time to connect and the time for each read. Zero means that only maxFetchTime

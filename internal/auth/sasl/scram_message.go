@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// SCRAM's messages are attributes with commas between them: a letter, "=" and a value. The first
-// ones have a fixed order, and extensions may follow.
+// A SCRAM message is a comma-separated list of attributes, such as "n=user,r=nonce". The standard
+// attributes come in a fixed order, and extensions may follow.
 
 var errMessage = errors.New("not a SCRAM message")
 

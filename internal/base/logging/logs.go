@@ -95,7 +95,8 @@ func Discard() *Logs { return New(io.Discard, levelFatal) }
 // Denials returns Kafka's logger for requests that were denied.
 func (l *Logs) Denials() *slog.Logger { return l.Part("kafka.authorizer.logger") }
 
-// Keep starts to keep the last lines in memory, and returns a function that reads them.
+// Keep makes l retain its most recent lines in memory from now on. It returns a function that reads
+// them.
 func (l *Logs) Keep() func() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -100,7 +100,8 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 			return deny(nil, t.TopicID, kerr.UnknownTopicID)
 		}
 		if c.May(toDelete, topics, known.Name) {
-			// The controller may be ahead of this broker, and know the id under another name.
+			// The ACLs were checked for this name only. The topic may since have been restored from
+			// the trash under another name, and must then not be deleted.
 			trash.RequireName(t, known.Name)
 			return true
 		}

@@ -40,9 +40,9 @@ func (w *watch) start(partition *replica.Partition, waiter replica.Waiter, follo
 	}
 }
 
-// count examines a partition that may have changed, counts its readable bytes towards min.bytes,
-// and reports whether the poll must end. A new high watermark or log start offset that makes no
-// records readable does not end the poll, and is sent with the next response.
+// count adds a partition's readable bytes to the total for min.bytes, and reports whether the long
+// poll must end. A new high watermark or log start offset alone does not end the poll, unless it
+// makes records readable.
 func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBytes int32) (ends bool) {
 	if roleOf(partition) != w.role {
 		return true
@@ -90,8 +90,8 @@ func (p *poll) watchParts() {
 		w.role = in.role
 		w.awaitsTier = in.awaitsTier
 		w.start(in.replica, w, c.follower != nil)
-		// Check the partition after registering. Records that arrived between the read and the
-		// registration caused no wakeup, and would otherwise wait until the timeout.
+		// Check the partition once more, now that it is watched. Records that arrived just before
+		// w.start caused no wakeup, and would otherwise wait until the timeout.
 		w.Wake(in.replica)
 	}
 }

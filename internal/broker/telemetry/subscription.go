@@ -25,10 +25,9 @@ type Subscription struct {
 	match      map[string]func() *pattern.Program // for each client label, the pattern that its value must match
 }
 
-// ParseSubscription parses the configuration of a client-metrics resource. Its patterns are
-// compiled on first use, so that compiling does not delay metadata updates. The limits on patterns
-// are not checked here: either the controller has checked them, or the pattern was stored before
-// they existed.
+// ParseSubscription parses the configuration of a client-metrics resource. Its regular expressions
+// are compiled on first use, so that compiling does not delay metadata updates. They are not
+// checked against the size limits, which the controller applies only to new settings.
 func ParseSubscription(props map[string]string) (Subscription, error) {
 	v, err := config.ClientMetrics(props)
 	if err != nil {
@@ -76,8 +75,8 @@ func (s *Subscription) matches(c *Client) bool {
 // GetTelemetrySubscriptions.
 const defaultIntervalMs = 300_000
 
-// demand is the union of all subscriptions that match one client. Every broker computes the same id
-// for it.
+// demand is the union of all subscriptions that match one client. Its id is the subscription id
+// that the client gets, and is the same on every broker.
 type demand struct {
 	id         int32
 	metrics    []string

@@ -21,8 +21,8 @@ type ScramUser struct{ Mechanism, Name, Password string }
 // password for a missing one, but gregor never does.
 type user struct{ name, password, variable string }
 
-// logins contains the accounts that the variables define. An account without a password is treated
-// as absent.
+// logins contains the accounts defined by environment variables. An account without a password is
+// treated as absent.
 type logins struct {
 	clients            []user
 	broker, controller user

@@ -9,10 +9,10 @@ import (
 	"syscall"
 )
 
-// LinkMounted makes the files that the user has mounted into the container appear in Kafka's
-// configuration directory. It creates symbolic links, where Apache Kafka's image would make copies.
-// It keeps existing entries, except for links to gregor's sample files. It does nothing in a
-// read-only container.
+// LinkMounted creates a symbolic link in Kafka's configuration directory for each file that the
+// user has mounted into the container. Apache Kafka's image copies these files instead. Existing
+// entries are kept, except for links to gregor's sample files. It does nothing in a read-only
+// container.
 func LinkMounted(root string) error {
 	entries, err := os.ReadDir(filepath.Join(root, mountedDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -187,7 +187,8 @@ func (v Value) number(bits int, kind string) (int64, error) {
 	return 0, v.Errorf("Expected `%s` value, received %s", kind, v)
 }
 
-// Optional returns the named field, and whether it exists.
+// Optional returns the named field, and whether it exists. It returns an error if the field is
+// there only with different capitalization.
 func (o Object) Optional(name string) (Value, bool, error) {
 	if v, ok := o.fields[name]; ok {
 		return v, true, nil

@@ -12,9 +12,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ReadText reads a file of text that a person saved, in whatever form their editor or spreadsheet
-// gave it: UTF-8 or UTF-16, with a byte-order mark or without, lines ending in \n, \r\n or \r. The
-// result is UTF-8 without a mark, with lines ending in \n.
+// ReadText reads a text file in UTF-8 or UTF-16, with or without a byte-order mark. Lines may end
+// in \n, \r\n or \r. The result is UTF-8 without a mark, with lines ending in \n.
 func ReadText(path string) (string, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {

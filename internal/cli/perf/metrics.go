@@ -60,7 +60,7 @@ func (m *perfMetrics) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, e kgo.BrokerE2E
 
 func ratio(a, b int64) float64 { return float64(a) / float64(b) }
 
-// print lists names and values as Kafka's tools do.
+// print writes the metrics to w in the format of Kafka's tools.
 func (m *perfMetrics) print(w io.Writer, group, clientID string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

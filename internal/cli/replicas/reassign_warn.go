@@ -18,9 +18,9 @@ import (
 // block the reassignment that empties it.
 const compareTimeout = 5 * time.Second
 
-// warnOfDifferences warns if a target broker's settings, such as a shorter retention, could lose
-// records that the current replicas keep. Kafka's tool has no such check, so it affects neither
-// standard output nor the exit code.
+// warnOfDifferences warns if a reassignment could lose records because a target broker has
+// different settings, such as a shorter retention. For compatibility with Kafka's tool, the warning
+// goes to standard error and does not affect the exit code.
 func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed assignment) {
 	topics := map[string]bool{}
 	brokers := map[int32]bool{}

@@ -86,8 +86,8 @@ func describe(v registry.Version) string {
 	return fmt.Sprintf("The %s schema has id %d, and is version %d of %s.", v.Type, v.ID, v.Version, v.Subject)
 }
 
-// readable prepares a schema for printing. It indents JSON and neutralizes carriage returns, which
-// the tool's writer does not escape and which could hide a line on a terminal.
+// readable prepares a schema for printing. It indents JSON, and replaces carriage returns with
+// newlines, because a carriage return could hide a line on a terminal.
 func readable(text string) string {
 	var indented bytes.Buffer
 	if json.Indent(&indented, []byte(text), "", "  ") == nil {

@@ -31,7 +31,8 @@ func ClosedPort(t testing.TB) string {
 	return p.Addr
 }
 
-// WriteFiles makes files in a new directory, and the directories that they are in.
+// WriteFiles writes files, which maps relative paths to contents, into a new temporary directory.
+// It creates subdirectories as needed.
 func WriteFiles(t testing.TB, files map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()

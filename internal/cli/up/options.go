@@ -11,7 +11,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Command returns the command `gregor up`. It calls serve before a broker starts.
+// Command returns the command `gregor up`. Before the broker starts, the command calls serve to
+// apply process-wide settings, such as the tuning of the garbage collector.
 func Command(serve func()) tool.Command {
 	return tool.Command{
 		Name: "up", Summary: "Start a broker on localhost:9092 with its data in ./data: the shortest way to try it.",
@@ -67,7 +68,7 @@ func (f *options) commandWith(changes ...string) string {
 	return "gregor " + words.Command(args...)
 }
 
-// words returns the options, for completion.
+// words returns the option names for shell completion.
 func (f *options) words() (options []string) {
 	for _, flag := range f.All() {
 		options = append(options, "--"+flag.Names[0])

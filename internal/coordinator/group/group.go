@@ -10,8 +10,8 @@ type group struct {
 	live   *live   // nil while the partition is loading
 }
 
-// stored is the metadata of a group as last written: when a leader sent its assignment, or when the
-// group became empty.
+// The stored type is a group's metadata as last written to __consumer_offsets. It is written when
+// the leader sends its assignment, and when the group becomes empty.
 type stored struct {
 	protocolType string // "" if unknown
 	generation   int32
@@ -191,8 +191,8 @@ func (l *live) supports(protocolType string, ps []protocol) bool {
 // their subscriptions.
 func (l *live) usesConsumerProtocol() bool { return l.protocolType == consumerProtocolType }
 
-// subscribes reports whether consumers of the group may read topic. It returns true if the
-// subscriptions are unknown.
+// subscribes reports whether any member subscribes to topic. If the subscriptions are unknown, it
+// assumes so, provided that the members are consumers.
 func (l *live) subscribes(topic string) bool {
 	if l.topics == nil {
 		return l.usesConsumerProtocol()

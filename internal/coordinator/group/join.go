@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// newMemberTimeoutMs limits how long the JoinGroup of a new member may wait. Its client cannot
-	// send heartbeats yet, so this detects that the client has gone (Kafka's
-	// NewMemberJoinTimeoutMs).
+	// newMemberTimeoutMs limits how long the JoinGroup of a new member may wait (Kafka's
+	// NewMemberJoinTimeoutMs). A new member cannot send heartbeats yet, so only this timeout
+	// removes it if its client has gone.
 	newMemberTimeoutMs = 5 * 60 * 1000
 	// memberIDRequiredFrom is the first version of JoinGroup in which a new member must repeat its
 	// request with the id that it was assigned (KIP-394). A client that gives up after the first
 	// request thus leaves no member behind.
 	memberIDRequiredFrom = 4
 	// skipAssignmentFrom is the first version of JoinGroup that can tell the group's leader not to
-	// assign partitions (KIP-814). This is needed when the leader is a static member that has
-	// restarted. In older versions the response names an obsolete member id as the leader, so that
-	// the member acts as a follower.
+	// assign partitions (KIP-814). This keeps the assignment unchanged when a static leader
+	// restarts. In older versions, the response names the member's previous id as the leader, so
+	// that the member does not know that it leads.
 	skipAssignmentFrom = 9
 	// maxProtocols limits the protocols that a member may offer. Real clients offer only a few. The
 	// group stores the list, so a huge list would slow down every later request that searches it.
@@ -138,9 +138,9 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 	}
 }
 
-// accepts reports whether there is room for another member (group.max.size). During a join phase,
-// only members that have joined count. So a group that has become too large loses the members that
-// join last.
+// accepts reports whether group.max.size leaves room for the member. During a rebalance, only the
+// members that have already sent JoinGroup count. So an oversized group loses the members that
+// rejoin last.
 func (l *live) accepts(memberID string, maxSize int) bool {
 	mb := l.members[memberID]
 	switch l.state {

@@ -13,12 +13,13 @@ const (
 	// letterBatchBytes limits the size of a batch of several dead letters, which bounds the memory
 	// that sendDeadLetters uses.
 	letterBatchBytes = 1 << 20
-	// laterInBatchBytes is how much a record can grow if it is not the first of its batch, because
-	// its offset delta and length need longer varints.
+	// laterInBatchBytes is the most that a record grows when it follows other records in a batch.
+	// Its offset delta and length may then need longer varints.
 	laterInBatchBytes = 5
 )
 
-// letter is the message that the dead-letter queue receives about one dead record.
+// letter is a message for the dead-letter queue. It describes a record that the share group has
+// given up on.
 type letter struct {
 	offset     int64
 	deliveries int16
@@ -65,7 +66,9 @@ func (w *letterWriter) add(l letter) error {
 			return err
 		}
 	}
-	if alone > w.q.maxBytes { // earlier letters were just flushed, so skipping this one keeps the order
+	// Skip a dead letter that is too large even for a batch of its own. The earlier ones were just
+	// flushed, so the letters are still handled in order.
+	if alone > w.q.maxBytes {
 		w.d.giveUpTooLarge(l.offset)
 		return nil
 	}

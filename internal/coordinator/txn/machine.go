@@ -29,10 +29,9 @@ type Machine struct {
 	// is now being restored under another name. That topic gets no leader until the transaction
 	// ends.
 	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
-	// presentStint returns a value that changes if a partition disappears from the metadata and
-	// comes back. The partition may then lack transaction markers, because none are sent while it
-	// is missing. The value combines a checksum of the topic id with the leader epoch since which
-	// the partition has been present.
+	// presentStint detects that a partition has disappeared from the metadata and come back, and so
+	// may have missed transaction markers. It returns a checksum of the topic id, and the leader
+	// epoch since which the partition has been present.
 	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction
@@ -92,7 +91,7 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 	}
 }
 
-// Mark does nothing: this log has no transactions.
+// Mark does nothing, because no transaction markers are written to __transaction_state.
 func (m *Machine) Mark(int64, coordinator.Marker) {}
 
 // Committed does nothing. The code that runs this machine already holds back each reply until its

@@ -17,9 +17,9 @@ import (
 
 // HTTPPort is the port of an HTTP server of the node.
 type HTTPPort struct {
-	// Listener describes the port as a Kafka listener. For https its protocol is SASL_SSL, so that
-	// the general ssl.client.auth is ignored, and only listener.name.NAME.ssl.client.auth requests
-	// client certificates.
+	// Listener describes the port as a Kafka listener. For https its protocol is SASL_SSL, because
+	// such listeners ignore the global ssl.client.auth. Client certificates are then requested only
+	// if listener.name.NAME.ssl.client.auth says so.
 	config.Listener
 	TLS *tls.Server // nil: plain HTTP
 
@@ -106,9 +106,9 @@ func (p *HTTPPort) SocketURL() string {
 	return (&url.URL{Scheme: p.scheme, Host: addr.String()}).String()
 }
 
-// Hosts returns the names that the open port accepts in a Host header: allowed, plus the node's own
-// host names. It returns nil, which accepts every name, if allowed is empty and the port is not
-// bound to a loopback address.
+// Hosts returns the names that the port accepts in a Host header: the given names, and the node's
+// own. If no names are given and the port is not on a loopback address, it returns nil, which means
+// that any name is accepted. The port must be open.
 func (p *HTTPPort) Hosts(allowed []string) []string {
 	if len(allowed) == 0 && !p.bound.IP.IsLoopback() {
 		return nil
@@ -122,7 +122,7 @@ func (p *HTTPPort) Hosts(allowed []string) []string {
 	return hosts
 }
 
-// Blocked reports whether the port must refuse all clients, because the value of one of its
-// security settings cannot be resolved. Without that value, TLS might admit clients that it should
-// refuse.
+// Blocked reports whether the port must refuse all clients, because one of its security settings
+// contains a ${...} reference that cannot be resolved. Without that setting, TLS might admit
+// clients that it should refuse.
 func (p *HTTPPort) Blocked() bool { return p.set.o.Live.Blocked(p.Name) }

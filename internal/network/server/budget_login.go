@@ -22,13 +22,12 @@ const (
 
 var errLoginBudget = errors.New("the clients that have not logged in have sent too much together (16 MiB), and this one has sent the most")
 
-// loginBudget counts every byte that a connection receives until it is logged in, because the login
-// may retain any of these bytes.
+// loginBudget limits the memory used by connections that have not logged in yet. It counts every
+// byte that they receive, because the login may retain any of it.
 //
-// Connections never wait for this budget, or an attacker could fill it and lock all other clients
-// out. Instead, when the budget is exceeded, the connection that holds the most bytes is closed. So
-// a login is interrupted only if it is the largest, and all logins together exceed
-// loginBudgetBytes.
+// When the total exceeds loginBudgetBytes, the connection that holds the most bytes is closed.
+// Connections never wait for the budget, or an attacker could fill it and lock all other clients
+// out.
 type loginBudget struct {
 	mu   sync.Mutex
 	used int

@@ -31,8 +31,8 @@ type poller struct {
 	descriptors map[*Conn]int32 // the inverse of suspended
 }
 
-// add arranges to resume the reader of a connection when its socket is readable. It returns false
-// if that is not possible.
+// add registers c's socket with epoll, so that c's reader is resumed when data arrives. It reports
+// whether it succeeded.
 func (p *poller) add(c *Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,7 +63,7 @@ func (p *poller) remove(c *Conn) bool {
 	return ok
 }
 
-// find returns the suspended connection with a descriptor, or nil.
+// find returns the suspended connection whose file descriptor is fd, or nil.
 func (p *poller) find(fd int32) *Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,7 +17,7 @@ type Stats struct {
 	// listener they include all APIs.
 	Received, Sent, Responses atomic.Int64
 
-	Throttled, ThrottledMs atomic.Int64 // responses that told a client to wait
+	Throttled, ThrottledMs atomic.Int64 // the number of throttled responses, and their total delay
 	FailedLogins           atomic.Int64
 
 	codes codeFinder

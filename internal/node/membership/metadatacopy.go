@@ -44,8 +44,8 @@ func ReadMetadataCopy(fsys vfs.FS, path, clusterID string) (*metadata.Image, err
 	return delta.Image(snapshot.LastOffset, snapshot.Epoch), nil
 }
 
-// WriteMetadataCopy replaces the MetadataCopyFile of a directory, atomically and durably. Only its
-// owner may read it, because it has the credentials of the users.
+// WriteMetadataCopy replaces the MetadataCopyFile in dir, atomically and durably. The file is
+// readable only by its owner, because it contains the users' credentials.
 func WriteMetadataCopy(fsys vfs.FS, dir string, image *metadata.Image, nowMs int64) error {
 	return metalog.WriteSnapshotFile(fsys, filepath.Join(dir, MetadataCopyFile), journal.Snapshot{
 		LastOffset: image.Offset(), Epoch: image.Epoch(), TimestampMs: nowMs,

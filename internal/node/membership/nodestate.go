@@ -29,12 +29,12 @@ const maxNodeStateBytes = 1 << 20
 // and starts anyway.
 var ErrDamagedNodeState = errors.New("damaged file")
 
-// NodeState is what a node records about itself and its cluster for its next start. All directories
-// of a node store the same state, except for DirectoryID. So the remaining directories reveal that
-// a directory is missing, or was replaced by an older copy.
+// NodeState is what a node records about itself and its cluster for its next start. Every directory
+// of the node stores the same state, except for DirectoryID. Comparing the copies reveals a
+// directory that is missing, or was restored from a backup.
 //
-// Apache Kafka and older releases of gregor do not update the file. The state is therefore a lower
-// bound: the node has seen at least this much.
+// Apache Kafka and older releases of gregor do not update the file. So the node may have seen newer
+// metadata than the file says.
 type NodeState struct {
 	Version int `json:"version"`
 	// Sequence increases with each write of gregor-node.json. Each directory of the node has such a
@@ -56,8 +56,8 @@ type NodeState struct {
 	Voters      []KnownVoter `json:"voters,omitempty"`
 	VotersEpoch int32        `json:"votersEpoch,omitempty"`
 
-	// Seen identifies a committed batch of the metadata log that the node has applied. It normally
-	// lags the newest batch by at most a second.
+	// Seen identifies the last committed metadata batch that the node had applied when it wrote
+	// this file. It is normally at most a second out of date.
 	Seen           journal.Mark `json:"seen"`
 	NextProducerID int64        `json:"nextProducerId"`
 
@@ -73,9 +73,9 @@ type NodeState struct {
 
 	// ProcessID and Stopped reveal whether another program has used the directory since this file
 	// was written:
-	//   - ProcessID is the id of the writing process, and should match the lock file.
-	//   - Stopped is true if that process was about to write the clean shutdown marker, and should
-	//     match whether the marker exists.
+	//   - ProcessID is the process that wrote this file. The lock file should contain the same id.
+	//   - Stopped is true if that process was shutting down cleanly. The clean shutdown marker
+	//     should exist if and only if it is true.
 	ProcessID int  `json:"processId,omitempty"`
 	Stopped   bool `json:"stopped,omitempty"`
 
@@ -93,7 +93,7 @@ type KnownDirectory struct {
 	ID          ID     `json:"id"`
 	Path        string `json:"path"`
 	MetadataLog bool   `json:"metadataLog,omitempty"`
-	// KnownRegistration is the last registration in which the directory was online.
+	// KnownRegistration is the broker's last registration during which this directory was online.
 	KnownRegistration
 }
 
@@ -144,9 +144,8 @@ func WriteNodeState(fsys vfs.FS, dir string, m *NodeState) error {
 	return jsonfile.Write(fsys, filepath.Join(dir, NodeStateFile), stored)
 }
 
-// clearProcessID sets the process id in gregor-node.json to zero. That marks the file as outdated:
-// the directory has been used since the file was written. Only a few bytes are overwritten in
-// place, so this works on a full disk.
+// clearProcessID marks gregor-node.json as outdated after an attempt to rewrite the file has
+// failed. It overwrites the process id with zero in place, which works even on a full disk.
 func clearProcessID(fsys vfs.FS, dir string) error {
 	const key = `"processId": `
 	path := filepath.Join(dir, NodeStateFile)

@@ -160,7 +160,7 @@ type contact struct {
 	unfenced bool      // the broker has been unfenced at least once
 
 	confirmed time.Time // the start time of the last heartbeat that found the broker unfenced
-	fenced    bool      // whether the broker was last told to act as fenced
+	fenced    bool      // the last value passed to Standing.SetFenced
 }
 
 func (c *contact) beginHeartbeat() {

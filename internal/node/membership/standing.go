@@ -23,9 +23,9 @@ import (
 // The fencing does not appear in the broker's own metadata either. The broker learns of it from
 // heartbeat responses or from other brokers, and then redirects its clients.
 
-// readableTimeout applies to a broker that cannot store new metadata because its disk is full. If
-// it is the only in-sync replica of a partition, it waits this long before it asks to be fenced.
-// Consumers can keep reading that partition meanwhile.
+// readableTimeout delays the fencing of a broker whose disk is too full to store new metadata. If
+// the broker is a partition's only in-sync replica, it waits this long before it asks to be fenced,
+// so that consumers can keep reading.
 const readableTimeout = time.Minute
 
 // Stall describes why a node cannot store or apply changes of the metadata.
@@ -47,8 +47,8 @@ type Standing struct {
 	HasLeader func() bool
 	// AskBroker sends a request to another broker.
 	AskBroker func(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error)
-	// SetFenced is called with true when the broker is fenced although its metadata may not show
-	// it, and with false when it is unfenced again. It must not block.
+	// SetFenced is called when the broker learns that it was fenced or unfenced. Its own metadata
+	// may not show the change yet. SetFenced must not block.
 	SetFenced func(bool)
 }
 
@@ -61,7 +61,7 @@ type lag struct {
 	tooLong bool
 }
 
-// stall returns why this broker misses changes of the metadata, or nil.
+// stall returns why this broker's metadata is falling behind the cluster's, or nil if it is not.
 func (g *Registration) stall() *Stall {
 	if g.standing == nil {
 		return nil
@@ -76,12 +76,12 @@ func (g *Registration) stall() *Stall {
 	return stall
 }
 
-// reportsStall reports whether there already is a health problem which says that this broker's
-// metadata has stopped advancing. Problems that merely follow from the stall are then not reported.
+// reportsStall reports whether this broker's metadata is known to have stopped advancing. The stall
+// has its own health problem, so callers need not report its consequences.
 func (g *Registration) reportsStall() bool { return g.standing != nil && g.standing.Stall() != nil }
 
-// noteLag updates how long the broker's metadata has been stalled, after an accepted heartbeat.
-// Only the heartbeat goroutine may call noteLag and whyFence.
+// noteLag runs after each accepted heartbeat. It sets g.lag.tooLong if the broker has been unable
+// to apply new metadata for too long. Only the heartbeat goroutine may call noteLag and whyFence.
 func (g *Registration) noteLag(began time.Time) {
 	stall, image := g.stall(), g.image()
 	timeout := g.live.Load().Millis("broker.session.timeout.ms") / 2

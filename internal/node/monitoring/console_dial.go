@@ -21,10 +21,9 @@ func (h *Listener) consoleListener(v *config.Values) (config.Listener, error) {
 	if err != nil || name != "" || !isInsecure(v) {
 		return l, err
 	}
-	// Let the console use the inter-broker listener. In containers, the client listener advertises
-	// the host's published ports, at which the console could not reach the other brokers. Switch
-	// only if both listeners are PLAINTEXT. A console user is then User:ANONYMOUS on both, and
-	// gains no rights.
+	// Prefer the inter-broker listener. In containers, the client listener advertises ports on the
+	// host, through which the console cannot reach the other brokers. Both listeners must be
+	// PLAINTEXT, so that a console user is User:ANONYMOUS on either, and gains no rights.
 	between, err := h.advertisedListener(h.o.Listeners.Configured.InterBroker)
 	if err == nil && l.Protocol == "PLAINTEXT" && between.Protocol == "PLAINTEXT" {
 		return between, nil

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// GroupCoordinator returns the current settings of the group coordinator.
+// GroupCoordinator returns a function that reads the current settings of the group coordinator.
 func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 	current := cached(live, func(v *config.Values) group.Config {
 		return group.Config{
@@ -39,7 +39,8 @@ func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 	}
 }
 
-// TransactionCoordinator returns the current settings of the transaction coordinator.
+// TransactionCoordinator returns a function that reads the current settings of the transaction
+// coordinator.
 func TransactionCoordinator(live *config.Live, image func() *metadata.Image) func() txn.Config {
 	current := cached(live, func(v *config.Values) txn.Config {
 		return txn.Config{
@@ -61,7 +62,7 @@ func TransactionCoordinator(live *config.Live, image func() *metadata.Image) fun
 	}
 }
 
-// ShareCoordinator returns the current settings of the share coordinator.
+// ShareCoordinator returns a function that reads the current settings of the share coordinator.
 func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sharestate.Config {
 	current := cached(live, func(v *config.Values) sharestate.Config {
 		return sharestate.Config{

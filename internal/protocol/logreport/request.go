@@ -44,7 +44,7 @@ type Log struct {
 	// or 0 if there is no gap.
 	HoleEnd int64
 	// Epochs are the latest leader epochs that have records, the newest first. Unused entries have
-	// the epoch -1. All entries are zero in the report of an older broker.
+	// the epoch -1. All entries are zero if the broker runs an older release.
 	Epochs [MaxEpochs]EpochStart
 }
 

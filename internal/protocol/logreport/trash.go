@@ -51,9 +51,11 @@ type OpenTxn struct {
 // TxnEnd reports whether a transaction committed or aborted, for a partition whose topic is deleted
 // but can still be restored. No marker can be written to such a partition.
 type TxnEnd struct {
-	TopicID            [16]byte
-	Partition          int32
-	LeaderEpoch        int32 // LeaderEpoch tells repeated deletions of the same topic apart.
+	TopicID   [16]byte
+	Partition int32
+	// A topic can be deleted, restored and deleted again. LeaderEpoch identifies which deletion is
+	// meant.
+	LeaderEpoch        int32
 	ProducerID         int64
 	ProducerEpoch      int16
 	TransactionVersion int8

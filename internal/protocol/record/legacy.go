@@ -20,8 +20,8 @@ const (
 // must be decompressed completely, because the absolute offsets depend on its last inner message.
 const maxMessageSetBytes = 64 << 20
 
-// Message is an entry of a message set of format 0 or 1, as returned by NextMessage: a record, or a
-// wrapper around a compressed message set.
+// Message is an entry in a message set of format 0 or 1. It is either a single record, or a wrapper
+// whose value is a compressed message set. See [NextMessage].
 type Message []byte
 
 // NextMessage returns the first message of format 0 or 1 in buf, and the rest of buf. m refers to
@@ -48,8 +48,8 @@ func NextMessage(buf []byte) (m Message, rest []byte, err error) {
 	return m, buf[size:], nil
 }
 
-// Offset returns the offset of the message. For a wrapper it is the offset of the last record.
-// Inside a wrapper of format 1 it is relative.
+// Offset returns the offset of the message. A compressed wrapper message has the offset of its last
+// inner message. In format 1, the inner messages have relative offsets.
 func (m Message) Offset() int64 { return int64(binary.BigEndian.Uint64(m)) }
 
 // Magic returns the format, 0 or 1.
@@ -111,7 +111,7 @@ func (m Message) fields() (key, value []byte, ok bool) {
 	return key, value, ok && len(p) == 0
 }
 
-// bytes32 decodes a length of four bytes and that many bytes. A negative length means null.
+// bytes32 decodes a byte string with an int32 length prefix. A negative length means null.
 func bytes32(p []byte) (b, rest []byte, ok bool) {
 	if len(p) < 4 {
 		return nil, nil, false
@@ -127,7 +127,7 @@ func bytes32(p []byte) (b, rest []byte, ok bool) {
 	return p[:n:n], p[n:], true
 }
 
-// OpenMessage is a record of a message set and the message that contains it.
+// OpenMessage pairs a message of format 0 or 1 with its decoded record.
 type OpenMessage struct {
 	Record  Record
 	Message Message

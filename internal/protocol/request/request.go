@@ -18,8 +18,8 @@ func (f Func) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, err
 	return f(ctx, req)
 }
 
-// A Controller passes a request of this broker to the active controller, and calls done at most
-// once with the response. It negotiates no version, so the request's own version applies.
+// A Controller sends a request from this broker to the active controller, and calls done at most
+// once with the response. The caller must set the request's version, because none is negotiated.
 type Controller func(ctx context.Context, req kmsg.Request, done func(kmsg.Response))
 
 // Request implements [kmsg.Requestor]. It fails only if ctx ends before the response arrives.

@@ -8,12 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DecodeProduce decodes the body of a Produce request of req.Version, 3 to 13, with fewer
-// allocations than kmsg. Strings and records refer to body, and the slices of req are reused if
-// they are large enough. Like [Shapes.Check] it does not trust counts, and returns the memory size
-// of the decoded form. It skips tags, because no version defines any.
+// DecodeProduce decodes the body of a Produce request, with fewer allocations than kmsg.
+// req.Version must be between 3 and 13. Strings and records alias body, and the slices of req are
+// reused if they are large enough. Tagged fields are skipped, because no version defines any.
 //
-// It accepts the same input as Check, and decodes it as kmsg does; FuzzDecodeProduce compares them.
+// Like [Shapes.Check], it validates array lengths, and returns the size of the decoded request in
+// memory. FuzzDecodeProduce checks that it accepts the same input as Check, and decodes it as kmsg
+// does.
 func DecodeProduce(req *kmsg.ProduceRequest, body []byte) (decodedBytes int, err error) {
 	d := produceDecoder{cursor: cursor{b: body}, version: req.Version, flexible: req.Version >= 9}
 	d.request(req)
@@ -136,9 +137,8 @@ func resize[T any](s []T, n int) []T {
 	return s[:n]
 }
 
-// AppendProduceResponse appends the complete frame of a response to a Produce request of
-// resp.Version, 3 to 13. The result is the same as that of [AppendResponse], but this function
-// allocates less.
+// AppendProduceResponse is like [AppendResponse] for a Produce response, but allocates less.
+// resp.Version must be between 3 and 13.
 func AppendProduceResponse(dst []byte, correlationID int32, resp *kmsg.ProduceResponse) []byte {
 	w := produceWriter{encoder: encoder{b: dst, flexible: resp.Version >= 9}, version: resp.Version}
 	start := len(dst)

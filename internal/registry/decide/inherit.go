@@ -12,8 +12,8 @@ import (
 // schema differ from all earlier versions, even if the text is the same.
 const versionProperty = "confluent:version"
 
-// complete returns the schema of a registration, with the omitted parts taken from the latest
-// version and the config. number is the new version's number.
+// complete returns the schema to register. It fills in what r omits from the subject's latest
+// version and config. number is the new version's number.
 func (d Decider) complete(r Registration, number int32) (s subjects.Schema, err error) {
 	latest := d.State.Highest(r.Subject, subjects.Live)
 	s = inherit(r.Schema, latest, d.Config(r.Subject))

@@ -14,10 +14,9 @@ import (
 // schemas are cheaper to encode again.
 const cachedFromBytes = 2 << 10
 
-// findByID returns a schema version for the schema id in the URL path. It answers from the local,
-// possibly stale state if that has the id in the requested subject or context. Otherwise the id may
-// just have been registered, so findByID first catches up with the leader of the schemas topic. A
-// request with the parameter fetchMaxId always catches up.
+// findByID returns a schema version for the schema id in the URL path. If this broker does not know
+// the id in the requested subject or context, the id may be new. findByID then first catches up
+// with the leader of the schemas topic. With the parameter fetchMaxId, it always catches up.
 func (c *call) findByID() (d decide.Decider, v *subjects.Version, err error) {
 	id, err := parseNumber("id", c.id)
 	if err != nil {
@@ -86,8 +85,8 @@ func listVersionsOfID(c *call) (any, error) {
 	return listUses(c, func(v *subjects.Version) any { return use{v.Subject, v.Number} })
 }
 
-// listUses lists the subjects that use the requested schema id and that the client may read. The
-// show function builds each list item from one version of the subject.
+// listUses lists the subjects that use the requested schema id, omitting those the client may not
+// read. The show function builds each list item from one version of the subject.
 func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	d, found, err := c.findByID()
 	if err != nil {
@@ -102,8 +101,8 @@ func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	}))
 }
 
-// stateFor returns a Decider for looking up guid. It uses the possibly stale local state if that
-// contains the guid, and otherwise catches up with the topic's leader.
+// stateFor returns a Decider for looking up guid. If this broker does not know the guid, it first
+// catches up with the leader of the schemas topic.
 func (c *call) stateFor(guid subjects.GUID) (decide.Decider, error) {
 	d, err := c.recent()
 	if err != nil || d.ExactlyByGUID(guid) != nil {

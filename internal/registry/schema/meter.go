@@ -11,8 +11,8 @@ const (
 	// textCopies is the number of copies of its text that a parsed schema retains: the source, the
 	// stored form, and the strings in its tree.
 	textCopies = 3
-	// partsPerSlowNumber is the extra cost of a number such as 5e-324, which strconv parses a
-	// thousand times more slowly than usual.
+	// partsPerSlowNumber is what a [Meter] charges extra for a number such as 5e-324, which strconv
+	// parses a thousand times more slowly than usual.
 	partsPerSlowNumber = 30
 )
 
@@ -44,8 +44,8 @@ func (m *Meter) AddIfSlow(number string) {
 	}
 }
 
-// AddSpent adds the work that the parser has charged to a separate budget, b. It counts only a
-// quarter, because a budget charges for the worst case, which is about four times the usual cost.
+// AddSpent adds a quarter of the steps spent from b to the meter. A Budget charges for the worst
+// case, which is about four times the usual cost.
 func (m *Meter) AddSpent(b *Budget) { m.otherSteps += (MaxSteps - max(0, b.left)) / 4 }
 
 // Reset sets the measured parsing cost to zero. Some parsers parse a schema twice: first the

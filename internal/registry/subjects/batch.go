@@ -10,19 +10,19 @@ import (
 // below the usual max.message.bytes.
 const fullBatchBytes = 256 << 10
 
-// Decision contains the records that a request appends to the topic, as one atomic batch.
+// Decision contains the records that a request appends to the schemas topic, as one atomic batch.
 type Decision struct {
 	Records []Record
 	// OnlyNewID is true if the records only introduce a new id, and do not affect lookups of any
 	// existing id or guid.
 	OnlyNewID bool
-	// Partial is true if the request needs more records than these. After applying them, the caller
-	// must evaluate the request again to get the rest.
+	// Partial is true if Records covers only part of the request. The caller must apply the
+	// records, and then evaluate the request again to get the rest.
 	Partial bool
 }
 
-// Batch collects the records for changes to one State. It maintains the package's invariants, but
-// the caller must check whether a change is allowed.
+// Batch collects the records that change a State, to be appended to the schemas topic. It adds any
+// records needed to keep the topic consistent, but does not check whether a change is allowed.
 type Batch struct {
 	state     *State
 	records   []Record
@@ -79,9 +79,9 @@ func (s *State) Repairs() []Record {
 			return b.records
 		}
 	}
-	// Write all tombstones before all values. Compaction may have left only a record that maps an
-	// id to the wrong schema. A registry that replays the topic would then skip the correct record
-	// as a conflict. The tombstones prevent this by deleting the wrong schema first.
+	// Write the tombstones before the corrected records. After compaction, the topic may map an id
+	// to the wrong schema. Unless a tombstone deletes that mapping first, a registry that replays
+	// the topic skips the corrected record as a conflict.
 	values := s.NewBatch()
 	for e := range s.unsettled.ascend(entry{}) {
 		value := s.valueOf(e)

@@ -67,12 +67,12 @@ type inspection struct {
 	next   int64   // the lowest offset that the next batch may have; -1: unknown
 
 	trustedTo int64 // the checksums of the batches before this position are known to be right
-	// headers reads the batches whose checksums are already verified. Only their headers are
-	// needed, so it reads small chunks.
+	// headers is the scanner for the batches before trustedTo. It reads small chunks, because only
+	// the batch headers are needed.
 	headers *record.Scanner
 
 	before    int64 // before is the position of the previous batch, or -1.
-	beforeEnd int64 // beforeEnd is the offset that was expected for the previous batch.
+	beforeEnd int64 // beforeEnd is the offset at which the previous batch was expected to start.
 	gap       bool  // gap is true if offsets were skipped before the previous batch.
 	epoch     int32 // epoch is the leader epoch of the previous batch, or -1.
 	earlier   int32 // earlier is the leader epoch two batches back, or -1.
@@ -92,8 +92,8 @@ func (n *inspection) run(from, to int64, throttle func(int) error) (reached, off
 // reset forgets the previous batches, so that a check can start at another position.
 func (n *inspection) reset() { n.before, n.epoch, n.earlier = -1, -1, -1 }
 
-// advance verifies the batches between two file positions, and has the same results as run. Unlike
-// run, it treats them as the continuation of the batches of the previous call.
+// advance is like run, but continues the previous call: it checks the first batch against the last
+// batches of that call.
 func (n *inspection) advance(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	pos := from
 	for pos < to {
@@ -203,15 +203,12 @@ func (l *Log) inspect(s *segment, f vfs.File, size, top, next int64) *inspection
 	return &inspection{w: record.NewScanner(f, logfile.ScanChunk), s: s, base: s.base, size: size, top: top, epochs: l.epochs, next: next}
 }
 
-// findDamage determines why a read failed. It verifies the batches at the file positions [lo,
-// size), and records the first new damage. If there is none, the indexes must be wrong, and it
+// findDamage determines why a read failed. It verifies the batches from file position lo up to
+// size, and records the first new damage. If there is none, the indexes must be wrong, and it
 // rebuilds them. It returns errReadAgain in both cases.
 //
-// The arguments must satisfy:
-//   - lo: the start of a batch.
-//   - first: a lower bound of that batch's offset.
-//   - seen: the log's count of truncations and repairs, read before the other arguments were
-//     computed.
+// A batch must start at lo, and its base offset must be >= first. The seen argument is the log's
+// count of truncations and repairs, taken before the other arguments were computed.
 func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first int64) error {
 	top, err := l.topOf(s)
 	if err != nil {
@@ -241,8 +238,8 @@ func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first 
 	}
 }
 
-// damagedAt records and reports a damaged range that begins with the invalid batch at pos. On
-// success it returns errReadAgain.
+// damagedAt records and logs a damaged range that begins with the invalid batch at pos. It then
+// returns errReadAgain, so that the caller repeats its read.
 func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, offset int64, cause error) error {
 	d := &Damage{
 		Topic:     l.o.Topic,
@@ -308,8 +305,8 @@ func sizeOr0(head []byte) int64 {
 	return n
 }
 
-// rebuildIndexes rebuilds the indexes of a segment from its batches. On success it returns
-// errReadAgain.
+// rebuildIndexes rebuilds the indexes of a segment from its batches. It then returns errReadAgain,
+// so that the caller repeats its read.
 func (l *Log) rebuildIndexes(s *segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -71,12 +71,11 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 		switch {
 		case err == nil && slice.n == 0 && !slice.full &&
 			(published != l.segments.Load() || tail != list[len(list)-1].size.Load()):
-			// The records were appended after the list was loaded, so read again.
+			// The read found nothing, but the log has changed since it began. Read again.
 		case err == nil:
 			return slice, txns, nil
 		case errors.Is(err, errGone):
-			// Retention or compaction removed the segment after the list was loaded, or the log is
-			// closed.
+			// Retention or compaction removed the segment during the read, or the log is closed.
 			if err := l.checkUsable(); err != nil {
 				return Slice{}, nil, err
 			}
@@ -105,8 +104,8 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 	if i < 0 {
 		return Slice{}, errGone
 	}
-	// If compaction has removed the rest of the segment from offset on, continue with the next
-	// segment.
+	// After compaction, the segment may have no records at or after offset. Try the following
+	// segments in that case.
 	for ; i < len(list) && list[i].base < limit; i++ {
 		below := i < len(list)-1 && list[i+1].base <= limit
 		slice, err := l.readSegment(list[i], offset, limit, below, maxBytes, atLeastOne)
@@ -196,7 +195,7 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	return slice, nil
 }
 
-// rangeSearch finds the range of a segment file for a read.
+// rangeSearch finds the byte range of a segment file that a read returns.
 type rangeSearch struct {
 	s             *segment
 	w             *record.Scanner
@@ -279,8 +278,8 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 	if stop == r.size && r.below {
 		return r.size, nil
 	}
-	// Jump close to the end of the range, using the recent batches or the index, and scan from
-	// there.
+	// Jump close to the end of the range, and scan from there. The position comes from the
+	// segment's list of recently appended batches, or else from its offset index.
 	r.s.mu.Lock()
 	if last, ok := r.s.recent.before(stop, r.limit-r.s.base); ok && last.end() >= end {
 		end = last.end()
@@ -323,8 +322,8 @@ func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
 
 const (
 	readAheadBytes = 128 << 10 // Linux's default read-ahead window
-	// maxApproachBytes is the longest jump within a file for which readAheadTo reads the skipped
-	// part. Longer jumps are rare.
+	// maxApproachBytes limits how far readAheadTo reads ahead to keep the file access sequential. A
+	// longer distance is rare, and is skipped.
 	maxApproachBytes = 8 << 20
 )
 

@@ -51,9 +51,9 @@ func (l *Log) sealedBytes(published *[]*segment, from, to int) (n int64) {
 	return t.bytes[to] - t.bytes[from]
 }
 
-// olderThan returns how many leading sealed segments contain only timestamps below ts, and their
-// largest timestamp, or -1. It stops silently at an unreadable segment; a caller that needs that
-// segment gets the error when it reads it.
+// olderThan counts the sealed segments at the start of the log whose timestamps are all below ts.
+// It also returns their largest timestamp, or -1. The count stops at an unreadable segment, whose
+// error the caller gets if it reads that segment.
 func (t *sealedTotals) olderThan(ts int64) (n int, largestMs int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

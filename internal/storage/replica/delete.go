@@ -45,7 +45,8 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 	ld.awaitStart(before, timeout, done)
 }
 
-// raiseStart raises the log start as the leader of an epoch, and returns that leader.
+// raiseStart raises the log start offset, provided that this replica still leads in epoch. It
+// returns the replica's leader state.
 func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	if err := p.checkDisk(); err != nil {
 		return nil, err
@@ -109,8 +110,8 @@ func (ld *leader) settleDeletions(todo *effects) {
 	}
 }
 
-// lowWatermark returns the lowest log start of all replicas whose brokers are alive. As in Kafka, a
-// broker that is down deletes the records when it returns. ld.mu is held.
+// lowWatermark returns the lowest log start offset of the replicas. It ignores fenced brokers, so
+// that, as in Kafka, DeleteRecords does not wait for a broker that is down. ld.mu is held.
 func (ld *leader) lowWatermark() int64 {
 	low := ld.log.Load().StartOffset()
 	for id, r := range ld.remote {

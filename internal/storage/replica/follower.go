@@ -35,18 +35,17 @@ type follower struct {
 	// tierOffset is the offset that was requested for the last jump, or 0 if there was no jump.
 	tierOffset int64
 
-	// skipsNothing stops the follower from skipping the records that should be in the remote store.
-	// It is set once a remote segment has turned out to be missing or damaged (ErrCopyLost). The
-	// follower then fetches all records that the leader has on disk.
+	// skipsNothing is set once a remote segment has turned out to be missing or damaged
+	// (ErrCopyLost). The follower then fetches all records that the leader has on disk, even those
+	// that were uploaded.
 	skipsNothing atomic.Bool
 }
 
 // errRoleEnded is returned by the methods of a follower once the replica has another role.
 var errRoleEnded = errors.New("the replica no longer follows this leader")
 
-// lockLog returns the log, and keeps the replica following its current leader until the returned
-// release function is called. That function also wakes the waiting clients if records were removed
-// at either end of the log.
+// lockLog returns the log, and prevents the replica's role from changing until release is called.
+// If the log has shrunk at either end meanwhile, release also wakes the waiting clients.
 func (f *follower) lockLog() (l *log.Log, release func(), err error) {
 	if f.p.diskHangs() {
 		return nil, nil, errDiskHung
@@ -160,10 +159,9 @@ func (f *follower) followOffsets(l *log.Log, highWatermark, leaderStart int64) e
 	return nil
 }
 
-// appendAcrossStart retries a failed append in one special case: the log is empty, and its start
-// offset lies inside the first fetched batch. This happens when DeleteRecords has moved the
-// leader's log start into the middle of a batch. In every other case it returns the original error,
-// which is the cause argument.
+// appendAcrossStart retries an append that has failed with cause, if the log is empty and its start
+// offset lies inside the first fetched batch. Otherwise it returns cause. This case arises when
+// DeleteRecords has moved the leader's log start into the middle of a batch.
 func appendAcrossStart(l *log.Log, records []byte, leaderEpoch int32, cause error) error {
 	b := record.Batch(records)
 	end := l.EndOffset()
@@ -192,7 +190,7 @@ func (f *follower) cutOverlap(l *log.Log, records []byte, cause error) error {
 	return cause
 }
 
-// wholeBatches removes an incomplete batch at the end.
+// wholeBatches returns records without any incomplete batch at the end.
 func wholeBatches(records []byte) []byte {
 	rest := records
 	for len(rest) > 0 {

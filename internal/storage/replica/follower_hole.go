@@ -9,15 +9,14 @@ import (
 )
 
 // A log has a hole if the operator has removed segment files. A follower with a hole fetches from
-// the first missing offset, so the leader does not add it to the ISR before the hole is filled. The
-// records after the hole stay in place.
+// the first missing offset, so the leader does not add it to the ISR before the hole is filled.
+//
+// The follower keeps the records after the hole, because it may be unable to fetch them again. For
+// example, the leader may never return after a stop of the whole cluster, or the operator may have
+// removed the same segments on every broker.
 //
 // A fetch response may show that the leader's records do not fit into the hole. Only then does the
-// follower move the records after the hole out of its log, and fetch them again.
-//
-// Until the leader has responded, the follower cannot count on getting any records back. After a
-// stop of the whole cluster, the leader may never return. Or the operator may have removed the same
-// segments on every broker.
+// follower move the later records out of its log, and fetch them again.
 
 // fillHole writes fetched records into the gap that removed segment files have left in the log. If
 // the leader's records do not fit into the gap, it truncates the log where the gap begins.
@@ -26,10 +25,9 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	if err == nil {
 		err = l.SkipMissing(leaderStart)
 	}
-	// This follower's next fetch would start at the first offset that is still missing. If that
-	// offset has reached the high watermark, the leader would add the follower to the ISR, although
-	// its log still has a gap. So stop filling only the gap. ErrNoFit makes the code below fetch
-	// the later segments again too.
+	// The next fetch would start at the first missing offset. If that is at or above the high
+	// watermark, the leader would add this follower to the ISR despite the gap. In that case,
+	// truncate the log at the gap, and fetch the later records again too.
 	if next, _, found := l.NextMissing(); err == nil && found && next >= highWatermark {
 		err = fmt.Errorf("%w: the leader has committed only the records below offset %d", log.ErrNoFit, highWatermark)
 	}
@@ -41,10 +39,9 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	return f.truncateAtHole(l)
 }
 
-// leaveHoleToTier handles a follower whose log has a gap because segment files were removed. It is
-// called if the leader has the missing records only in remote storage. The follower then tries to
-// rely on remote storage for these records, and to keep its local records after the gap. The result
-// is false if the whole local log must be replaced instead.
+// leaveHoleToTier handles a gap in the follower's log whose records the leader has only in remote
+// storage. The follower tries to rely on the remote copies too, and to keep its local records after
+// the gap. The result is false if the whole local log must be replaced instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
 	l, release, err := f.lockLog()
 	if err != nil {

@@ -54,7 +54,9 @@ func (f *follower) StartAfterTier(at fetcher.TierStart, done func(error)) {
 	}
 	q.mu.Unlock()
 	if needsWorker {
-		m.ticker.run(q.work) // run does nothing after Close, when no fetcher waits for the result.
+		// After Close, this starts no worker. That is harmless, because no fetcher is left to wait
+		// for the job.
+		m.ticker.run(q.work)
 	}
 }
 
@@ -64,7 +66,8 @@ func (q *tierStarts) work() {
 	}
 }
 
-// next returns the oldest job, or nil, after which the worker must end.
+// next removes and returns the oldest job. If the queue is empty, it returns nil, and the calling
+// worker must exit.
 func (q *tierStarts) next() func() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -79,8 +82,8 @@ func (q *tierStarts) next() func() {
 }
 
 // continueAfter resets the log, so that it continues at the end of a remote segment. It first
-// downloads the leader epochs and producer state for that offset, and changes the log only once it
-// has both. It holds no lock during the download, so the replica's role can change meanwhile.
+// downloads the leader epochs and producer state for that offset, without holding a lock. If the
+// replica's role has changed meanwhile, it leaves the log alone and returns errRoleEnded.
 func (f *follower) continueAfter(ctx context.Context, at fetcher.TierStart) error {
 	if !f.IsCurrent() || ctx.Err() != nil {
 		return errRoleEnded

@@ -33,8 +33,8 @@ type TopicConfig struct {
 	// the remote tier (see [log.TierWait]). A negative value means no limit.
 	TierTimeout time.Duration
 
-	// Validation is nil unless the topic's records must name a registered schema. The Manager fills
-	// in this field itself, even if the topic's other settings are invalid.
+	// Validation is set only if the topic's records must refer to a registered schema. The Manager
+	// fills it in, even if the topic's other settings are invalid.
 	Validation *metadata.Validation
 }
 
@@ -52,7 +52,8 @@ type Options struct {
 	SharedCleanup func(image *metadata.Image, topic string, brokers []int32) map[string]string
 	Logger        *slog.Logger
 
-	// DiskTimeout is how long Publish waits for the jobs of a disk. Zero means no limit.
+	// DiskTimeout limits how long Publish waits for a disk while it applies new metadata to the
+	// replicas. Zero means no limit.
 	DiskTimeout time.Duration
 	// SeveralDisks says that the broker has more than one log directory. See [OnDisk].
 	SeveralDisks bool
@@ -61,13 +62,13 @@ type Options struct {
 	// that epoch ends. The calls are ordered for one partition, and concurrent across partitions.
 	// They must not block.
 	//
-	// They normally happen before Publish returns, but a slow disk delays them. Publish then calls
-	// OnResign without waiting for the disk, so OnResign may be called twice for one epoch.
+	// The calls normally happen before Publish returns. If a slow disk delays them, Publish makes
+	// an extra, early call of OnResign. So OnResign may be called twice for one epoch.
 	OnLeader func(topic string, partition, epoch int32, p *Partition)
 	OnResign func(topic string, partition, epoch int32)
-	// SpansEpochs reports whether, for this topic, a leader simply carries on when the leader epoch
-	// changes but the leader does not. Then neither OnResign nor OnLeader is called, and a
-	// [CoordinatorLog] stays valid. A nil function means false.
+	// SpansEpochs reports whether, for this topic, OnResign and OnLeader are skipped when the
+	// leader epoch changes but the leader does not. A [CoordinatorLog] then stays valid too. A nil
+	// function means false.
 	SpansEpochs func(topic string) bool
 
 	// Alter sends ISR changes to the active controller (KIP-497). It must call done exactly once,
@@ -180,7 +181,8 @@ type topic struct {
 	// the partition.
 	partitions []*Partition
 	config     *TopicConfig
-	// invalid is the error in the topic's settings while config is a fallback, and otherwise nil.
+	// invalid holds the error if the topic's settings are invalid. The config field then holds
+	// fallback settings.
 	invalid atomic.Pointer[error]
 	traffic Traffic
 }
@@ -203,8 +205,8 @@ func NewManager(o Options) *Manager {
 	return m
 }
 
-// Partition returns this broker's replica of a partition. ErrNotLeader means that only other
-// brokers have replicas.
+// Partition returns this broker's replica of a partition. If the partition exists but this broker
+// has no replica of it, the error wraps ErrNotLeader.
 func (m *Manager) Partition(topic string, partition int32) (*Partition, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -235,7 +237,8 @@ func (m *Manager) PartitionByID(id metadata.UUID, partition int32) (*Partition, 
 	return nil, fmt.Errorf("%w: %s-%d", ErrUnknownPartition, id, partition)
 }
 
-// All calls f with every partition, in no order (by name if Inline). It holds no lock.
+// All calls f for every partition, without holding a lock. The order is unspecified, except that
+// with Options.Inline the partitions are sorted by name.
 func (m *Manager) All(f func(*Partition)) {
 	m.mu.RLock()
 	var all []*Partition

@@ -26,8 +26,8 @@ type written struct {
 	fingerprint string
 	// untilThin is the number of backup versions to write before old versions are pruned.
 	untilThin int
-	// compared contains the partitions, with their leader epochs, that were already compared with
-	// the backup to detect lost data.
+	// A new leader compares its partition with the backup, to detect lost data. The compared map
+	// holds the partitions and leader epochs for which that was done.
 	compared map[leadership]bool
 	schemas  SchemasCopy // the last copy of the schemas that this process uploaded
 }

@@ -19,8 +19,8 @@ const (
 	leaderTimeout = 5 * time.Second
 )
 
-// logs holds the offsets that leaders report for tiered partitions. The partitions that serve as
-// map keys have only a topic id and an index, and no topic name.
+// logs holds the offsets that leaders report for tiered partitions. In the map keys, the topic name
+// is left empty.
 type logs struct {
 	partitions []tiered.Partition
 	names      map[metadata.UUID]string // current topic names, by topic id

@@ -27,8 +27,8 @@ func (k KeyPair) Fingerprint() string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// LoadKeyPair reads an RSA key pair from the contents of two PEM files. It refuses keys that do not
-// belong together, because nothing that was written with them could be read.
+// LoadKeyPair reads an RSA key pair from the contents of two PEM files. It rejects mismatched keys,
+// because data encrypted with the public key could never be decrypted.
 func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {
 	public, err := parsePublicKey(publicPEM)
 	if err != nil {

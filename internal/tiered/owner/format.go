@@ -11,9 +11,9 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// claimVersion is the format version of gregor/owner.json, the object that names the cluster which
-// owns the remote store. Older releases accept no other version. They neither read nor write
-// storedClaim.Revision and the fields after it.
+// claimVersion is the format version of gregor/owner.json, which records the cluster that owns the
+// remote store. Older releases reject any other version. They ignore storedClaim.Revision and the
+// fields after it, and never write them.
 const claimVersion = 1
 
 type storedClaim struct {

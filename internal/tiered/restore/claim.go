@@ -15,14 +15,14 @@ import (
 
 // ClaimOptions configure [Claim].
 type ClaimOptions struct {
-	Execute bool // if false, Claim only checks and changes nothing
-	Force   bool // the prefix is taken over even if its owner runs
-	// OwnTopics is the operator's consent that this cluster's tiered topics govern the data in the
-	// remote store. Their retention settings and record deletions then apply to the remote
-	// segments.
+	Execute bool // if false, Claim is a dry run
+	// Force takes over the data in the remote store even if the cluster that owns it is running.
+	Force bool
+	// OwnTopics is the operator's consent to apply this cluster's retention settings and record
+	// deletions to the segments in the remote store.
 	OwnTopics bool
 	// GiveUpSegments is the operator's consent to lose two kinds of remote data: segments that are
-	// newer than this cluster's catalog, and topics that this cluster has deleted.
+	// newer than this cluster's remote log metadata, and topics that this cluster has deleted.
 	GiveUpSegments bool
 
 	Say func(line string) // receives a progress message for each step
@@ -87,14 +87,13 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 		"No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
-// confirm double-checks a cluster that appears to own its prefix in the remote store. The
-// appearance can mislead in two ways:
-//   - The cluster is a clone, started from copies of the owner's disks.
+// confirm verifies that a cluster named in owner.json can really write to the remote store. It may
+// be unable to in two cases:
+//   - It is a clone, started from copies of the owner's disks.
 //   - Its brokers refuse to write, for a reason that only the operator can override.
 //
-// So the running brokers must prove their write access by updating owner.json; see
-// [owner.Challenge]. If they do not, the cluster counts as a former owner, and must take the prefix
-// over again.
+// So the running brokers must prove their access by updating owner.json; see [owner.Challenge]. If
+// they do not, the cluster counts as a former owner, and must claim the store again.
 func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
 	claim := before.Claim
 	switch {
@@ -120,18 +119,17 @@ func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOpti
 	}
 	o, err := p.ownership(ctx)
 	if err == nil && o.Ours && options.Force {
-		// With --force, empty the list of brokers with write access in the store's owner.json.
-		// While the list has entries, a broker can join it only if a listed broker agrees. So a
-		// listed broker that is cut off from the controllers could keep all others out.
+		// The store's owner.json lists the brokers that may write. A new broker needs the consent
+		// of a listed one, so a listed broker that is cut off from the controllers could keep all
+		// others out. --force therefore empties the list.
 		err = p.writeClaim(ctx, o.Claim)
 	}
 	return o, err
 }
 
-// disown makes p treat the cluster as an outdated former owner of its prefix in the remote store.
-// The old argument is the current content of owner.json. p's ownership checks fail with
-// owner.ErrBehind until a takeover replaces that content. disown runs one check, and returns its
-// result.
+// disown makes p treat this cluster as a former owner of the remote data, and returns the resulting
+// ownership. p's ownership checks then fail with owner.ErrBehind until a takeover replaces old, the
+// current content of owner.json.
 func (p *place) disown(ctx context.Context, old owner.Claim) (Ownership, error) {
 	check := p.check
 	p.check = func(ctx context.Context, claim owner.Claim) error {
@@ -166,8 +164,8 @@ func (r *restorer) obstaclesToClaim(ctx context.Context, o ClaimOptions, isBehin
 	return left.obstacles(), nil
 }
 
-// costsWhenBehind returns messages for an outdated cluster that is about to become the owner of the
-// remote data. They explain which data would be lost, and which command accepts that loss.
+// costsWhenBehind returns warnings for the operator before an outdated cluster takes over the
+// remote data. They say which data would be lost, and which command proceeds anyway.
 func (l leftovers) costsWhenBehind() []string {
 	lines := []string{"After a takeover, all that has expired or was deleted in this cluster is deleted from the store."}
 	if len(l.outdated) > 0 {

@@ -14,14 +14,15 @@ import (
 const (
 	// noopKey is the key of a record that all schema registries ignore.
 	noopKey = `{"keytype":"NOOP","magic":0}`
-	// maxBatchBytes is the registry's limit for the records of a batch.
+	// maxBatchBytes limits the decompressed size of a batch. The schema registry has the same
+	// limit.
 	maxBatchBytes = 64 << 20
 )
 
 var errOtherHistories = errors.New("the topics come from clusters that had different schemas; restore those of one cluster with --topic")
 
-// history contains the records of the topic in which a schema registry stores its schemas. The end
-// field is the offset after the last batch.
+// history contains the records of the schemas topic. The end field is the offset after the last
+// batch.
 type history struct {
 	records []record.Record // sorted by offset; omits the records that a registry ignores
 	end     int64
@@ -84,7 +85,7 @@ func (h *history) from(first int64) iter.Seq[record.Record] {
 	}
 }
 
-// countFrom returns the number of records from an offset on.
+// countFrom returns the number of records at or after offset.
 func (h *history) countFrom(offset int64) int {
 	next, _ := h.find(offset)
 	return len(h.records) - next
@@ -112,7 +113,7 @@ func (h *history) isRestoreOf(origin *history) bool {
 	})
 }
 
-// deletesFrom reports whether there is a tombstone from an offset on.
+// deletesFrom reports whether there is a tombstone at or after offset.
 func (h *history) deletesFrom(offset int64) bool {
 	next, _ := h.find(offset)
 	return slices.ContainsFunc(h.records[next:], func(r record.Record) bool { return r.Value == nil })
@@ -123,13 +124,15 @@ func (h *history) has(r record.Record) bool {
 	return found && bytes.Equal(h.records[i].Key, r.Key) && bytes.Equal(h.records[i].Value, r.Value)
 }
 
-// schemasSource is one earlier cluster's backup of the schemas topic, from which the schemas could
-// be restored.
+// schemasSource is a backup of the schemas topic, written by a cluster that used the remote store
+// earlier.
 type schemasSource struct {
 	saved   *backup.SavedSchemas
 	history *history
-	needed  bool // a topic that is restored comes from this cluster
-	isLater bool // saved after Options.At; may add schemas, but must not delete any
+	needed  bool // at least one topic to restore comes from the cluster that saved these schemas
+	// isLater is true if the backup is newer than the restore time, Options.At. Such a backup may
+	// be used only if it adds schemas and deletes none.
+	isLater bool
 }
 
 // chooseSource selects which backup of the schemas topic to restore. Several clusters may have used

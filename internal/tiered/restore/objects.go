@@ -15,7 +15,8 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// described caches the result of reading a segment's manifest, which never changes.
+// The described type holds the result of reading a remote segment's manifest. It can be cached,
+// because manifests never change.
 type described struct {
 	segment  tiered.Segment
 	unusable error
@@ -27,7 +28,8 @@ func isUnusable(err error) bool {
 	return errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound)
 }
 
-// describe reads the manifest of a segment, and compares the sizes of its other objects with it.
+// describe reads the manifest of a remote segment, and checks that the log and index objects have
+// the sizes that the manifest requires.
 func describe(ctx context.Context, bucket *layout.Bucket, stored *inventory.Stored) (described, error) {
 	m, err := inventory.ReadManifest(ctx, bucket, stored.Segment())
 	keys := bucket.Keys(stored.Segment())

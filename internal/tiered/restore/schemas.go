@@ -24,8 +24,8 @@ const (
 	idsAreUnknown    = "restored records name ids that then mean no schema, or one that this cluster already has"
 )
 
-// planSchemas adds the required schemas to the plan. due lists the topics to restore. The result is
-// that list without the schemas topic, which is restored separately.
+// planSchemas adds the registry's schemas to the plan. The due argument lists the topics to
+// restore. planSchemas returns that list, minus the schemas topic if it is restored separately.
 func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate) []*candidate {
 	sources := r.schemasSources(plan, due)
 	readable, err := r.readSchemas(ctx, sources)

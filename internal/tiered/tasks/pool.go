@@ -70,7 +70,8 @@ func (p *pool[K]) add(key K) {
 	p.startWorker()
 }
 
-// stop cancels the step that runs for a key, and forgets its failures.
+// stop cancels the running step or pending retry of the job for key, and forgets the job's
+// failures.
 func (p *pool[K]) stop(key K) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -161,7 +162,7 @@ func (p *pool[K]) finish(j *job[K], more bool, err error) {
 	}
 }
 
-// resume ends the wait of a job after a failure.
+// resume queues a failed job again after its backoff.
 func (p *pool[K]) resume(j *job[K]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -40,8 +40,8 @@ type model struct {
 	// imbalance (byteMargin) even if such a move is ignored for each of its replicas.
 	negligibleBytes float64
 
-	// hasDemandedMoves is set if the current pass of the search includes replica moves that the
-	// goal requires, and that do not merely improve the balance.
+	// hasDemandedMoves is set if the current pass of the search includes mandatory replica moves,
+	// as opposed to moves that only improve the balance.
 	hasDemandedMoves bool
 	// draws counts the pseudo-random numbers that the current pass of the search has used.
 	draws uint64
@@ -112,9 +112,8 @@ type partition struct {
 	isInSync bool // isInSync is set if all replicas were in sync before the plan.
 }
 
-// replica records where one replica of a partition is placed. The replicas of a partition are
-// interchangeable. So a placement needs no copying if the disk had any replica of the partition
-// when the current pass of the search began.
+// replica records where one replica of a partition is placed. A partition's replicas are
+// interchangeable: moving one to a disk copies no data if any of them has that disk as its home.
 type replica struct {
 	partition int32
 	disk      int32 // disk is none if the replica is dropped or not yet placed.

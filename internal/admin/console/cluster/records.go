@@ -19,8 +19,8 @@ const (
 	maxBatchBytes = 16 << 20 // maxBatchBytes limits the decompressed size of a batch.
 )
 
-// Scan reads records until its budget of bytes or time is spent. It joins no group, and reads as
-// read_uncommitted does.
+// Scan reads records until its budget of bytes or time is spent. It joins no group, and uses the
+// isolation level read_uncommitted.
 type Scan struct {
 	client    *Client
 	bytesLeft int
@@ -82,7 +82,8 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 func (s *Scan) fetch(ctx context.Context, p *Partition, offset int64) ([]byte, error) {
 	wanted := request.FetchFrom(p.Partition, request.NoEpoch, offset, fetchBytes)
 	req := request.NewFetch(request.Topic{Name: p.Topic.Name, ID: p.Topic.ID}, fetchBytes, wanted)
-	// request.Fetch would wait out a throttle, but a page should report it at once.
+	// Send the request directly. If the user is throttled, request.Fetch would wait, but the page
+	// should show an error at once.
 	resp, err := req.RequestWith(ctx, s.client.At(p.Leader))
 	if err != nil {
 		return nil, err

@@ -21,8 +21,7 @@ import (
 	"gregor/internal/registry/serde"
 )
 
-// registryTimeout is the total time that one Decoder may spend fetching schemas. It is longer than
-// the time that the console allows for reading records (see cluster.Scan).
+// registryTimeout is the total time that one Decoder may spend fetching schemas.
 const registryTimeout = 2500 * time.Millisecond
 
 // Auto names the decoder that guesses the format.

@@ -45,9 +45,9 @@ func busiest[T comparable](d *drawing, items []T, n int, load func(T) float64) [
 	return only(items, func(item T) bool { return slices.Contains(ranked, item) })
 }
 
-// loadOf returns the total record rate of the partitions, which is used to rank them. To rank idle
-// partitions too, it returns a tiny value instead of zero. That value is highest if a partition was
-// recently active, lower if one is unhealthy, and lowest if one is merely not empty.
+// loadOf ranks partitions by their total record rate. If the rate is zero, it returns a tiny value
+// to break ties: recently active partitions rank first, then unhealthy ones, then those that have
+// records.
 func loadOf(partitions ...*cluster.Partition) float64 {
 	const active, troubled, notEmpty = 1e-2, 1e-3, 1e-4
 	var rate, least float64

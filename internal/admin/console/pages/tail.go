@@ -34,8 +34,8 @@ type tailed struct {
 	row               view.Row
 }
 
-// step reads the records that have arrived since the previous call. It skips records rather than
-// fall behind.
+// step reads the records that have arrived since the previous call. If there are too many, it reads
+// only the newest.
 func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Partition, wanted *search) view.Section {
 	if id := partitions[0].Topic.ID; t.read == nil || id != t.topicID {
 		*t = tail{topicID: id, read: map[int32]int64{}}

@@ -44,7 +44,8 @@ func (l *memLock) NoteBoot(id string) error {
 	return nil
 }
 
-// Close releases the lock, unless another caller has taken it after a Kill or an earlier Close.
+// Close releases the lock if l still holds it. After [Mem.Kill] or an earlier Close, the lock may
+// have another holder.
 func (l *memLock) Close() error {
 	m, n := l.f.m, l.f.n
 	m.mu.Lock()

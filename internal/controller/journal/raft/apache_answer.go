@@ -105,8 +105,8 @@ func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err er
 	complete = complete && e.mayVoteFor(m, Offsets{End: v.LastOffset})
 	s := e.node.BasicStatus()
 	if v.PreVote || !complete {
-		// A pre-vote is not binding, so it can be decided without Raft. It only keeps a candidate
-		// from deposing a healthy leader.
+		// Neither case needs Raft: a candidate with an incomplete log is always refused, and a
+		// pre-vote is not binding. Pre-votes only keep a candidate from deposing a healthy leader.
 		granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0)
 		if granted {
 			e.quick.turn = 0 // Delay this node's own campaign, so that it does not compete with the candidate.
@@ -173,8 +173,8 @@ func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply fu
 		reply(refusal(req, kerr.BrokerNotAvailable))
 		return nil
 	}
-	// If an earlier fetch of this voter is still parked, its connection has ended. Release that
-	// fetch.
+	// A voter sends one fetch at a time, so an earlier fetch that is still waiting is from a lost
+	// connection. Answer it now to release it.
 	if err := e.answerFetch(p, true); err != nil {
 		return err
 	}
@@ -202,8 +202,9 @@ func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply fu
 	return e.handle(m)
 }
 
-// answerFetch answers a voter's parked fetch if there is something new to send, if fetchTicks have
-// passed, or if now is true. Unlike an observer, a voter also receives uncommitted records.
+// answerFetch answers a voter's waiting Fetch request once there is something new to send, or after
+// fetchTicks. If now is true, it answers at once. Unlike an observer, a voter also receives
+// uncommitted records.
 func (e *eventLoop) answerFetch(p *apacheVoter, now bool) (err error) {
 	w := p.waiting
 	if w == nil {

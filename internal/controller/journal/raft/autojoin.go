@@ -32,8 +32,8 @@ const (
 // It sends the same requests as an operator, so the leader applies the same checks. It returns when
 // the controller is a voter, or when ctx ends.
 //
-// A process joins only once. Apache Kafka, in contrast, keeps trying, and so undoes
-// remove-controller unless the controller was stopped first.
+// If the operator later removes this controller from the quorum, it stays out until it restarts. An
+// Apache Kafka controller would rejoin by itself.
 func (m *Member) AutoJoin(ctx context.Context) {
 	defer m.o.Problems.Clear(health.QuorumDegraded, notJoined)
 	var problem warningLimiter

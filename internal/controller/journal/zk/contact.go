@@ -7,9 +7,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Contact returns how long the client has been connected to ZooKeeper with permission to read the
-// log. While the client is disconnected or lacks that permission, Contact returns the duration of
-// the outage as a negative number.
+// Contact returns how long the client has had access to the metadata log in ZooKeeper. While the
+// client is disconnected or lacks read permission, the result is the duration of that outage,
+// negated.
 func (c *Client) Contact() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -24,9 +24,9 @@ type fence struct {
 	epoch        int32
 	epochVersion int32 // version of controllerEpochPath
 
-	// baselinesSince is the controller epoch since which every active controller has kept
-	// /gregor/baselines up to date. The znodes below that path record what the controller last
-	// wrote to each config znode. baselinesSince is read from /gregor/head at the election.
+	// The znodes below /gregor/baselines record what the controller last wrote to each config
+	// znode. baselinesSince is the controller epoch since which all controllers have kept them up
+	// to date. It is read from /gregor/head at the election.
 	baselinesSince int32
 }
 
@@ -65,7 +65,8 @@ func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data 
 	if len(paths) == 0 {
 		return nil
 	}
-	// For a single znode, avoid listing the children, of which there may be many.
+	// Try to write a single znode directly. That avoids listing the parent's children, of which
+	// there may be many.
 	if len(paths) == 1 && f.put(ctx, slices.Collect(maps.Keys(paths))[0], data) == nil {
 		return nil
 	}

@@ -24,9 +24,9 @@ type storedBinding struct {
 	Binding string `json:"binding"`
 }
 
-// mayBelongTo reports whether b may have been stored for the topic deletion request r. It returns
-// false only if b is certainly left over from an earlier request for the same topic name. A wrong
-// true is safe, because it can only prevent a deletion.
+// mayBelongTo reports whether b may have been stored for the topic deletion request r, and not for
+// an earlier request with the same topic name. When in doubt it returns true, which at worst
+// prevents a deletion.
 func (b storedBinding) mayBelongTo(r requestZnode) bool {
 	return b.Zxid == r.zxid || b.Zxid == 0 || !r.isReadable()
 }

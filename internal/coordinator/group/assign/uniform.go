@@ -37,7 +37,9 @@ type uniform struct {
 	poolsOfMember [][]int
 	numbers       numbering
 
-	taken []bool          // whether a member has kept the task, indexed by its number
+	// taken is true for each task that stays with its current owner. The index is the task's
+	// number.
+	taken []bool
 	held  []map[int]Tasks // the assigned tasks, indexed by pool and member
 	load  []int           // the number of tasks of each member
 }

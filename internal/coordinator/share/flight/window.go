@@ -53,7 +53,9 @@ type condition struct {
 	state      int8
 	deliveries int16
 	unsaved    bool
-	rejected   bool // the records are Archiving because a consumer rejected them; not stored
+	// rejected is true if the records are in state Archiving because a consumer rejected them. It
+	// is kept only in memory.
+	rejected bool
 
 	// owner and untilMs describe the lock of acquired records. Locks are not stored, so a new
 	// leader delivers the records again.
@@ -81,9 +83,8 @@ func New(start int64, batches []sharestate.Batch) *Window {
 	return w
 }
 
-// within yields the runs of records that cover exactly the offsets [first, last]. It splits a run
-// that crosses either bound. If the range reaches beyond the window of in-flight records, it
-// extends the window.
+// within yields the spans that cover the offsets [first, last]. It splits any span that crosses a
+// bound, and extends the window if last is beyond its end.
 func (w *Window) within(first, last int64) iter.Seq[*span] {
 	return func(yield func(*span) bool) {
 		first = max(first, w.start)
@@ -194,8 +195,8 @@ func (w *Window) Changes() sharestate.State {
 			continue
 		}
 		b := sharestate.Batch{First: s.first, Last: s.last, State: s.state, Deliveries: s.deliveries}
-		// These records were released, and were acquired again before the release was stored. Locks
-		// are never stored, so store their state as of the release.
+		// Locks are never stored. An acquired span is unsaved only because its records were
+		// released and then acquired again. Store the state that they had in between.
 		if s.state == sharestate.Acquired {
 			b.State, b.Deliveries = sharestate.Available, s.deliveries-1
 		}

@@ -65,7 +65,7 @@ func (d *Dirs) fail(dir *logDir, cause error) {
 	})
 }
 
-// logFailed reports a log that failed while its directory works.
+// logFailed reports the failure of a single log. The log directory stays online.
 func (d *Dirs) logFailed(l *log.Log, cause error) {
 	d.slog.Error("log failed; the partition is offline", "dir", l.Dir(), "error", cause)
 	if d.o.LogFailed != nil {

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Folded returns the name in lower case. Names that fold to the same one have the same path on a
-// file system that ignores case.
+// Folded returns n with its topic name in lower case. On a case-insensitive file system, partitions
+// with the same folded name would share a directory.
 func Folded(n ident.TopicPartition) ident.TopicPartition {
 	return ident.TopicPartition{Topic: strings.ToLower(n.Topic), Partition: n.Partition}
 }

@@ -37,15 +37,14 @@ func (d *Dirs) MoveToTrash(names ...ident.TopicPartition) error {
 	return d.setAside(logfile.ReasonTrash, names...)
 }
 
-// HasStray reports whether this process has found or made a stray log of a partition. It does no
-// I/O.
+// HasStray reports whether a log of the partition is known to be marked as stray. It does no I/O.
 func (d *Dirs) HasStray(topicID [16]byte, partition int32) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: partition}]) > 0
 }
 
-// trashedTopic lists the logs of one topic in the trash that are in one log directory.
+// trashedTopic is a topic in the trash, with its logs in one log directory.
 type trashedTopic struct {
 	id        [16]byte
 	name      string
@@ -66,16 +65,16 @@ type trashedLog struct {
 // checks.
 func (dir *logDir) wantedBytes(reserve, total int64) int64 {
 	if dir.noSpace.Load() != nil {
-		// A directory that has filled up accepts records again only once 125% of the reserve is
-		// free.
+		// A full directory accepts records again only when its free space exceeds the reserve by
+		// 25%.
 		reserve += reserve / 4
 	}
 	return max(reserve, min(total/reserveShare, maxReserve))
 }
 
-// evictTrash permanently removes topics from the trash, oldest first, until the disk's free bytes
-// reach the wanted argument. It returns the new number of free bytes. An append that triggers the
-// eviction waits for it instead of being refused.
+// evictTrash frees disk space by permanently removing topics from the trash, oldest first, until
+// free >= wanted. It returns the new number of free bytes. It runs synchronously, so that an append
+// waits for the space instead of being refused.
 func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
 	trash := d.notOpen.trash.Load()
 	if free >= wanted || trash == nil {
@@ -105,8 +104,8 @@ func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
 	return free
 }
 
-// evictTopic renames the logs of a topic in the trash to -delete, and returns their new paths. It
-// stops if the topic leaves the trash meanwhile.
+// evictTopic marks the logs of a topic in the trash for deletion, by giving their directories the
+// suffix -delete. It returns the new paths. It stops if the topic leaves the trash meanwhile.
 func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []string) {
 	for _, l := range t.logs {
 		if _, _, still := trash.Deleted(t.id); !still {

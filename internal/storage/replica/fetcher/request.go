@@ -15,7 +15,7 @@ import (
 // leader.
 const maxFetchesInFlight = 2
 
-// Next returns the next request, or nil if a response or the end of a pause must come first.
+// Next returns the next request to send to the leader, or nil if there is nothing to send yet.
 func (m *Machine) Next(now time.Time) kmsg.Request {
 	m.resume(now)
 	if req := m.ask(); req != nil {
@@ -24,7 +24,7 @@ func (m *Machine) Next(now time.Time) kmsg.Request {
 	return m.fetch()
 }
 
-// resume ends the pauses whose time is over.
+// resume resumes fetching the partitions whose pause has expired.
 func (m *Machine) resume(now time.Time) {
 	for len(m.paused) > 0 && !m.paused[0].until.After(now) {
 		fp := heap.Pop(&m.paused).(*followedPartition)
@@ -32,7 +32,7 @@ func (m *Machine) resume(now time.Time) {
 	}
 }
 
-// fetch returns the next Fetch request.
+// fetch returns the next Fetch request, or nil if none is due.
 func (m *Machine) fetch() kmsg.Request {
 	inFlight := 0
 	for i := range m.sent {
@@ -104,8 +104,8 @@ func (m *Machine) fetch() kmsg.Request {
 	return req
 }
 
-// idle reports whether no partition is left in the session, so that another fetch would close the
-// session.
+// idle reports whether the fetch session has no partitions left. No fetch is sent then, because it
+// would make the leader close the session.
 func (m *Machine) idle() bool {
 	for _, fp := range m.parts {
 		if fp.inSession {

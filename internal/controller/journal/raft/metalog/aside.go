@@ -51,9 +51,9 @@ func CopyAside(fsys vfs.FS, dir string) (string, error) {
 	return complete, nil
 }
 
-// removeIncompleteCopies removes the directories that an interrupted CopyAside has left. They are
-// named like deleted partitions, but only a broker cleans those up, and only inside log.dirs.
-// Errors are ignored, because leftovers only waste space.
+// removeIncompleteCopies removes the -delete directories left by an interrupted CopyAside. The
+// usual cleanup of such directories is not enough, because it runs only on brokers, and only in
+// log.dirs. Errors are ignored, because leftovers only waste space.
 func removeIncompleteCopies(fsys vfs.FS, parent string) {
 	entries, _ := fsys.ReadDir(parent)
 	for _, entry := range entries {

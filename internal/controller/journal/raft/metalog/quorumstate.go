@@ -38,8 +38,8 @@ type QuorumState struct {
 	// NewVoter is true if this voter was newly added to an existing quorum, and has not caught up
 	// with a leader yet. Until then it may vote, but does not campaign.
 	NewVoter bool `json:"gregorNewVoter,omitempty"`
-	// Observer is true if the node was an observer when it wrote this log. All records in such a
-	// log are committed.
+	// Observer is true if the node wrote the metadata log in this directory as an observer. Such a
+	// log contains only committed records.
 	Observer bool `json:"gregorObserver,omitempty"`
 }
 
@@ -89,8 +89,8 @@ func (s QuorumState) Write(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	// The caller sends its vote when Write returns. If a power failure could bring back the
-	// previous file, the node could vote again in the same epoch, and two leaders could be elected.
+	// Sync the file, because the caller sends its vote when Write returns. A node that forgot its
+	// vote in a power failure could vote again in the same epoch, and two leaders could be elected.
 	return vfs.ReplaceFile(fsys, filepath.Join(dir, QuorumStateFile), text, vfs.Synced)
 }
 

@@ -142,8 +142,8 @@ func (h *snapshotHeader) read(r record.Record, first bool) error {
 	return err
 }
 
-// readCheckpoint returns the values of a snapshot, and an error if the file is damaged or has no
-// footer.
+// readCheckpoint yields the record values in a snapshot file. It yields an error if the file is
+// damaged or has no footer.
 func readCheckpoint(fsys vfs.FS, path string) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		err := walkCheckpoint(fsys, path, func(v []byte) bool { return yield(v, nil) })
