@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The goals are for this many schemas, and grow in proportion.
+// The goals for load time and memory apply to usualSchemas schemas. For more schemas, they are
+// scaled up in proportion.
 const (
 	usualSchemas  = 100_000
 	goalLoadTime  = 2 * time.Second
@@ -54,7 +55,7 @@ func TestMeasure(t *testing.T) {
 	measureRegistrations(t, addrs)
 }
 
-// schemaText returns a record of about 500 bytes.
+// schemaText returns an Avro schema of about 500 bytes, different for each n.
 func schemaText(n int) string {
 	var fields []string
 	for i := range 7 {
@@ -63,7 +64,8 @@ func schemaText(n int) string {
 	return `{"type":"record","name":"Order","fields":[` + strings.Join(fields, ",") + `]}`
 }
 
-// fill writes the topic as Confluent's registry does: each record is a batch.
+// fill creates the _schemas topic and writes the schemas to it. Like Confluent's registry, it puts
+// each record in its own batch.
 func fill(t *testing.T, addr string) {
 	kit.MustTool(t, "topics", "--bootstrap-server", addr,
 		"--create", "--topic", "_schemas", "--replication-factor", "3", "--config", "cleanup.policy=compact")
@@ -83,7 +85,8 @@ func fill(t *testing.T, addr string) {
 	kit.MustTool(t, "configs", "--bootstrap-server", addr, "--alter", "--topic", "_schemas", "--add-config", "flush.messages=1")
 }
 
-// measureLoad restarts a node with the registry, and returns the registry's address.
+// measureLoad restarts a node with the schema registry enabled, and checks how much time and memory
+// it needs to load the schemas. It returns the registry's address.
 func measureLoad(t *testing.T, node *kit.Server) string {
 	addr := fmt.Sprint("127.0.0.1:", kit.FreePort(t))
 	if err := node.Stop(); err != nil {

@@ -22,8 +22,8 @@ func (tb *testBroker) idle(followers int) bool {
 	return n == followers
 }
 
-// Followers of an idle partition have nothing to fetch, so the leader must tell them that records
-// were deleted.
+// On an idle partition, the followers are waiting in long polls. After DeleteRecords, the leader
+// must wake them, so that they learn the new log start offset.
 func TestDeleteRecordsOfAnIdlePartition(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 30*time.Second)

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A controller listener offers ReportLogs to other nodes, and passes it to the controller.
+// A controller listener must list ReportLogs in ApiVersions for other nodes, and pass such requests
+// to the controller.
 func TestReportLogsIsOffered(t *testing.T) {
 	h := startController(t)
 	c, err := peer.Dial(t.Context(), peer.Options{Addr: h.addr})
@@ -27,9 +28,9 @@ func TestReportLogsIsOffered(t *testing.T) {
 	}
 }
 
-// A broker registers with an id that another process is using. That process either has an open
-// connection to the controller, or is the controller's own process. In both cases, the listener
-// must pass IDInUse to the controller.
+// A broker registers with an id that belongs to a running process: either another broker that is
+// connected to the controller, or the controller itself. In both cases, the request must reach the
+// controller with IDInUse set.
 func TestRegistrationBesideALiveProcess(t *testing.T) {
 	h := startController(t)
 	h.register(1)

@@ -35,7 +35,7 @@ func TestBatchAfterARefusedOneGetsTheSameError(t *testing.T) {
 		name       string
 		refused    record.Batch
 		err        error
-		written    record.Batch // nil: none
+		written    record.Batch // a batch that is written after the refusal, or nil
 		part       ident.PartitionKey
 		next       record.Batch
 		isRefused  bool
@@ -193,8 +193,8 @@ func (p *pipeline) oneByOne() {
 	}
 }
 
-// Whatever is refused in a pipeline, every batch is written once and in order, and the producer
-// never gets OUT_OF_ORDER_SEQUENCE_NUMBER.
+// A producer has several batches in flight, and the broker refuses some at random. Every batch must
+// be written once and in order, and the producer must never get OUT_OF_ORDER_SEQUENCE_NUMBER.
 func TestPipelinedProducersWriteEachBatchOnce(t *testing.T) {
 	for name, send := range map[string]func(*pipeline){"librdkafka": (*pipeline).drains, "java": (*pipeline).oneByOne} {
 		t.Run(name, func(t *testing.T) {
@@ -231,8 +231,9 @@ func TestPipelinedProducersWriteEachBatchOnce(t *testing.T) {
 	}
 }
 
-// A producer starts to write to a partition that the broker does not know yet, with two batches in
-// flight. If the broker wrote the second batch, it could never write the first one.
+// An idempotent producer has two batches in flight. The first is refused, because the broker does
+// not know the partition yet. The second must be refused too, even though the partition exists by
+// then. Otherwise the retry of the first would be out of sequence.
 func TestProducerStartsBeforeThePartitionExists(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
@@ -257,7 +258,7 @@ func TestTransactionalBatchWaitsForARefusedOne(t *testing.T) {
 	c := tb.dial()
 	for i, step := range []struct {
 		sequence int32
-		verifies bool // false once the transaction is known to be open
+		verifies bool // whether the broker asks the coordinator to verify the batch
 		answer   error
 		want     int16
 	}{

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// commandLine adds an address and a file with settings to the words of line.
+// commandLine splits line into arguments, and adds --bootstrap-server and --command-config. The
+// latter names a temporary file that contains settings.
 func commandLine(t *testing.T, line, addr, settings string) []string {
 	config := filepath.Join(tooltest.WriteFiles(t, map[string]string{"config": settings}), "config")
 	return append(strings.Fields(line), "--bootstrap-server", addr, "--command-config", config)

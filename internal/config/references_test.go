@@ -17,8 +17,8 @@ const (
 	keyStorePath = "listener.name.clients.ssl.keystore.location"
 )
 
-// secured returns the properties of a broker whose listener CLIENTS has TLS and PLAIN, with more
-// lines.
+// secured returns the properties of a broker whose listener CLIENTS uses TLS and SASL/PLAIN. Each
+// argument is an extra name=value setting.
 func secured(lines ...string) map[string]string {
 	props := map[string]string{
 		"listeners":                      "CLIENTS://:9092,OPEN://:9094",

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// asking maps config keys of unsupported features to values that would enable the feature.
+// The asking table has, for each setting of an unsupported feature, a value that would enable it.
 var asking = map[string]string{
 	"alter.config.policy.class.name":       "com.example.Policy",
 	"client.quota.callback.class":          "com.example.Quotas",

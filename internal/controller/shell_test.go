@@ -23,13 +23,13 @@ import (
 type memJournal struct {
 	mu      sync.Mutex
 	h       journal.Handler
-	held    bool // batches wait for release
+	held    bool // new batches stay uncommitted until the test releases them
 	batches []journal.Batch
 	waiting []journal.Batch
 	epoch   int32
 	next    int64
 	saved   []journal.Snapshot
-	values  [][]byte // of the last snapshot
+	values  [][]byte // the record values of the last snapshot
 	broken  error
 	unsaved error // the error that Save returns
 }
@@ -39,7 +39,8 @@ func (j *memJournal) Start(h journal.Handler) error {
 	return h.Commit(j.batches)
 }
 
-// Campaign becomes leader in a new epoch. Its first batch has no records, like a LeaderChange.
+// Campaign makes the node the leader in a new epoch. An empty batch stands in for the LeaderChange
+// record.
 func (j *memJournal) Campaign() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -168,7 +169,7 @@ func codeOf(resp kmsg.Response) error {
 	return kerr.ErrorForCode(resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
 }
 
-// publications records what a publisher receives.
+// publications is a metadata publisher that records the images it receives.
 type publications struct {
 	c      *Controller
 	topics []string
@@ -218,8 +219,8 @@ func TestReplyWaitsForCommit(t *testing.T) {
 	})
 }
 
-// Changes that are not committed when another node takes over are answered with NOT_CONTROLLER and
-// dropped.
+// A controller that loses its leadership must drop its uncommitted changes, and answer their
+// requests with NOT_CONTROLLER.
 func TestDeposedControllerDropsUncommittedChanges(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -279,7 +280,8 @@ func TestNegativeSessionTimeoutLetsTheControllerRest(t *testing.T) {
 	}
 }
 
-// A snapshot is written when enough was committed since the last one. It has the whole image.
+// A snapshot of the full metadata must be written whenever the log has grown by
+// metadata.log.max.record.bytes.between.snapshots.
 func TestSnapshotIsWrittenAfterEnoughBytes(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{

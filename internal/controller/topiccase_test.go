@@ -18,8 +18,8 @@ func TestTopicsThatDifferInCase(t *testing.T) {
 	w.scenario.start(t, metadata.NewImage("C"))
 	w.scenario.decide(t, decision{records: recordsOf(BootstrapRecords())})
 	w.create(1)
-	// expect creates the named topics in one request. The last name must be refused for colliding
-	// with the topic in the first argument. If that argument is "", it must be accepted.
+	// expect creates the named topics in one request, and checks the result for the last one. If
+	// other == "", it must succeed. Otherwise the error must report a collision with that topic.
 	expect := func(other string, names ...string) {
 		t.Helper()
 		req := createRequest(names[0])

@@ -148,8 +148,8 @@ func TestResultOfAJobNeverReachesAnotherMachine(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.want(ErrAppend.Error())
 
-		// Simulate a job of the discarded state machine that delivers its result late. The worker
-		// checked for cancellation in time, but was then delayed until now.
+		// Simulate a late result from a job of the discarded state machine. This happens if a
+		// worker is delayed right after its check for cancellation.
 		dropped, drop := context.WithCancel(context.Background())
 		drop()
 		late := func(*scripted, Token, *Effects[int]) { s.note("late") }

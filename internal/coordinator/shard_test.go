@@ -106,7 +106,7 @@ func TestWaitingRequestIsAnsweredByALaterDecision(t *testing.T) {
 		b.wantNone(w)
 		l.hold()
 		b.wantNone(b.ask(ask{add: 1}))
-		b.wantNone(w) // the record that it depends on is not committed
+		b.wantNone(w) // the sum has reached 10, but that is not committed yet
 		l.release()
 		synctest.Wait()
 		b.want(w, 10, nil)

@@ -13,7 +13,7 @@ import (
 	"gregor/test/kit"
 )
 
-// allTypes are the API keys that records can have.
+// allTypes is an upper bound on the API keys of metadata records.
 const allTypes = 64
 
 // Every record in every version is read back as it was written, and unknown tagged fields do no
@@ -134,7 +134,7 @@ func TestUnknownTagsAreSkipped(t *testing.T) {
 	if err != nil || got.Record.(*TopicRecord).Name != "t" {
 		t.Fatalf("read %v, %v", got, err)
 	}
-	frame[len(frame)-6] = 4 // descending tags
+	frame[len(frame)-6] = 4 // tag 4 now follows tag 5
 	frame[len(frame)-5] = 0
 	if _, err := Parse(frame); err == nil {
 		t.Fatal("tags in the wrong order were read")

@@ -24,7 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// refused starts a node that must not start, and checks the error message.
+// refused tries to start a node, and checks that it fails with an error that contains each string
+// in want.
 func (c *cluster) refused(id int, extra []string, want ...string) {
 	c.t.Helper()
 	n, err := c.start(id, extra...)

@@ -92,8 +92,8 @@ func TestWrongClockOfAControllerIsAProblem(t *testing.T) {
 	kit.AwaitProblems(t, n.problems.ReportTo, "clock_skew "+controller)
 }
 
-// A broker that waits for a migration has opened none of Kafka's listeners, but its metrics say
-// why.
+// While a broker waits for the migration from Apache Kafka, its Kafka listeners are closed. It must
+// still serve metrics, which show that it is waiting.
 func TestStandbyServesMetrics(t *testing.T) {
 	t.Parallel()
 	dir, web := t.TempDir(), fmt.Sprintf("http://127.0.0.1:%d", kit.FreePort(t))

@@ -41,7 +41,8 @@ func TestPipelinedRequestsAreAnswered(t *testing.T) {
 	}
 }
 
-// A watch event precedes the reply to the change, and every reply that shows the change.
+// A client must get a watch event before the reply to the write that triggered it, and before any
+// read returns the new data.
 func TestWatchEventPrecedesTheChangedData(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(20000)
@@ -117,8 +118,8 @@ func TestClientLibraryWorks(t *testing.T) {
 	})
 }
 
-// TestManySessionsOpenAndClose opens sessions by the thousand, each with an ephemeral node, and
-// ends them all.
+// TestManySessionsOpenAndClose opens up to 2,000 sessions, each with an ephemeral znode, and then
+// closes them all.
 func TestManySessionsOpenAndClose(t *testing.T) {
 	n := kit.Size(200, 2000)
 	ts := newServer(t)
@@ -150,8 +151,8 @@ func TestManySessionsOpenAndClose(t *testing.T) {
 	}
 }
 
-// TestManyWatchesDoNotBlockOtherClients sets a hundred thousand watches, fires them all, and has
-// another client served meanwhile.
+// TestManyWatchesDoNotBlockOtherClients sets up to 100,000 watches and fires them all. The server
+// must keep answering another client meanwhile.
 func TestManyWatchesDoNotBlockOtherClients(t *testing.T) {
 	clients, each := 10, kit.Size(500, 10_000)
 	ts := newServer(t)
@@ -238,8 +239,7 @@ func TestSlowReaderUsesBoundedMemory(t *testing.T) {
 	}
 }
 
-// TestWatcherThatDoesNotReadIsDisconnected ends the connection of a client that lets its watch
-// events pile up.
+// The server must disconnect a client that does not read its watch events.
 func TestWatcherThatDoesNotReadIsDisconnected(t *testing.T) {
 	ts := newServer(t)
 	deaf := ts.session(60000)
@@ -328,8 +328,8 @@ func TestMalformedFrameClosesOnlyItsConnection(t *testing.T) {
 	kit.Until(t, "no request waits", func() bool { return ts.limiter.waiting() == 0 })
 }
 
-// TestConnectionsOfOneAddressAreLimited refuses more connections than are allowed, and takes new
-// ones when old ones end.
+// The server must refuse connections beyond MaxClientCnxns from one address, and accept a new one
+// once another has closed.
 func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxClientCnxns = 3 })
 	var all []*peer
@@ -361,7 +361,7 @@ func TestGlobalLimitBlocksReaders(t *testing.T) {
 			}
 		}()
 	}
-	// A connection without pending requests may always start one, of any size.
+	// The limiter always admits a request, of any size, from a connection that has none pending.
 	if c := newConnLimit(); !g.enter(c, 5000) {
 		t.Error("kept out")
 	} else {

@@ -59,9 +59,9 @@ func awaitFile(t *testing.T, path string, want []byte) {
 	})
 }
 
-// TestDamageIsRepaired: bits flip in segments of a leader and of a follower, while the process runs
-// and while it is stopped. Consumers read what was written, the files are whole again, and gregor
-// check agrees.
+// TestDamageIsRepaired flips bits in segments of a leader and of a follower, both while the broker
+// runs and while it is stopped. Consumers must read the original records, the files must be
+// repaired, and `gregor check` must pass.
 func TestDamageIsRepaired(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "log.scrub.interval.ms=500", "unclean.leader.election.enable=false")

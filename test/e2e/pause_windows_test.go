@@ -6,7 +6,7 @@ import (
 	"gregor/test/kit"
 )
 
-// Processes cannot be paused; the tests that do are skipped.
+// pause skips the test, because Windows has no SIGSTOP.
 func pause(t *testing.T, _ *kit.Server) { t.Skip("processes cannot be paused") }
 
 func wake(*testing.T, *kit.Server) {}

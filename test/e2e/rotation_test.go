@@ -57,7 +57,8 @@ func TestRotation(t *testing.T) {
 	if _, err := admin.CreateTopic(kit.Context(t), 2, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	kit.Eventually(t, func() error { // both leaders know the topic
+	// Wait until the leaders of both partitions know the topic.
+	kit.Eventually(t, func() error {
 		ends, err := admin.ListEndOffsets(kit.Context(t), "t")
 		return errors.Join(err, ends.Error())
 	})

@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestSecretsStaySecret: passwords in the settings of a broker, fixed and dynamic ones, are neither
-// in its log nor in what tools print.
+// Passwords in a broker's static and dynamic settings must not appear in its log or in the output
+// of tools.
 func TestSecretsStaySecret(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("of our broker")

@@ -9,8 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestClusterTools runs the scenarios of testdata/cluster on three brokers of ours, each a
-// controller too, with two log directories each. CONTROLLER stands for the address of a controller.
+// TestClusterTools runs the scenarios in testdata/cluster on three gregor nodes. Each is both
+// broker and controller, and has two log directories. In a scenario, CONTROLLER is replaced by a
+// controller's address.
 func TestClusterTools(t *testing.T) {
 	t.Parallel()
 	if kit.Apache() {

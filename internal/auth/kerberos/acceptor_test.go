@@ -114,7 +114,7 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		service     string // the ticket's service; "" means kafka
 		enctype     int32
 		change      func(*messages.Ticket, *types.Authenticator)
-		want        string // "" or what the error says
+		want        string // the expected error text, or "" for success
 	}{
 		{what: "AES-128", enctype: aes128},
 		{what: "a type that is not permitted", lines: "permitted_enctypes = aes -aes128-cts", enctype: aes128, want: "permitted_enctypes"},

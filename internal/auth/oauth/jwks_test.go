@@ -101,7 +101,7 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 	rs256, es256 := sign(t, "RS256", private, nil), sign(t, "ES256", p256Private, nil)
 	for _, test := range []struct {
 		what, set, token string
-		want             string // "" or what the error says
+		want             string // the expected error text, or "" for success
 	}{
 		{"RSA", setOf(good), rs256, ""},
 		{"RSA with PSS", setOf(good), sign(t, "PS384", private, nil), ""},

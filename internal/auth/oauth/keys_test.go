@@ -24,7 +24,7 @@ import (
 // falseServer is an in-memory identity provider, so that tests can use a simulated clock.
 type falseServer struct {
 	mu     sync.Mutex
-	answer string // "": it is down
+	answer string // the response body; "" simulates an outage
 	hangs  bool
 	asked  int
 	log    kit.Buffer
@@ -60,7 +60,7 @@ func (s *falseServer) requests() int {
 	return n
 }
 
-// started returns a running checker that asks this server.
+// started returns a running Checker that fetches its keys from s.
 func (s *falseServer) started(t *testing.T, old *Checker, props map[string]string) *Checker {
 	c := checker(t, "http://127.0.0.1/keys", props)
 	c.keys().client.Transport = s
@@ -271,7 +271,8 @@ func TestKeyFileIsValidatedAndReloaded(t *testing.T) {
 			t.Errorf("%s: got %v, want the error %q", url, err, want)
 		}
 	}
-	// Kubernetes replaces a file by another one, which may have the same size and time.
+	// Kubernetes updates a file by replacing it. That must be noticed even if the size and
+	// modification time stay the same.
 	path, next := filepath.Join(dir, "keys"), filepath.Join(dir, "next")
 	url := write(t, path, first.keys())
 	write(t, next, second.keys())

@@ -213,7 +213,7 @@ func TestRequestsGoThroughTheProxyAndOurHandshake(t *testing.T) {
 	}
 }
 
-// get returns the body or the error.
+// get fetches url, and returns the response body or the text of the error.
 func get(client *http.Client, url string) string {
 	resp, err := client.Get(url)
 	if err != nil {

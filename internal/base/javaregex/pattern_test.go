@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// testdata/matches.txt has the answers of java.util.regex. A pattern that matches more here than in
-// Java could delete other topics than Kafka's tool does.
+// testdata/matches.txt lists what java.util.regex matches. The results must be the same, or a tool
+// could delete topics that Kafka's tool would keep.
 func TestMatchesWhatJavaMatches(t *testing.T) {
 	text, err := os.ReadFile("testdata/matches.txt")
 	if err != nil {

@@ -22,8 +22,8 @@ const (
 	kept        = 400
 )
 
-// TestFilesAreParsedAsInJava compares Parse with java.util.Properties. Each line of the file has
-// the text of a properties file and Java's result.
+// TestFilesAreParsedAsInJava compares Parse with java.util.Properties. Each line of answersFile has
+// a quoted properties file and Java's result for it.
 func TestFilesAreParsedAsInJava(t *testing.T) {
 	if *java > 0 {
 		writeAnswers(t, *java)
@@ -116,7 +116,7 @@ func parseAnswer(t *testing.T, line string) map[string]string {
 	return props
 }
 
-// randomFile combines parts that matter to the format.
+// randomFile returns a random properties file, made mostly of special characters and escapes.
 func randomFile(r *rand.Rand) []byte {
 	parts := []string{"\\", "\\", "\\", "\n", "\n", "\r", "\r\n", " ", "\t", "\f", "=", "=", ":", "#", "!", "a", "b", "log.dirs",
 		"/x/y", "u", "n", "r", "t", "f", "\\u00e4", "x\\uD83D\\uDE00", "\\u004", "0", "\xe4", "\v", "\"", "="}

@@ -11,8 +11,7 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// TestReplaceFileLeavesOnlyTheNewContent checks that the new content replaces a longer one, and
-// that no temporary file stays.
+// ReplaceFile must leave nothing of a longer previous content, and no temporary file.
 func TestReplaceFileLeavesOnlyTheNewContent(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
@@ -39,8 +38,8 @@ func TestReplaceFileIsAtomic(t *testing.T) {
 	}
 }
 
-// TestRewriteInSeveralParts checks that a range that is larger than the buffer is written once, and
-// keeps its content.
+// Rewrite must handle a range larger than its buffer in several writes and one sync, and leave the
+// content unchanged.
 func TestRewriteInSeveralParts(t *testing.T) {
 	text := strings.Repeat("1234567", vfs.RewriteBytes/7+10)
 	m, _ := memWith("f", text)

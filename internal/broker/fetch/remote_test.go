@@ -20,13 +20,13 @@ const localStart = 100
 
 // testTier keeps its downloads pending until the test completes them.
 type testTier struct {
-	replica.Tier // for the methods that a fetch does not use
+	replica.Tier // nil; embedded only to satisfy the interface
 
 	mu      sync.Mutex
 	atHand  map[int32]bool
 	err     error
 	waiting map[*func()]bool
-	unsent  int // slices that are not closed
+	unsent  int // the number of returned record slices that are still open
 }
 
 func (tier *testTier) Read(l *log.Log, q log.RemoteRead) (log.RemoteRecords, error) {

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// The output is that of Apache Kafka 4.4.0's tool, with the ACLs in order.
+// The output must match kafka-acls of Apache Kafka 4.4.0, except that the ACLs are sorted.
 func TestACLOutputMatchesKafka(t *testing.T) {
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS",

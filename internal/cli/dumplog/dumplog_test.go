@@ -23,7 +23,7 @@ func runDumpLog(t *testing.T, args ...string) (out, errs string, code int) {
 	return o.String(), e.String(), code
 }
 
-// dumpFiles is the argument of --files: names under testdata/dumplog.
+// dumpFiles returns the value of --files for the named files in testdata/dumplog.
 func dumpFiles(names ...string) string {
 	for i, n := range names {
 		names[i] = "testdata/dumplog/" + n
@@ -147,7 +147,7 @@ func TestDumpLogChecksIndexes(t *testing.T) {
 	if !strings.Contains(out, "offset: 1 position: 0\n") || !strings.Contains(out, "timestamp: 1002 offset: 5\n") {
 		t.Error(out)
 	}
-	// The tail of zeros that a preallocated file has after a crash.
+	// Append zeros, as in a preallocated index file after a crash.
 	pad := func(b []byte) []byte { return append(b, make([]byte, 240)...) }
 	changeFile(t, stem+".index", pad)
 	changeFile(t, stem+".timeindex", pad)

@@ -12,7 +12,7 @@ import (
 
 func TestLinksAreCreatedAndRemoved(t *testing.T) {
 	foreign := linkName("foreign.sh")
-	// A script gets a link with .sh and one without, but only one batch file on Windows.
+	// Each script gets two links, with and without .sh. On Windows it gets one batch file instead.
 	first, more, removed := "Created 2 links in", "Created 4 links in", "Removed 5 links in"
 	if runtime.GOOS == "windows" {
 		first, more, removed = "Created 1 link in", "Created 2 links in", "Removed 3 links in"

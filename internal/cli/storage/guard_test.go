@@ -58,7 +58,7 @@ func TestFormatRefusesWhatWouldLoseData(t *testing.T) {
 	for name, c := range map[string]struct {
 		files   []string
 		flag    string
-		refusal string // "" if the metadata directory is formatted
+		refusal string // the expected error text, or "" if formatting must succeed
 	}{
 		"a partition": {
 			[]string{"b/orders-0" + segment}, "--no-initial-controllers", "has the partition orders-0, but no meta.properties",

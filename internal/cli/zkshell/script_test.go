@@ -15,8 +15,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestMain lets the test binary play the shell, so that a script runs it as a process: with its
-// exit code, and ended by signals.
+// TestMain lets the test binary act as zookeeper-shell. Scripts run it as a separate process, so
+// they can check its exit code and send it signals.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"zookeeper-shell": func() {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

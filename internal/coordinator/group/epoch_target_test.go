@@ -17,8 +17,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// topicsWithIDs are topics that get a new id when they are created again: t.1, t.2 and so on. They
-// count how often they are read.
+// topicsWithIDs is a fake of the topic metadata that counts its lookups. A recreated topic gets a
+// new id: t.1, t.2 and so on.
 type topicsWithIDs struct {
 	byName  map[string]*metadata.Topic
 	created int
@@ -82,15 +82,14 @@ func (w *targetWorld) resize(partitions int, names ...string) {
 
 func (w *targetWorld) group() *epochGroup { return w.m.epochGroups["g"] }
 
-// finishWork tells the coordinator that the requests it last asked the broker to send have
-// succeeded.
+// finishWork reports to the coordinator that its last outgoing requests, w.work, have succeeded.
 func (w *targetWorld) finishWork() {
 	w.token++
 	work := w.work
 	w.decide(Event{Finished: &work})
 }
 
-// failOverAt elects a coordinator that has only the first records of the log.
+// failOverAt truncates the log to the given number of records, and elects a new coordinator.
 func (w *targetWorld) failOverAt(records int) {
 	w.log = w.log[:records]
 	w.committed = records
@@ -289,7 +288,9 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 		}
 		checkSettles := func() {
 			w.releaseJobs()
-			w.settle(members, 30) // a static member may have to wait for the session of its predecessor to end
+			// A static member may have to wait until the previous session with its instance id
+			// expires.
+			w.settle(members, 30)
 			if err := w.checkAssigned(members); err != nil {
 				t.Fatalf("%v\n%s", err, w.summary(w.group()))
 			}
@@ -311,8 +312,8 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 	})
 }
 
-// Each case ends with a heartbeat. A failover truncates that heartbeat's records, at every possible
-// point in turn.
+// A heartbeat writes several records, and a failover keeps only the first n of them. For every n,
+// the group must still reach the right assignment.
 func TestAFailoverInsideADecisionLosesNoChange(t *testing.T) {
 	for name, change := range map[string]func(*targetWorld, *targetMember){
 		"subscription": func(_ *targetWorld, mb *targetMember) { mb.topics = []string{"t"} },

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// countingLog starts empty, and keeps only its offsets. It commits when the test says so.
+// countingLog is a fake log that tracks offsets but stores no records. Appends stay uncommitted
+// until the test calls l.commit.
 type countingLog struct {
 	coordinator.Log // nil; the share coordinator never calls the transaction methods
 
@@ -53,7 +54,7 @@ func (l *countingLog) deleteBefore(offset int64) {
 	l.start = offset
 }
 
-// commit waits until the coordinator has appended what it can, and commits it.
+// commit waits until the coordinator is idle, and then commits all appended records.
 func (l *countingLog) commit() {
 	synctest.Wait()
 	l.mu.Lock()

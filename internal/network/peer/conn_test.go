@@ -20,14 +20,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// remote is the other end of a connection: it reads requests and writes what the test wants.
+// remote is a fake peer. The test uses it to read requests and write responses.
 type remote struct {
 	t    *testing.T
 	conn net.Conn
 }
 
-// connect returns a connection to a peer that serves Fetch up to version 17, Metadata and
-// BrokerHeartbeat, and has answered ApiVersions.
+// connect returns a connection to a fake peer, after the ApiVersions exchange. The peer advertises
+// Metadata, BrokerHeartbeat, and Fetch up to version 17.
 func connect(t *testing.T, o peer.Options) (*peer.Conn, *remote) {
 	t.Helper()
 	near, far := net.Pipe()
@@ -56,8 +56,8 @@ func versions() *kmsg.ApiVersionsResponse {
 	return resp
 }
 
-// read reads one request into req, which gets its version. It returns false at the end of the
-// connection.
+// read decodes the next request into req, and sets req's version from the header. It returns false
+// once the connection is closed.
 func (r *remote) read(req kmsg.Request) (ok bool, correlation int32) {
 	var size [4]byte
 	if _, err := io.ReadFull(r.conn, size[:]); err != nil {
@@ -155,7 +155,7 @@ func TestSendIsPipelinedAndInOrder(t *testing.T) {
 				}
 			})
 		}
-		// The remote reads all of them before it answers the first.
+		// The peer reads all n requests before it answers the first.
 		var correlations []int32
 		for range n {
 			_, correlation := r.read(kmsg.NewPtrBrokerHeartbeatRequest())
@@ -257,7 +257,7 @@ func TestTimeoutCountsFromTheLastResponse(t *testing.T) {
 	})
 }
 
-// A connection on which nothing is asked may be silent for ever.
+// A connection with no pending requests must not time out.
 func TestIdleConnectionStays(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{Timeout: 10 * time.Second})
@@ -269,7 +269,7 @@ func TestIdleConnectionStays(t *testing.T) {
 	})
 }
 
-// A peer that reads nothing must neither make this node's memory grow nor block the senders.
+// If the peer stops reading, Send must neither block nor queue requests without limit.
 func TestPeerThatDoesNotReadBlocksNoSender(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, _ := connect(t, peer.Options{})
@@ -300,8 +300,8 @@ func TestPeerThatDoesNotReadBlocksNoSender(t *testing.T) {
 	})
 }
 
-// On a real socket, Send writes directly. The writer goroutine sends the remaining bytes, in
-// request order.
+// Send writes as much as fits into the socket buffer, and leaves the rest to the writer goroutine.
+// The requests must still arrive in order.
 func TestPartialWritesKeepRequestsInOrder(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -438,7 +438,7 @@ func TestFetchedKeepsItsRecordsUntilRelease(t *testing.T) {
 	})
 }
 
-// An old peer answers our version of ApiVersions in version 0.
+// If an old peer answers ApiVersions with UNSUPPORTED_VERSION, Dial must retry with version 0.
 func TestDialFallsBackToApiVersionsZero(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
@@ -500,7 +500,8 @@ func TestRefusedConnectionIsRecognized(t *testing.T) {
 	}
 }
 
-// A response whose counts lie costs neither memory nor time.
+// A short response that claims to have billions of fields must be rejected without using much
+// memory or time.
 func TestResponseWithFalseCountsCostsLittle(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})

@@ -69,7 +69,7 @@ type nobody struct{ onlyAlice }
 
 func (nobody) Mechanisms() []string { return nil }
 
-// pipes is a listener without a network.
+// pipes is an in-memory net.Listener. It accepts the connections sent on the channel.
 type pipes chan net.Conn
 
 func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }

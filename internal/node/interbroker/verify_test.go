@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerer returns the error code with which another broker's coordinator answers. It may block its
-// connection.
+// answerer is a fake transaction coordinator. It returns the error code for a request, and may
+// block to delay the responses on that connection.
 type answerer func(*kmsg.AddPartitionsToTxnRequest) int16
 
 // serve answers the requests of a connection in order.

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// denyingController denies registrations until a time.
+// denyingController answers broker registrations with CLUSTER_AUTHORIZATION_FAILED before the given
+// time, and accepts them afterwards.
 type denyingController struct{ until time.Time }
 
 func (c denyingController) Do(_ context.Context, _ controller.Caller, _ kmsg.Request, done func(kmsg.Response)) {
@@ -26,8 +27,8 @@ func (c denyingController) Do(_ context.Context, _ controller.Caller, _ kmsg.Req
 	done(resp)
 }
 
-// A denied broker tries again until initial.broker.registration.timeout.ms, and then says which
-// setting to change.
+// A broker that is not authorized to register must retry until
+// initial.broker.registration.timeout.ms expires. Its error must then mention super.users.
 func TestDeniedRegistrationIsRepeated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		register := func(denied time.Duration) error {

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// listenAtStartup opens a listener with a startup server and returns its port.
+// listenAtStartup runs the temporary server of a starting node on a free port. It returns the
+// server and the port.
 func listenAtStartup(t *testing.T, who func() peer.Identity) (*startupServer, int) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -68,7 +69,7 @@ func TestStartupServerLeavesTheListenerOpen(t *testing.T) {
 	next.Close()
 }
 
-// Invalid bytes close their connection, and have no other effect.
+// The server must close a connection that sends garbage, and keep serving other connections.
 func TestStartupServerSurvivesInvalidBytes(t *testing.T) {
 	g, port := listenAtStartup(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
 	for _, b := range [][]byte{{0, 0, 0, 2, 1, 1}, {0x7f, 0xff, 0xff, 0xff}, {0xff, 0xff, 0xff, 0xff}, []byte("GET / HTTP/1.1\r\n\r\n"),

@@ -14,7 +14,7 @@ type object = map[string]any
 // often match schemas.
 type generator struct {
 	*rand.Rand
-	modern bool // 2020-12, and otherwise draft 7
+	modern bool // generate JSON Schema 2020-12 instead of draft 7
 }
 
 var keywordsByType = map[string][]string{
@@ -41,7 +41,7 @@ func (g generator) typeName() string {
 	return pick(g, "null", "boolean", "integer", "number", "string", "string", "array", "array", "object", "object", "object")
 }
 
-// some returns up to three different values.
+// some calls next one to three times, and returns the distinct results.
 func (g generator) some(next func() any) []any {
 	var list []any
 	for range 1 + g.IntN(3) {
@@ -90,8 +90,8 @@ func (g generator) schema(depth int) object {
 	return s
 }
 
-// childSchema returns a schema for a property or an item. Only such a schema may be a reference, so
-// that no schema contains itself directly.
+// childSchema returns a schema for a property or an array item. The generator uses $ref only here,
+// so that a recursive schema always descends into the document.
 func (g generator) childSchema(depth int) any {
 	switch g.IntN(8) {
 	case 0:
@@ -163,7 +163,7 @@ func (g generator) set(s object, keyword string, depth int) {
 	}
 }
 
-// pair returns a schema and one with a small change.
+// pair returns a random schema and a slightly changed copy of it.
 func (g generator) pair() (before, after object) {
 	before = g.root()
 	after = clone(before)

@@ -24,9 +24,8 @@ type history struct {
 	meanings map[string]string // the schema of each id seen so far, keyed by context and id
 
 	// isDisputed is true if, since the last request, another registry has assigned an existing id
-	// to a second schema. If the log is compacted before the next request, the id may resolve to
-	// that second schema. Package subjects documents this limitation, so the test does not compact
-	// at those offsets.
+	// to a second schema. The test does not compact the log in that state, because the id could
+	// then resolve to the second schema. Package subjects documents this limitation.
 	isDisputed  bool
 	ends        []int // the end offsets of batches, at which compaction may stop
 	foreignEnds []int // the end offsets of other registries' writes since the last request
@@ -156,7 +155,7 @@ func replayCompacted(log []subjects.Record, end, horizon int) *subjects.State {
 	m := subjects.NewMachine()
 	for i, r := range log {
 		if i >= end || last[string(r.Key)] == i && (r.Value != nil || i >= horizon) {
-			_ = m.Apply(r) // the caller compares the resulting states instead
+			_ = m.Apply(r) // ignore errors; the caller checks the resulting state
 		}
 	}
 	return m.State()

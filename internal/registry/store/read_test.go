@@ -211,7 +211,8 @@ func TestLeaderThatWasPausedAsksTheControllerBeforeItTrustsItsLog(t *testing.T) 
 	})
 }
 
-// throttler answers two Fetch requests as a broker does for a client above its quota.
+// throttler is a fake broker. Its first two Fetch responses are empty and throttled, and later ones
+// have records.
 type throttler struct{ requests int }
 
 func (q *throttler) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
@@ -243,7 +244,7 @@ func TestIDsThatAnUncleanElectionHasLostAreRecordedIfABrokerServesTheTopic(t *te
 			c.broker(2).mustRegister("a", 1)
 			c.locked(func() {
 				c.elect(0)
-				c.members = 1 // the first attempts fail
+				c.members = 1 // another registry seems to be active, so writes fail
 			})
 			time.Sleep(3 * idleInterval)
 			c.locked(func() { c.members = 0 })

@@ -117,8 +117,9 @@ func TestSlowDecisionGivesUpItsTurn(t *testing.T) {
 		calls := 0
 		state, err := b.Write(b.limited(), func(s *subjects.State) (subjects.Decision, error) {
 			calls++
-			// Let another write overtake each of the first two attempts. During the second attempt,
-			// other writes should wait for this one, but they must not wait forever.
+			// Force two retries by writing from inside the callback. In its second attempt, this
+			// write has priority over others. The nested write must eventually stop waiting for it,
+			// or both would hang.
 			if calls <= 2 {
 				b.mustRegister(fmt.Sprint("other", calls), calls+1)
 			}

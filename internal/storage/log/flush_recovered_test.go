@@ -7,8 +7,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// After a kill, unflushed records are recovered, and a retry of them is acknowledged. With
-// flush.messages=1 they must then survive a power failure too.
+// After the process is killed, recovery keeps records that were never flushed. A producer's retry
+// of them would be acknowledged as a duplicate. So with flush.messages=1 they must be flushed, and
+// survive a later power failure.
 func TestRecoveredRecordsAreFlushedIfTheTopicRequiresIt(t *testing.T) {
 	f := newFixture(t)
 	mem := f.fs.(*vfstest.Mem)

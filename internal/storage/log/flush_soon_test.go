@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// gated makes each fsync of a segment wait for a channel.
+// gated sets flush.messages=1, and makes each fsync of a segment block until the test sends its
+// result on gate.
 func (f *fixture) gated() (gate chan error) {
 	gate = make(chan error)
 	f.faulty().Hook = func(op vfs.Op, name string) error {

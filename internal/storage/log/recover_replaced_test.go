@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// copyTo copies the files of the log over those of a directory, and removes none.
+// copyTo copies the log's files into dir. It overwrites files of the same name, and keeps all
+// others.
 func (x *txnLog) copyTo(dir string) {
 	x.clock.Ms += 1000
 	x.check(x.fs.MkdirAll(dir))

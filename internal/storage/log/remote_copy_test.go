@@ -93,7 +93,7 @@ func TestCopyFailsWithAnyFlippedBitOrHasTheRightBytes(t *testing.T) {
 			n.start()
 			c, records, err := copyOf(n.l, 4)
 			if err != nil && suffix != logfile.LogSuffix {
-				c, records, err = copyOf(n.l, 4) // with the rebuilt indexes
+				c, records, err = copyOf(n.l, 4) // retry, now that the indexes have been rebuilt
 			}
 			switch {
 			case suffix == logfile.LogSuffix && err == nil && fmt.Sprint(c.Epochs) == "[{2 4} {3 5}]":

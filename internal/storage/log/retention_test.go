@@ -10,7 +10,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// rolled makes a log with segments of two records each, a minute apart.
+// rolled creates a log with the given number of segments. Each has two records, and is one minute
+// newer than the previous one.
 func (f *fixture) rolled(segments int) *Log {
 	l := f.open()
 	for i := range segments {

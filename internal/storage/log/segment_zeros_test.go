@@ -60,7 +60,7 @@ func TestFlushedAppendsOverwriteZeros(t *testing.T) {
 	}
 }
 
-// Without flush.messages=1 a file ends where its records do.
+// Without flush.messages=1, a segment file is not padded with zeros.
 func TestUnflushedAppendsWriteNoZeros(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

@@ -35,7 +35,7 @@ func wantKeys(t *testing.T, store objstore.Store, prefix string, want ...string)
 	}
 }
 
-// allCalls makes each call of a store once, and returns the errors by the name of the method.
+// allCalls calls each of the store's operations once, and returns the errors by method name.
 func allCalls(ctx context.Context, store objstore.Store, key string) map[string]error {
 	errs := map[string]error{}
 	_, errs["Get"] = storetest.Read(ctx, store, key, 0, -1)
@@ -192,8 +192,8 @@ func TestOnlyOldUploadsOfThePrefixAreRemovedFromADirectory(t *testing.T) {
 	}
 }
 
-// hangingFS imitates a network file system whose server is unreachable. Calls block until the back
-// channel is closed.
+// hangingFS imitates a network file system whose server is unreachable. Calls block until the test
+// closes hangingFS.back.
 type hangingFS struct {
 	vfs.FS
 	back chan struct{}

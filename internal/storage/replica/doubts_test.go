@@ -18,8 +18,8 @@ func transactionWorld(t *testing.T) *world {
 	return w
 }
 
-// recoveredWorld returns a cluster in which producer 1 has an open transaction on topic "t". The
-// cluster's metadata was recovered after that transaction began.
+// recoveredWorld returns a cluster in which producer 1 has an open transaction on topic "t". It
+// simulates that `gregor recover` has rebuilt the metadata since the transaction began.
 func recoveredWorld(t *testing.T) *world {
 	w := transactionWorld(t)
 	r := w.truth.Partition("t", 0).Record(id("t"), 0)
@@ -34,7 +34,7 @@ func (w *world) doubts(topic string) map[int64]*Doubt {
 
 func TestNothingJoinsATransactionThatIsInDoubt(t *testing.T) {
 	w := recoveredWorld(t)
-	w.electFirst() // the transaction's outcome is still unknown in a new leader epoch
+	w.electFirst() // a new leader epoch must not resolve the transaction
 	p := w.partition(1, "t")
 	wantRefused := func(producerID int64, want bool) {
 		t.Helper()

@@ -37,14 +37,14 @@ type model struct {
 	next      int            // the value of the next produced record
 	committed []string       // the committed values, indexed by offset
 	acked     map[int64]string
-	highest   map[int32]int64    // high watermark of each process
+	highest   map[int32]int64    // each broker's highest high watermark since it started
 	damaged   map[int32]*log.Log // by broker: a damaged log that must be fetched again
 	slow      int                // the slowdown factor for sending responses
-	anew      int                // the number of replicas that were copied again
+	anew      int                // the number of damaged replicas that were fetched again
 	cut       int                // responses that the leader could not send to their end
 }
 
-// exchange is a request and its response on a link.
+// exchange is a request from one broker to another, with its response.
 type exchange struct {
 	req  kmsg.Request
 	resp kmsg.Response
@@ -145,8 +145,8 @@ func (m *model) step() {
 	}
 }
 
-// busy picks a random working connection between two brokers whose queue of requests satisfies the
-// wants predicate.
+// busy picks a random working connection between two brokers. It considers only connections for
+// which wants(queued requests) is true.
 func (m *model) busy(wants func(q []*exchange) bool) (link [2]int32, ok bool) {
 	var all [][2]int32
 	for _, from := range m.ids() {
@@ -226,8 +226,8 @@ func (m *model) serve() {
 }
 
 // sendPiece sends the next batch of a fetch response, reading it from the leader's file at that
-// moment. It sends only whole batches, because a checksum would reveal a mixed batch anyway. If the
-// rest of the response can no longer be read, the connection breaks.
+// moment. If the batch can no longer be read, the connection breaks. A change of the file in the
+// middle of a batch is not simulated, because the checksum would catch it.
 func (m *model) sendPiece(link [2]int32, e *exchange) {
 	piece := make([]byte, record.LogOverhead)
 	if n, _ := e.rest.ReadAt(piece, int64(e.sent)); n == len(piece) {
@@ -264,7 +264,8 @@ func (m *model) take() {
 	}
 }
 
-// breakLink ends a connection; what was sent may still arrive.
+// breakLink closes the connection from one broker to another. Requests in flight may still arrive
+// later.
 func (m *model) breakLink(from, to int32) {
 	link := [2]int32{from, to}
 	for _, e := range m.links[link] {
@@ -382,7 +383,7 @@ func (m *model) comeBack(id int32) {
 	m.revive()
 }
 
-// fenceOne fences a broker, dead or alive.
+// fenceOne fences a broker, even if it is still running.
 func (m *model) fenceOne(id int32) {
 	if !m.truth.Broker(id).Fenced {
 		m.fence(id)
@@ -457,7 +458,8 @@ func (m *model) heal() {
 	}
 	m.partitionMax = 1 << 20
 	m.settle()
-	m.clock = m.clock.Add(maxPlacePause) // Let failed directory reports be retried.
+	// Skip the backoff, so that failed AssignReplicasToDirs requests are retried.
+	m.clock = m.clock.Add(maxPlacePause)
 	for range 5 {
 		for _, id := range m.ids() {
 			m.copyAnew(id)

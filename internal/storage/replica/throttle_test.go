@@ -128,7 +128,8 @@ func TestThrottleLimitsOnlyReplicasOutsideTheISR(t *testing.T) {
 			} else {
 				w.throttle(unlimited, rate)
 			}
-			for _, id := range w.ids() { // one batch at a time
+			// Make the followers fetch one batch at a time.
+			for _, id := range w.ids() {
 				w.brokers[id].manager.o.Fetching = func() fetcher.Config {
 					f := fetcher.DefaultConfig()
 					f.PartitionMax, f.MaxBytes = 1, 1<<20

@@ -59,15 +59,15 @@ type cluster struct {
 	refuse   *kerr.Error // error for CreateTopics, if set
 	lose     int         // number of Produce responses to drop
 	latency  time.Duration
-	// throttledUntil is the time until which a quota empties every Fetch response.
+	// Before throttledUntil, every Fetch is throttled and gets an empty response.
 	throttledUntil time.Time
 }
 
 type topicLog struct {
 	batches    []record.Batch
 	start, end int64
-	hidden     int64       // records at the end that a new leader does not know to be committed
-	fault      *kerr.Error // the answer to all requests
+	hidden     int64       // how far the high watermark lags the log end, as on a new leader
+	fault      *kerr.Error // if set, every request for this log fails with it
 }
 
 func newCluster(t testing.TB) *cluster {
@@ -94,7 +94,8 @@ type broker struct {
 	changes chan tiered.Partition
 }
 
-// start starts a feed, and waits until it is idle. All feeds share one disk.
+// start starts a broker's Feed of remote log metadata, and waits until it is idle. All brokers
+// share one disk.
 func (c *cluster) start(id int32) *broker {
 	b := &broker{changes: make(chan tiered.Partition, 1)}
 	c.mu.Lock()

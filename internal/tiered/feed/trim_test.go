@@ -90,7 +90,8 @@ func TestABrokerThatHasMissedTrimmedDeletionsForgetsTheirSegments(t *testing.T) 
 			c.logs[home].addExpired(1, 300)
 			c.logs[home].add(300)
 		})
-		// The brokers share one disk in this test, so save the stopped broker's snapshot last.
+		// The brokers share one disk, and so one snapshot file. Save the stopped broker's snapshot
+		// again, so that it restarts from its own outdated state.
 		away.save()
 		ctx, cancel := context.WithTimeout(t.Context(), firstTrim+time.Minute)
 		defer cancel()
@@ -123,7 +124,7 @@ func TestATrimPassesTheLastDeletionOfAnIdleLogAndANewBrokerStillKnowsIt(t *testi
 		c.change(func() { c.logs[home].addExpired(0, 300) })
 		c.must(b.trim(t.Context(), c.trimOptions(tokenElsewhere, true), home, testPartitions))
 		last := segment(299, tiered.CopyFinished)
-		c.fs = vfstest.NewMem(time.Now) // without the snapshot of the first broker
+		c.fs = vfstest.NewMem(time.Now) // an empty disk, so broker 2 cannot use broker 1's snapshot
 		added := c.start(2)
 		c.must(added.Sync(t.Context(), last.Partition))
 		view, err := added.View(last.Partition)

@@ -74,7 +74,7 @@ func (s *scene) put(key string) {
 func (s *scene) upload(i int64)   { s.put(s.bucket.Keys(segmentAt(i)).Manifest) }
 func (s *scene) backUp(c Cluster) { s.put(c.Key("p/", "broker-1.json.gz")) }
 
-// registerOlder gives the metadata a broker of an older release.
+// registerOlder replaces s.image with metadata whose only broker runs an older release.
 func (s *scene) registerOlder(id int32, isFenced bool) {
 	delta := metadata.NewDelta(metadata.NewImage("same"))
 	if err := delta.Apply(&metadata.RegisterBrokerRecord{BrokerID: id, Fenced: isFenced}); err != nil {

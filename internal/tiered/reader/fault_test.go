@@ -19,7 +19,7 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// failOnce lets the next request for an object fail.
+// failOnce injects fault into the next request for the object with the given key.
 func (w *world) failOnce(key string, fault storetest.Fault) {
 	var done atomic.Bool
 	w.store.SetFaults(func(r storetest.Request) storetest.Fault {
@@ -134,7 +134,7 @@ func TestAWrongStoredBitIsNeverServed(t *testing.T) {
 				bad := slices.Clone(good)
 				bad[i/2] ^= 1 << (i % 2)
 				w.store.SetBytes(key, bad)
-				// consume compares whatever it gets with the log.
+				// l.consume also checks any records that it gets against the original log.
 				_, err := l.consume(0, 1000)
 				if key == keys.Log && !errors.Is(err, layout.ErrCorrupt) {
 					w.t.Fatalf("with a wrong bit in byte %d of the records, reading ends with %v", i/2, err)

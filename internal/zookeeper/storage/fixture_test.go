@@ -15,7 +15,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// recorder is a Loader that notes what it is given.
+// recorder is a Loader that keeps everything passed to it, for the test to inspect.
 type recorder struct {
 	begins   []int64
 	sessions map[int64]int32
@@ -50,7 +50,7 @@ func txn(zxid int64, body string) []byte {
 	return append(b, body...)
 }
 
-// fixture is a directory on a disk in memory.
+// fixture is a ZooKeeper data directory on an in-memory file system.
 type fixture struct {
 	t       *testing.T
 	disk    *vfstest.Mem
@@ -79,7 +79,8 @@ func (f *fixture) note(do func()) {
 	f.changed.Broadcast()
 }
 
-// try opens and loads the directory.
+// try opens a Store in the fixture's directory and loads it. It returns any error instead of
+// failing the test.
 func (f *fixture) try() (*Store, *recorder, error) {
 	o := f.opts
 	o.FS = f.fs

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// discard is a Loader that keeps nothing.
+// discard is a Loader that keeps only the zxids of the transactions.
 type discard struct{ txns []int64 }
 
 func (*discard) Begin(int64)                  {}

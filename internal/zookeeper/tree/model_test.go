@@ -24,7 +24,7 @@ type modelNode struct {
 	czxid, mzxid, pzxid        int64
 	ctime, mtime               int64
 	version, created, aversion int32
-	session                    int64 // that owns it
+	session                    int64 // the session that owns the znode, if it is ephemeral
 	container                  bool
 	ttl                        int64
 }

@@ -80,7 +80,7 @@ func drawRequest(t *rapid.T) proto.Request {
 	}
 }
 
-// entry is a transaction as the log has it.
+// entry is an encoded transaction, as stored in the transaction log.
 type entry struct {
 	zxid  int64
 	bytes []byte

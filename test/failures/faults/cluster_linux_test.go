@@ -30,7 +30,7 @@ const (
 	groupName  = "readers"
 )
 
-// zooKeeperHost is where ZooKeeper runs, if it does.
+// zooKeeperHost is the number of ZooKeeper's host in the test network.
 const zooKeeperHost = brokers + 1
 
 // cluster is three brokers, each on its own host of the test network. A broker's id is the number
@@ -39,7 +39,7 @@ type cluster struct {
 	t         testing.TB
 	net       *network
 	nodes     [brokers + 1]*node // by id; 0 is unused
-	zooKeeper *node              // nil: the brokers are controllers, and keep the metadata
+	zooKeeper *node              // nil in KRaft mode
 	extra     []string           // settings of all brokers
 
 	login  []kgo.Opt // the authentication options for new clients
@@ -81,7 +81,7 @@ func startClusterWith(t testing.TB, extra []string) *cluster {
 	return c
 }
 
-// startClusterOnZooKeeper starts a ZooKeeper server of ours and brokers on it.
+// startClusterOnZooKeeper starts gregor's ZooKeeper server, and brokers that use it.
 func startClusterOnZooKeeper(t testing.TB) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, zooKeeperHost)}
@@ -145,7 +145,7 @@ func (c *cluster) configure(lines func(id int) []string) {
 	}
 }
 
-// start starts the nodes, and makes the topic.
+// start starts the nodes, and creates the test's topic.
 func (c *cluster) start() {
 	t := c.t
 	t.Helper()
@@ -270,7 +270,7 @@ func (n *node) explain() string {
 
 func (n *node) signal(s syscall.Signal) { _ = n.process.Cmd.Process.Signal(s) }
 
-// stop ends the process as a service manager does.
+// stop sends SIGTERM to the node, and waits for it to exit.
 func (n *node) stop(t testing.TB) {
 	t.Helper()
 	n.signal(syscall.SIGTERM)

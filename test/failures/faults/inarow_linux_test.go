@@ -105,7 +105,7 @@ func playInARow(t *testing.T, start func(testing.TB) *cluster) {
 // also checks how quickly they resume.
 func TestFaultsInARow(t *testing.T) { playInARow(t, startCluster) }
 
-// TestFaultsInARowOnZooKeeper is the same with the metadata in ZooKeeper.
+// TestFaultsInARowOnZooKeeper is like TestFaultsInARow, but keeps the metadata in ZooKeeper.
 func TestFaultsInARowOnZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	playInARow(t, startClusterOnZooKeeper)

@@ -20,7 +20,8 @@ func (n *node) directoryID() string {
 	return metadata.UUID(meta.DirectoryID).String()
 }
 
-// awaitVoters waits until exactly the given nodes are voters, with their present directories.
+// awaitVoters waits until the voters are exactly the given nodes, each with its current directory
+// id.
 func awaitVoters(t *testing.T, want ...*node) {
 	t.Helper()
 	kit.Eventually(t, func() error {
@@ -95,7 +96,7 @@ func TestRemovedVoterJoinsOnlyAfterARestart(t *testing.T) {
 	nodes := autoJoined(t, controller)
 	removed := nodes[2]
 	stop(nodes[1])
-	createTopic(t, nodes[0], "orders", "1") // this needs the vote of the third node
+	createTopic(t, nodes[0], "orders", "1") // node 2 is down, so node 3 must be a voter
 	up(nodes[1])
 	kit.Until(t, "the voter knows of its removal", func() bool {
 		removeController(t, nodes[0], removed.id, removed.directoryID())
@@ -131,7 +132,8 @@ func TestAutoJoinWaitsForADynamicQuorum(t *testing.T) {
 	awaitVoters(t, nodes...)
 }
 
-// A controller joins with its certificate, and needs the permission Alter on the cluster for that.
+// A controller that joins the quorum automatically authenticates with its certificate. Its
+// principal needs Alter on the cluster.
 func TestAutoJoinNeedsAPermission(t *testing.T) {
 	t.Parallel()
 	nodes, authority := newNodes(t, 2), kit.NewAuthority(t)

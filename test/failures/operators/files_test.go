@@ -38,7 +38,8 @@ func contentOf(t *testing.T, dirs ...string) map[string]string {
 	return content
 }
 
-// expectContent checks that dirs have the content that contentOf has returned before.
+// expectContent checks that the files in dirs are unchanged. The before argument is an earlier
+// result of contentOf.
 func expectContent(t *testing.T, before map[string]string, dirs ...string) {
 	t.Helper()
 	after := contentOf(t, dirs...)
@@ -54,7 +55,7 @@ func expectContent(t *testing.T, before map[string]string, dirs ...string) {
 	}
 }
 
-// backUp copies a directory in which no process writes, and returns the copy.
+// backUp copies a directory, and returns the path of the copy. No process may be writing to it.
 func backUp(t *testing.T, dir string) string {
 	t.Helper()
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -62,7 +63,8 @@ func backUp(t *testing.T, dir string) string {
 	return backup
 }
 
-// putInPlace replaces a directory by another one, and returns where the old one is now.
+// putInPlace moves dir away, and renames replacement to dir. It returns the old directory's new
+// path.
 func putInPlace(t *testing.T, dir, replacement string) (old string) {
 	t.Helper()
 	old = filepath.Join(t.TempDir(), "old")

@@ -11,8 +11,7 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// dynamicVoters starts three nodes that are each broker and controller, and whose metadata log
-// names the voters.
+// dynamicVoters starts a dynamic quorum (KIP-853) of three nodes, each both broker and controller.
 func dynamicVoters(t *testing.T) []*node {
 	t.Helper()
 	nodes := newNodes(t, 3)
@@ -30,13 +29,14 @@ func dynamicVoters(t *testing.T) []*node {
 
 func firstDirectoryID(n *node) string { return fmt.Sprintf("Vm90ZXJEaXJlY3Rvcnk%dMQ", n.id) }
 
-// moveController gives a stopped node with both roles another address for its controller listener.
+// moveController moves a node's controller listener to a new port. The node must be stopped, and
+// must be both broker and controller.
 func moveController(n *node) {
 	n.controllerAddr = fmt.Sprintf("127.0.0.1:%d", kit.FreePort(n.t))
 	n.set("listeners=PLAINTEXT://" + n.addr + ",CONTROLLER://" + n.controllerAddr)
 }
 
-// awaitEndpoints waits until the log has the present addresses of the voters.
+// awaitEndpoints waits until the quorum's status lists each voter at its current address.
 func awaitEndpoints(t *testing.T, voters ...*node) {
 	t.Helper()
 	kit.Eventually(t, func() error {
@@ -67,7 +67,7 @@ func TestAllVotersMove(t *testing.T) {
 	for _, n := range nodes {
 		moveController(n)
 	}
-	nodes[1].controllerAddr = first // another voter answers at the stored address of node 1
+	nodes[1].controllerAddr = first // node 2 takes over the old address of node 1
 	nodes[1].set("listeners=PLAINTEXT://" + nodes[1].addr + ",CONTROLLER://" + first)
 	for _, n := range nodes {
 		n.set(bootstrapServers(nodes...))
@@ -77,7 +77,8 @@ func TestAllVotersMove(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// Voters that come back at each other's addresses, as containers may, find each other.
+// The voters swap addresses during a restart, as can happen with containers. They must still form a
+// quorum.
 func TestVotersGetEachOthersAddresses(t *testing.T) {
 	t.Parallel()
 	nodes := dynamicVoters(t)
@@ -137,7 +138,8 @@ func TestStaticVoterMoves(t *testing.T) {
 	orders.expectWorking(nodes[2])
 }
 
-// A copy of a running voter is refused, and the voter keeps its place.
+// A node started from a copy of a running voter's disk must exit with an error. The original must
+// stay in the quorum.
 func TestCopyOfAVoterIsRefused(t *testing.T) {
 	t.Parallel()
 	nodes := dynamicVoters(t)
@@ -154,7 +156,8 @@ func TestCopyOfAVoterIsRefused(t *testing.T) {
 	createTopic(t, nodes[2], "orders", "1:2:3")
 }
 
-// A voter whose disk is lost votes again, so that the quorum survives the stop of another one.
+// A voter that has lost its disk must become a voter again, so that the quorum keeps its majority
+// when another voter stops.
 func TestVoterGetsANewDisk(t *testing.T) {
 	t.Parallel()
 	for _, dynamic := range []bool{false, true} {
@@ -189,7 +192,8 @@ func TestVoterGetsANewDisk(t *testing.T) {
 	}
 }
 
-// A change of the voters that the new voters could not commit is refused, and the quorum goes on.
+// The leader must refuse to add or remove a voter if too few of the resulting voters would be
+// reachable. The quorum must keep working.
 func TestChangeThatWouldStopTheQuorumIsRefused(t *testing.T) {
 	t.Parallel()
 	nodes := dynamicVoters(t)

@@ -54,7 +54,7 @@ func TestBalanceAndDecommission(t *testing.T) {
 	b.follow("Plan again")
 	b.act("keep-node")
 
-	// With this throttle the move does not end, so there is time to look at it.
+	// Throttle the reassignment, so that it is still running when the test checks the page.
 	fill("large", 0, 24)
 	b.follow("Balance")
 	b.submit("ask", "topics=large", "factor=2", "throttle=1kB")

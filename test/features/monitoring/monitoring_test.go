@@ -34,7 +34,7 @@ const anyPort = "web.listener=http://localhost:0"
 // url returns the HTTP URL that the node logged at its most recent start.
 func (n node) url() string { return kit.AwaitMatch(n.t, n.Log, `(?s).*serving HTTP url=(\S+)`)[1] }
 
-// get returns the status, a blank and the body, or the error.
+// get fetches url, and returns "STATUS BODY" or the text of the error.
 func get(c *http.Client, url string) string {
 	resp, err := c.Get(url)
 	if err != nil {
@@ -89,8 +89,8 @@ func busyCluster(t *testing.T) (nodes []node) {
 	return nodes
 }
 
-// strimziMetrics returns for each metric of Strimzi's dashboards its name, and the labels that they
-// use.
+// strimziMetrics lists the metrics that Strimzi's dashboards use. Each entry is a metric's name,
+// followed by its labels.
 func strimziMetrics(t *testing.T) (all [][]string) {
 	for line := range strings.Lines(readFile(t, "testdata/dashboards.txt")) {
 		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" &&

@@ -54,7 +54,7 @@ func (c *registries) leader() (id int32) {
 // endpoint is the URL of a registry.
 type endpoint string
 
-// version is an answer about a schema, or an error.
+// version is the registry's JSON response: either a schema version or an error.
 type version struct {
 	ID        int    `json:"id"`
 	Version   int    `json:"version"`
@@ -99,7 +99,7 @@ func (e endpoint) must(t *testing.T, method, path, schema string) version {
 	return got
 }
 
-// numbered returns Avro schemas that all differ, and are all compatible.
+// numbered returns a different Avro schema for each n. All of them are compatible with each other.
 func numbered(n int) string {
 	return fmt.Sprintf(`{"type":"record","name":"R","fields":[{"name":"f%d","type":"int","default":0}]}`, n)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// TestBitnamiVariables: a secured compose file for Bitnami's image gives a broker that lets in its
-// users and certificates, and nobody else.
+// TestBitnamiVariables configures SASL and TLS with the environment variables of Bitnami's image.
+// The broker must accept only the configured users and trusted certificates.
 func TestBitnamiVariables(t *testing.T) {
 	t.Parallel()
 	authority := issue(t, nil, "company")
@@ -62,8 +62,8 @@ func TestBitnamiVariables(t *testing.T) {
 	staysOut(t, "ann at the controller", logIn(b.connect("CONTROLLER", nil), password("ann", "of-ann")))
 }
 
-// TestBitnamiVariablesOnZooKeeper: the broker logs in at ZooKeeper, and creates its SCRAM users
-// there.
+// A broker configured with Bitnami's environment variables must authenticate to ZooKeeper with
+// SASL, and create its SCRAM users there.
 func TestBitnamiVariablesOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	b := &broker{t: t, addr: map[string]string{"INTERNAL": freeAddr(t)}}

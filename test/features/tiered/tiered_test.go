@@ -20,7 +20,7 @@ type testCase struct {
 	everywhere bool
 }
 
-// topicCases run at the same time.
+// topicCases are the test cases that can run concurrently on one cluster.
 var topicCases = []testCase{
 	{"copy and read", copyAndRead, true},
 	{"offsets and tools", offsetsAndTools, false},

@@ -72,7 +72,8 @@ func throttling(s *script) {
 	s.wait("too many for an old client", 5, create(newTopic("th-d", 1, 1)))
 }
 
-// limit sets quotas of this client: name, value, name, value. 0 removes one.
+// limit sets this client's quotas. The arguments are pairs of a name and a value. A value of 0
+// removes the quota.
 func (s *script) limit(quotas ...any) {
 	s.t.Helper()
 	req := kmsg.NewPtrAlterClientQuotasRequest()

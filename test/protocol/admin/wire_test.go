@@ -67,7 +67,7 @@ func (s *script) hide(text string) string {
 	return text
 }
 
-// hidden are the fields that differ between any two brokers.
+// The hidden table replaces values that vary between brokers, such as ids, with placeholders.
 var hidden = []struct {
 	pattern *regexp.Regexp
 	with    string

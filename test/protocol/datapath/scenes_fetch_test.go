@@ -109,7 +109,7 @@ func fetchLimits(s *script) {
 		10, from{topic: topic, partition: 2}, from{topic: topic, partition: 1}, from{topic: topic})
 }
 
-// fetchWaits asks for records that are not there yet.
+// fetchWaits tests long polling: when a Fetch waits for records, and what ends the wait.
 func fetchWaits(s *script) {
 	const short, long = 50 * time.Millisecond, time.Hour
 	topic := s.topic("t", fetchTo+1)

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// These tests of share groups have no counterpart in Apache Kafka, or restart the broker.
+// These share group tests run only against gregor, because they restart the broker or test
+// behaviour that Apache Kafka lacks.
 
 func playOurs(t *testing.T, extra []string, play func(*script, *kit.Server)) string {
 	t.Parallel()

@@ -99,11 +99,12 @@ var kubernetesValidate = shared("python/bin", `dir=$2/kubernetes-validate-1.37.0
 	fi
 	ln -s "$dir" python`)
 
-// cloneHere clones the repository, with the changes that are not committed.
+// cloneHere is a shell script that clones the repository at $1 into the current directory,
+// including uncommitted changes.
 const cloneHere = `git clone --quiet "$1" .; git -C "$1" diff --binary HEAD | git apply --index --allow-empty
 `
 
-// nextRelease is a later version, with another default configuration.
+// nextRelease builds a made-up later release, in which the default properties files have changed.
 var nextRelease = shared("next/build/release/v999.0.0-rc.1", "mkdir next; cd next\n"+cloneHere+`
 	echo '# a new default' | tee -a packaging/linux/server.properties packaging/linux/zookeeper.properties
 	echo 999.0.0-rc.1 >internal/base/buildinfo/VERSION

@@ -19,8 +19,8 @@ var debianWithWine = shared("wine.tar", `root=$2/debian-trixie-wine.tar
 	fi
 	ln -s "$root" wine.tar`)
 
-// beginPlatform does not make the test parallel: an emulated tutorial needs the processors for
-// itself.
+// beginPlatform skips the test unless it is run by `make platforms`. These tests do not run in
+// parallel, because emulation needs all CPUs.
 func beginPlatform(t *testing.T) {
 	if os.Getenv("GREGOR_PLATFORMS") == "" {
 		t.Skip("run make platforms")
@@ -36,8 +36,8 @@ func TestPlatformARM64(t *testing.T) {
 	kit.AwaitMatch(t, func() string { return out }, "Every outcome is as the tutorial says")
 }
 
-// The archives for macOS cannot be run here. Their scripts must lead to a program for the right
-// processor.
+// The macOS archives cannot be run on Linux. The test only checks their files, and that
+// kafka-topics.sh resolves to a binary for the right CPU.
 func TestPlatformMacOS(t *testing.T) {
 	beginPlatform(t)
 	for arch, want := range map[string]macho.Cpu{"amd64": macho.CpuAmd64, "arm64": macho.CpuArm64} {

@@ -152,8 +152,8 @@ func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
 	})
 }
 
-// elect gives the replicas of a topic's only partition a new order, and returns when the first one
-// leads.
+// elect reassigns partition 0 of a topic to the given replicas, and waits until the first of them
+// is the leader.
 func (s *site) elect(topic string, replicas ...int32) {
 	s.t.Helper()
 	admin := kadm.NewClient(s.connect())
@@ -175,7 +175,7 @@ func tieringSettings(bucket string) []string {
 		"remote.log.manager.task.interval.ms=100", "rlmm.config.remote.log.metadata.topic.num.partitions=1"}
 }
 
-// awaitStart waits until the only partition of a topic starts at an offset.
+// awaitStart waits until partition 0 of the topic has the given log start offset.
 func (s *site) awaitStart(topic, offset string) {
 	s.t.Helper()
 	kit.Eventually(s.t, func() error {

@@ -128,7 +128,7 @@ func TestBackupAndRestore(t *testing.T) {
 		d.start(current)
 		d.verify("after an upgrade of all nodes at once")
 		d.raiseFeatures(allFeatures)
-		d.carryOn() // these transactions were open while the features changed
+		d.carryOn() // finish the transactions that were open while the features changed
 		d.useNewFeatures()
 		d.stop()
 		restore := d.backUp()

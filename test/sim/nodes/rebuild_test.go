@@ -22,7 +22,7 @@ var buildFlags = []string{"-tags=idlemutexes", "-ldflags=-s -checklinkname=0"}
 
 var (
 	mutexesAreIdle bool   // this program was built with buildFlags
-	rebuiltProgram string // "": no test has needed it yet
+	rebuiltProgram string // the path of the binary that rebuild has built, or ""
 )
 
 func TestMain(m *testing.M) {
@@ -56,8 +56,9 @@ func ranRebuilt(t *testing.T) bool {
 	return true
 }
 
-// rebuild builds these tests with buildFlags, once. For -nodes.exact the go command gets the
-// changed runtime as an overlay, so the installation of Go stays as it is.
+// rebuild compiles these tests with buildFlags, once, and returns the path of the binary. With
+// -nodes.exact it also patches the Go runtime, through an overlay that leaves the Go installation
+// unchanged.
 func rebuild(t *testing.T) string {
 	if rebuiltProgram != "" {
 		return rebuiltProgram

@@ -33,7 +33,7 @@ func TestQuorumKeepsARunningMajority(t *testing.T) {
 	for _, c := range []struct {
 		states string
 		nodes  []int32
-		want   string // the order of the removals, or a part of the refusal
+		want   string // the ids in the order of removal, or part of the expected error
 	}{
 		{"rrr", []int32{4}, "[]"},
 		{"rrr", []int32{1}, "[1]"},

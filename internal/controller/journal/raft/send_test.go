@@ -45,8 +45,8 @@ func (v *steppedVoters) step(id int32) {
 	v.waiting = append(v.waiting, v.engines[id].Outgoing()...)
 }
 
-// deliver passes on the waiting messages from one voter to another. The receiver does not act on
-// them yet.
+// deliver hands one voter's queued messages to another voter, which processes them at its next
+// v.step.
 func (v *steppedVoters) deliver(from, to int32) {
 	v.t.Helper()
 	v.waiting = slices.DeleteFunc(v.waiting, func(r *MessageRequest) bool {

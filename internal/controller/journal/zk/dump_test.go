@@ -15,7 +15,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// dump returns all znodes below a path: the path, an "e" if the znode is ephemeral, and the data.
+// dump returns one line for each znode under root: its path, "e" if it is ephemeral or else "-",
+// and its data.
 func dump(conn *gozk.Conn, root string) (string, error) {
 	var b strings.Builder
 	var walk func(p string) error
@@ -46,8 +47,8 @@ func dump(conn *gozk.Conn, root string) (string, error) {
 	return b.String(), err
 }
 
-// TestDump writes the content of a ZooKeeper to testdata, to update its files:
-// GREGOR_ZOOKEEPER_DUMP=host:port/chroot=file.
+// TestDump is a tool for updating the files in testdata. It saves a ZooKeeper server's znodes to a
+// file, and runs only with GREGOR_ZOOKEEPER_DUMP=host:port/chroot=file.
 func TestDump(t *testing.T) {
 	v := os.Getenv("GREGOR_ZOOKEEPER_DUMP")
 	if v == "" {

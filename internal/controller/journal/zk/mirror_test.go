@@ -30,7 +30,8 @@ func (m *member) mirrored() *cluster {
 	return c
 }
 
-// replaceMirror starts the mirror of a new controller, which can change the metadata.
+// replaceMirror replaces c.mirror with a new Mirror, as after a controller failover. Metadata
+// records that the new Mirror writes are applied to c.
 func (c *cluster) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
 	c.mirror.Close()
 	accept := func(map[string]string, bool) error { return nil }
@@ -272,8 +273,8 @@ func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 		c.fromEmpty()
 	}
 
-	// Another client modifies the znodes. When one of the mirror's later writes runs into such a
-	// change, the mirror must compare all znodes with the metadata and repair them.
+	// Another ZooKeeper client modifies the znodes. Once the Mirror notices this during a write, it
+	// must compare all znodes with the metadata and repair them.
 	c.apply(&metadata.TopicRecord{Name: "u", TopicID: one}, partition(one, 0, 1), partition(one, 1, 1))
 	c.settle()
 	want := w.dump()
@@ -344,7 +345,8 @@ func TestNextMirrorTakesOverManyPartitions(t *testing.T) {
 	}
 }
 
-// An assignment that is too large for a znode is omitted, everything else is written.
+// If a topic's replica assignment is too large for a znode, the topic's znode is written with an
+// empty assignment.
 func TestOversizedAssignmentIsOmitted(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)

@@ -25,16 +25,16 @@ import (
 // default, the ZooKeeper server runs in this process. To use an external one, set GREGOR_ZOOKEEPER
 // to its host:port, or to the servers of an ensemble.
 type world struct {
-	logged   kit.Buffer // by all clients
+	logged   kit.Buffer // the log output of all clients
 	t        *testing.T
 	servers  string
 	chroot   string
-	plain    *gozk.Conn // without faults, for checks
+	plain    *gozk.Conn // the test's own connection, which gets no injected faults
 	history  history
 	session  time.Duration
 	inFlight int // zookeeper.max.in.flight.requests; 0: default
 
-	config zookeeper.Config  // of the server in this process
+	config zookeeper.Config  // the settings of the in-process ZooKeeper server
 	server *zookeeper.Server // nil if the test uses an external ZooKeeper
 }
 
@@ -87,8 +87,8 @@ type silent struct{}
 
 func (silent) Printf(string, ...any) {}
 
-// sync makes sure that later reads return everything written before: a server of an ensemble may
-// have fallen behind.
+// sync waits until the test's ZooKeeper server has caught up with the ensemble's leader, so that
+// later reads see all earlier writes.
 func (w *world) sync() {
 	w.t.Helper()
 	if _, err := w.plain.Sync("/"); err != nil {
@@ -130,16 +130,16 @@ type member struct {
 	events    *events
 }
 
-// events are the events that a handler has received.
+// events is a journal.Handler that records the calls it receives from the metadata log.
 type events struct {
 	h       *history
 	id      int32
 	mu      sync.Mutex
-	values  map[int64]string // by offset
+	values  map[int64]string // the record value at each offset
 	end     int64
 	epoch   int32
 	loaded  []journal.Snapshot
-	state   []string // of the newest snapshot
+	state   []string // the record values of the newest snapshot
 	lead    int32    // the epoch in which this node leads, or -1 if it is not the leader
 	next    int64
 	leads   int
@@ -183,7 +183,7 @@ func (d *events) Commit(batches []journal.Batch) error {
 	return nil
 }
 
-// summary shortens a record of the log.
+// summary formats a metadata record as its epoch, its length and its first 40 bytes.
 func summary(epoch int32, v []byte) string {
 	head := v
 	if len(head) > 40 {
@@ -224,8 +224,8 @@ func (d *events) Fail(err error) {
 // writer of each epoch.
 type history struct {
 	mu      sync.Mutex
-	at      map[int64]string // by offset
-	writers map[int32]int32  // by epoch
+	at      map[int64]string // the record value at each offset
+	writers map[int32]int32  // the id of the leader in each epoch
 	faults  []string
 }
 
@@ -287,7 +287,7 @@ func (w testWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// join starts a member.
+// join starts a simulated broker, which connects to ZooKeeper and opens the metadata log.
 func (w *world) join(id int32) *member {
 	w.t.Helper()
 	m := w.connect(id)

@@ -21,7 +21,7 @@ import (
 // operation fail, and all later ones too.
 type cleanCrash struct {
 	disk *vfstest.Mem
-	// If two is set, segments are so small that a compaction produces several of them.
+	// If cleanCrash.two is set, segments are so small that a compaction produces several of them.
 	two     bool
 	clock   *logtest.Clock
 	changes int
@@ -51,7 +51,7 @@ func (c *cleanCrash) open(fsys vfs.FS) (*Dirs, error) {
 	return d, err
 }
 
-// compact cleans whatever is dirty.
+// compact runs the log cleaner until nothing is left to compact, or a log fails.
 func (c *cleanCrash) compact(d *Dirs) {
 	for p, dirt := d.cleaner.dirtiest(); p.l != nil; p, dirt = d.cleaner.dirtiest() {
 		c.m.Clean = max(c.m.Clean, dirt.To)
@@ -168,7 +168,7 @@ func (c *cleanCrash) verify(disk *vfstest.Mem, promised int64) error {
 	return l.Err()
 }
 
-// leftovers are the files of an interrupted compaction.
+// leftovers lists the temporary files that an interrupted compaction has left on the disk.
 func leftovers(disk *vfstest.Mem) (names []string) {
 	list, _ := disk.ReadDir("/d/t-0")
 	for _, e := range list {

@@ -36,8 +36,8 @@ type crashRun struct {
 	deleted bool
 }
 
-// crashStep is the number of disk operations between two crash points. The race detector needs only
-// a sample.
+// crashStep is the number of disk operations between two simulated crashes. With the race detector,
+// only every 64th crash point is tested.
 var crashStep = map[bool]int{false: 1, true: 64}[kit.Race]
 
 func newCrashRun(crashAt int, flushes, preallocate bool) *crashRun {
@@ -74,8 +74,8 @@ func crashDirs(fsys vfs.FS, clock *logtest.Clock) (*Dirs, error) {
 	return d, err
 }
 
-// run is the scenario: two logs, appends, rolls, flushes, checkpoints, truncation, deletion,
-// retention.
+// run performs the operations during which a crash is simulated. On two logs, it covers appends,
+// rolls, flushes, checkpoints, truncation, deletion and retention.
 func (c *crashRun) run() error {
 	d, err := crashDirs(c.fs, c.clock)
 	if err != nil {
@@ -100,7 +100,8 @@ func (c *crashRun) run() error {
 		for range n {
 			step++
 			v := fmt.Sprint("v", step)
-			c.written[l.EndOffset()] = v // an append that fails may have been written
+			// Record the value first, because even a failed append may reach the disk.
+			c.written[l.EndOffset()] = v
 			info, err := appendLeader(l, logtest.ProducerBatch(7, 0, int32(step-1), v), int32(step/10), log.Coordinator)
 			if err != nil {
 				return err

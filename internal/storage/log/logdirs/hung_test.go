@@ -49,7 +49,7 @@ func TestHungDiskHoldsUpNoOther(t *testing.T) {
 		sick, healthy := f.create(d, "sick", 0), expiredLog(f, d, "healthy")
 		synctest.Wait()
 		freezer.Freeze("/a")
-		pass(31 * time.Second) // log.initial.task.delay.ms
+		pass(31 * time.Second) // retention first runs after log.initial.task.delay.ms
 		kit.ExpectProblems(t, d.ReportProblems, "log_dir_hung /a")
 		if healthy.StartOffset() != 1 {
 			t.Error("retention has not run on the healthy disk")

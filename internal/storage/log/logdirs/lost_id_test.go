@@ -76,7 +76,7 @@ func (f *dirsFixture) wantIDAfterPowerFailure(want [16]byte) {
 	}
 }
 
-// newFixtureWithDiskClock gives files the time that the test sets.
+// newFixtureWithDiskClock returns a fixture whose file system takes its timestamps from *now.
 func newFixtureWithDiskClock(t *testing.T, now *time.Time) *dirsFixture {
 	f := newSteppedFixture(t)
 	f.disk = vfstest.NewMem(func() time.Time { return *now })

@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 )
 
-// scripted is a connection with prepared answers.
+// scripted is a fake connection that returns prepared bytes, and records what is written to it.
 type scripted struct {
 	net.Conn
 	answers io.Reader
