@@ -20,8 +20,8 @@ const (
 	newTopicPause = 20 * time.Millisecond
 )
 
-// mayLackNewTopic reports whether a request has the id of a topic that this broker does not know,
-// but another broker might.
+// mayLackNewTopic reports whether req asks for an unknown topic id that another broker might
+// already know. It is always false in a cluster with one broker.
 func (b *Broker) mayLackNewTopic(req *kmsg.MetadataRequest) bool {
 	image := b.image()
 	if req.Version < 12 ||

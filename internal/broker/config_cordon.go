@@ -48,7 +48,9 @@ func asCordonRemoval(
 			res.Configs = append(res.Configs, deletion)
 		}
 	}
-	// `gregor decommission` writes "*" only if the operator had not cordoned any directory.
+	// Deleting the setting must not undo a cordon of the operator. If the value is "*" and `gregor
+	// decommission` has left its notes, the operator has cordoned nothing: the command writes "*"
+	// only in that case.
 	cordon, isCordoned := stored[config.CordonKey]
 	hasMarks := len(res.Configs) > 1
 	return res, !isCordoned || cordon == "*" && hasMarks

@@ -39,8 +39,7 @@ func newAlterAnswers[R any](resources []R, identify func(*R) configResource) []a
 	return answers
 }
 
-// noteCheck records the result of a check, and reports whether the check has passed. An error
-// becomes the final result for the resource.
+// noteCheck makes a non-nil err the resource's final result. It reports whether err is nil.
 func (a *alterAnswer) noteCheck(err error) bool {
 	if err != nil {
 		a.done = true

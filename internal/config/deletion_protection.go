@@ -35,8 +35,8 @@ func GivesUpSooner(before, after map[string]string) bool {
 // IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
 func IsProtected(overrides map[string]string) bool { return IsTrue(overrides[DeletionProtectionKey]) }
 
-// checkBrokerProtection refuses broker settings that are evidently meant to protect topics from
-// deletion, but that would be ignored as unknown names.
+// checkBrokerProtection refuses broker settings that look as if they protect topics from deletion,
+// but have no effect. An example is deletion.protection, which works only as a topic setting.
 func checkBrokerProtection(props map[string]string) error {
 	for _, name := range sortedKeys(props) {
 		meant := strings.TrimPrefix(name, "log.")
@@ -90,8 +90,7 @@ func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 		return IsTrue(c.text(TieredKey)) && c.hasPolicy("compact", false)
 	})
 	pins = map[string]string{}
-	// cleanupKeys starts with cleanup.policy, because the policy determines which of the other
-	// settings apply.
+	// cleanup.policy is handled first, because it determines which of the other settings apply.
 	for _, name := range cleanupKeys {
 		keepsLess := func(c Cleanup) bool {
 			return slices.ContainsFunc(before, func(b Cleanup) bool { return changeRemovesSooner(name, b.With(pins), c.With(pins)) })

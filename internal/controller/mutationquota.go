@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// mutationQuota limits the partitions that one request creates or deletes: the quota
-// controller_mutation_rate (KIP-599). The zero value has no limit.
+// mutationQuota enforces controller_mutation_rate (KIP-599) for one request. That quota limits how
+// fast a client may create or delete partitions. The zero value has no limit.
 type mutationQuota struct {
 	buckets *quota.Buckets // nil if no client has a mutation quota
 	limits  quota.Limits
@@ -25,8 +25,8 @@ type mutationQuota struct {
 	wait time.Duration
 }
 
-// mutationQuota returns the quota for a request. strictSince is the first version whose clients
-// know THROTTLING_QUOTA_EXCEEDED.
+// mutationQuota returns the controller mutation quota that applies to a request. strictSince is the
+// first version of the request that supports the error THROTTLING_QUOTA_EXCEEDED.
 func (m *machine) mutationQuota(e env, from Caller, version, strictSince int16) *mutationQuota {
 	if len(m.hard.mutationLimits) == 0 {
 		return &mutationQuota{}

@@ -2,9 +2,9 @@ package controller
 
 import "time"
 
-// Step handles all queued events, and reports whether there were any. next is the time until Tick
-// must be called, or 0 if that time is unchanged. Like all methods in this file, Step requires
-// Options.Stepped.
+// Step handles all queued events, and reports whether there were any. It also returns how long to
+// wait before calling Tick, or 0 if the previous deadline still applies. Like all methods in this
+// file, Step requires Options.Stepped.
 func (c *Controller) Step() (next time.Duration, did bool) {
 	select {
 	case <-c.wake:

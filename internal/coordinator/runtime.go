@@ -20,8 +20,8 @@ type Options[E, R any] struct {
 	// WriteTimeoutMs returns how long a reply waits for its records to be committed. After that the
 	// client gets ErrTimeout.
 	WriteTimeoutMs func() int64
-	// Outbox receives the messages of Effects.Send. It is called in the event loop, and must not
-	// block. It may be nil if the machines send nothing.
+	// Outbox receives the messages that the state machines send with [Effects.Send]. It is called
+	// in the event loop, and must not block. It may be nil if they send nothing.
 	Outbox func(partition, leaderEpoch int32, body R)
 	Clock  Clock // defaults to SystemClock
 	// WallClock returns the time for the timestamps of records. It defaults to Clock.Now.
@@ -29,7 +29,8 @@ type Options[E, R any] struct {
 	Logger    *slog.Logger // if nil, nothing is logged
 }
 
-// Runtime runs one shard for each partition that this broker leads. It is safe for concurrent use.
+// Runtime runs a [Shard], a state machine with its own event loop, for each partition of the
+// coordinator's topic that this broker leads. It is safe for concurrent use.
 type Runtime[E, R any] struct {
 	options Options[E, R]
 	jobs    *jobQueues
@@ -59,9 +60,9 @@ func NewRuntime[E, R any](o Options[E, R]) *Runtime[E, R] {
 	}
 }
 
-// Elected starts a shard for a partition that this broker leads in leaderEpoch. Its log is loaded
-// in the background. Until then, requests get ErrLoading. Elected does nothing if the shard already
-// has this epoch or a newer one.
+// Elected makes this broker the coordinator for a partition that it leads in leaderEpoch. It loads
+// the log in the background, and requests fail with ErrLoading meanwhile. It does nothing if the
+// partition's coordinator already runs with this epoch or a newer one.
 func (r *Runtime[E, R]) Elected(partition, leaderEpoch int32, log Log) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,8 +94,9 @@ func (r *Runtime[E, R]) Resigned(partition, leaderEpoch int32) {
 	s.stop()
 }
 
-// Submit passes an event to the shard of partition. done is called exactly once, possibly before
-// Submit returns, with the machine's reply or an error of this package. It must not block.
+// Submit passes an event to the state machine of a partition. The done callback receives the reply,
+// or one of this package's errors. The callback runs exactly once, possibly before Submit returns,
+// and must not block.
 func (r *Runtime[E, R]) Submit(partition int32, event E, done func(R, error)) {
 	r.submit(partition, submission[E, R]{event: event, done: done})
 }
@@ -128,9 +130,9 @@ func (r *Runtime[E, R]) Broadcast(partitions []int32, event E, collect func(R, e
 	r.SubmitAll(partitions, same, func(_ int32, reply R, err error) { collect(reply, err) }, done)
 }
 
-// Mark writes a transaction marker to the log of partition and passes it to the machine. done is
-// called exactly once: when the marker is committed, or with a [Refused] or another error of this
-// package.
+// Mark appends a transaction marker to a partition's log, and passes it to the partition's state
+// machine. It calls done exactly once: with nil when the marker is committed, or with one of this
+// package's errors, such as [Refused].
 func (r *Runtime[E, R]) Mark(partition int32, m Marker, done func(error)) {
 	r.submit(partition, submission[E, R]{marker: &m, done: func(_ R, err error) { done(err) }})
 }
@@ -147,7 +149,8 @@ func (r *Runtime[E, R]) submit(partition int32, sub submission[E, R]) {
 	s.accept(sub)
 }
 
-// Partitions returns the partitions with a shard, loaded or not, in any order.
+// Partitions returns the partitions that this broker coordinates, including those that are still
+// loading. The order is arbitrary.
 func (r *Runtime[E, R]) Partitions() []int32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -167,8 +170,8 @@ func (r *Runtime[E, R]) Close() {
 		s.stop()
 	}
 	for _, s := range all {
-		// A partition gets a new shard each time that this broker becomes its leader. A shard ends
-		// only after all of its predecessors, so waiting for s is enough.
+		// This also waits for the partition's shards from earlier leader epochs, because a shard
+		// ends only after its predecessors.
 		<-s.ended
 	}
 	r.jobs.wait()

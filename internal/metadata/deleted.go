@@ -35,8 +35,7 @@ func (i *Image) WasDeleted(id UUID) bool { return i.deleted.numbers.get(string(i
 // DeletedTopics returns the ids for which WasDeleted is true, the oldest first.
 func (i *Image) DeletedTopics() iter.Seq[UUID] { return i.deleted.inOrder.values() }
 
-// HasDeletions reports whether the new image may list deleted topics that the base image does not
-// list.
+// HasDeletions reports whether this delta may have added to the list of permanently deleted topics.
 func (d *Delta) HasDeletions() bool { return d.deletions }
 
 // deleteTopic applies a RemoveTopicRecord. It either moves the topic into the trash, or adds its id

@@ -2,9 +2,8 @@ package metadata
 
 const (
 	floorsBeginMs = 1_767_225_600_000 // 2026-01-01
-	// maxFloorMs, about 34 years, caps the elapsed time that [Floor] uses. Without the cap, a clock
-	// that is far ahead could make an epoch start near overflow. With it, half of the epoch's range
-	// is always left.
+	// maxFloorMs, about 34 years, caps the elapsed time that [Floor] uses. Even if the clock is far
+	// ahead, an epoch then starts in the lower half of its range, far from overflow.
 	maxFloorMs = 1000 << 30
 )
 
@@ -13,9 +12,10 @@ const (
 const ProducerIDsPerSecond = 100_000
 
 // ProducerIDMargin is the number of producer ids that a cluster skips after it has lost metadata,
-// because the lost records may have allocated blocks of ids. The margin must also cover blocks that
-// no producer uses: a broker allocates a block as a dummy write, to find the end of the metadata
-// log.
+// because the lost records may have allocated blocks of ids.
+//
+// The margin is large because not only producers use up ids. A broker also allocates a block when
+// it needs a harmless write to find the end of the metadata log.
 const ProducerIDMargin = 1_000_000_000
 
 // Floor returns a safe starting value for a counter that must never repeat, such as an epoch, when

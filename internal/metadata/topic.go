@@ -8,8 +8,8 @@ const NoLeader int32 = -1
 // LeaderRecoveryState says whether the leader was elected from the ISR (KIP-704).
 type LeaderRecoveryState int8
 
-// The recovery states. After an unclean election a leader is Recovering until its followers match
-// its log.
+// The recovery states. After an unclean election, the state is LeaderRecovering until the new
+// leader reports with AlterPartition that it has recovered.
 const (
 	LeaderRecovered  LeaderRecoveryState = 0
 	LeaderRecovering LeaderRecoveryState = 1
@@ -58,7 +58,8 @@ type Partition struct {
 
 	// Departures records, for replicas outside the ISR, whether they may lack committed records.
 	Departures []Departure
-	// Comeback is nil unless the topic is or has been in the trash.
+	// Comeback is the state that the partition needs to resume when its deleted topic is restored
+	// from the trash. It is nil if the topic has never been in the trash.
 	Comeback *PartitionComeback
 
 	Leader         int32 // Leader is NoLeader if the partition is offline.
@@ -123,14 +124,16 @@ func partitionOf(r *PartitionRecord) *Partition {
 	}
 }
 
-// NoLeaderChange in PartitionChangeRecord.Leader keeps the leader and the leader epoch.
+// NoLeaderChange is the value of PartitionChangeRecord.Leader that leaves the leader and the leader
+// epoch unchanged.
 const NoLeaderChange int32 = -2
 
-// noRecoveryChange in PartitionChangeRecord.LeaderRecoveryState keeps the state.
+// noRecoveryChange is the value of PartitionChangeRecord.LeaderRecoveryState that means
+// "unchanged".
 const noRecoveryChange int8 = -1
 
-// Merge returns the partition after a change. Each change increases the partition epoch. If the
-// record has a leader, even the same one, it also increases the leader epoch.
+// Merge returns a copy of p with r applied. The partition epoch always increases. The leader epoch
+// increases if r sets the leader, even to the same broker.
 func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	next := *p
 	next.PartitionEpoch++

@@ -25,9 +25,9 @@ func settingOfProperty(name string) string {
 	return ""
 }
 
-// addJavaOptions merges the system properties that configure this server into r.props, where the
-// file's settings take precedence. It returns the properties that configure the JVM itself, from
-// both the options and the file.
+// addJavaOptions adds the server settings among the JVM's -D options to r.props, unless the
+// configuration file already sets them. It returns the properties that configure Java itself, taken
+// from both the options and the file.
 func (r *reader) addJavaOptions(options jvm.Options) (java map[string]string) {
 	java = map[string]string{}
 	for key, value := range r.props {
@@ -80,9 +80,10 @@ func (r *reader) checkJava(s *Secure, java map[string]string) {
 	}
 }
 
-// protections maps each security setting to the value that turns its protection off. Apache
-// ZooKeeper silently ignores a misspelled setting, but this server refuses to start if one of these
-// names:
+// protections maps each security setting to the value that turns the protection off.
+//
+// Apache ZooKeeper silently ignores a misspelled setting. This server refuses to start if the name
+// of a security setting:
 //   - has the wrong case,
 //   - has the prefix "zookeeper." in the configuration file, or
 //   - lacks that prefix in a JVM option.
@@ -92,8 +93,8 @@ var protections = map[string]string{
 	"audit.enable": "false", "DigestAuthenticationProvider.enabled": "true",
 }
 
-// protectionMeant returns the security setting that name matches if case and prefix are ignored, or
-// "".
+// protectionMeant returns the correct spelling of a security setting's name, or "" if there is no
+// such setting. It ignores case and the prefix "zookeeper.".
 func protectionMeant(name string) string {
 	for _, key := range slices.Sorted(maps.Keys(protections)) {
 		if strings.EqualFold(name, key) || strings.EqualFold(name, propertyPrefix+key) {
@@ -103,8 +104,8 @@ func protectionMeant(name string) string {
 	return ""
 }
 
-// refuseMisnamed records an error for a misspelled security setting, unless its value is permissive
-// or is also set under the correct name.
+// refuseMisnamed records an error for a misspelled security setting. The misspelling is tolerated
+// if the value turns the protection off, or if the correct name has the same value.
 func (r *reader) refuseMisnamed(name, key, prefix, value string) {
 	if value == "" || strings.EqualFold(value, protections[key]) || strings.EqualFold(value, r.props[key]) {
 		return

@@ -59,8 +59,8 @@ func enctypeName(id int32) string {
 	return fmt.Sprintf("number %d", id)
 }
 
-// checkEnctype returns an error if krb5.conf does not permit the encryption type. The argument what
-// describes the key for the error message.
+// checkEnctype returns an error if krb5.conf does not permit the encryption type. The first
+// argument describes the key in the error message.
 func (c *configuration) checkEnctype(what string, id int32) error {
 	if slices.Contains(c.LibDefaults.PermittedEnctypeIDs, id) {
 		return nil

@@ -41,8 +41,8 @@ func (id identity) keys() (*keytab.Keytab, error) {
 	return own, nil
 }
 
-// ownKeys returns the keytab entries whose principal matches this identity. Unless the identity is
-// "*", it rewrites their names to the identity's spelling.
+// ownKeys returns the keytab entries of the configured principal, comparing names with the given
+// function. The returned entries spell the principal as the configuration does, unless it is "*".
 func (id identity) ownKeys(all *keytab.Keytab, same func(a, b string) bool) *keytab.Keytab {
 	own := keytab.New()
 	for _, e := range all.Entries {

@@ -17,8 +17,8 @@ const extendedMasterSecret = 23
 type serverHandshake struct {
 	server *serverConfig
 	ctx    context.Context
-	// issuers is the client's verified chain without the leaf. unwrapSession restores it from a
-	// session ticket, and verify sets it for the next ticket.
+	// issuers is the client's verified certificate chain, without the leaf. It is saved in session
+	// tickets, and restored when a session is resumed.
 	issuers    []*x509.Certificate
 	clientCert *x509.Certificate // the client's certificate, verified or not
 	// checkedAfterwards is true if runHandshake will check the client's signature scheme when the
@@ -31,8 +31,8 @@ type serverHandshake struct {
 // handshakeKey is the context key under which runHandshake stores the serverHandshake.
 type handshakeKey struct{}
 
-// runHandshake does the server's side of a handshake, and the checks that are possible only at its
-// end.
+// runHandshake performs the server's side of a TLS handshake. It then checks the client's signature
+// scheme, if the client has sent a certificate.
 func runHandshake(ctx context.Context, conn *tls.Conn, h *serverHandshake) error {
 	h.checkedAfterwards = true
 	err := conn.HandshakeContext(context.WithValue(ctx, handshakeKey{}, h))
@@ -134,8 +134,8 @@ func (h *serverHandshake) unwrapSession(ticket []byte, state tls.ConnectionState
 	if session == nil {
 		return nil, err
 	}
-	// The leaf certificate is part of the session, and crypto/tls checks its expiry. The issuers
-	// are checked here.
+	// Check that the client's intermediate certificates have not expired. When a session is
+	// resumed, crypto/tls checks only the leaf.
 	h.issuers = nil
 	for i, raw := range session.Extra {
 		c, err := x509.ParseCertificate(raw)

@@ -34,8 +34,8 @@ type pathSearch struct {
 	longest  int
 }
 
-// search returns a valid chain for certs, or an error that explains why there is none. refused is
-// the error from x509.Verify.
+// search looks for a valid chain for certificates that x509.Verify has rejected with the given
+// error. If there is no such chain, it returns an error that explains why.
 func (v *verifier) search(certs []*x509.Certificate, refused error) ([]*x509.Certificate, error) {
 	leaf := certs[0]
 	if !validAt(leaf, time.Now()) {
@@ -205,7 +205,8 @@ func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.
 		// one that Verify can build.
 		c.RawSubject, c.RawIssuer = []byte{byte(i)}, []byte{byte(i + 1)}
 		c.UnhandledCriticalExtensions = uncheckedExtensions(original, i == 0)
-		// validate has already accepted the trust anchor as a signer, so make its copy a valid CA.
+		// The last certificate is the trust anchor, which has already been accepted as a signer.
+		// Make its copy a valid CA, so that Verify does not reject it.
 		if i == len(chain)-1 {
 			c.NotBefore, c.NotAfter, c.KeyUsage = now, now, x509.KeyUsageCertSign
 			if !c.IsCA {
@@ -220,7 +221,8 @@ func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.
 	return err
 }
 
-// uncheckedExtensions are the critical extensions that neither Go nor verifier.accept checks.
+// uncheckedExtensions returns the critical extensions of c that neither crypto/x509 nor this
+// package checks.
 func uncheckedExtensions(c *x509.Certificate, isLeaf bool) (ids []asn1.ObjectIdentifier) {
 	for _, id := range c.UnhandledCriticalExtensions {
 		checked := isLeaf && id.Equal(oidNetscapeType)

@@ -14,8 +14,8 @@ const (
 	ShareCoordinator = 2 // from FindCoordinator version 6
 )
 
-// LastProducerVersion is the last version of AddPartitionsToTxn that producers send themselves, for
-// one transaction.
+// LastProducerVersion is the highest version of AddPartitionsToTxn that producers send. Later
+// versions are sent by brokers, and can cover several transactions.
 const LastProducerVersion = 3
 
 // NotRequested is the value of an authorized operations field (KIP-430) that the request did not

@@ -19,11 +19,12 @@ const (
 	// quietWait is how long a coordinator or a leader may be missing before the tool warns. A
 	// normal election is faster.
 	quietWait = time.Second
-	// quietWaitWithoutCause is how long the tool waits before it warns, if the broker gives no
-	// reason for the delay. It is long because Apache Kafka needs several seconds to create its
-	// first coordinator.
+	// quietWaitWithoutCause replaces quietWait if the broker gives no reason for the delay. It is
+	// long because a new Apache Kafka cluster needs several seconds to answer its first request for
+	// a coordinator.
 	quietWaitWithoutCause = 15 * time.Second
-	// maxCauses limits the warnings of a tool that uses many topics.
+	// maxCauses is the most warnings that a tool prints about its waits. A tool that uses many
+	// topics could otherwise print one for each.
 	maxCauses = 5
 )
 
@@ -41,7 +42,8 @@ type waitReporter struct {
 	said  []string
 }
 
-// awaited identifies what a tool waits for: the coordinator of a key, or the leaders of a topic.
+// awaited identifies what a tool waits for: a coordinator, such as a group's, or the leaders of a
+// topic.
 type awaited struct {
 	api  kmsg.Key
 	name string

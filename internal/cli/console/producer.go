@@ -93,7 +93,8 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaCl
 	return newEncodingReader(ctx, lines, kind, kafka.registrySettings(props), io.Err)
 }
 
-// prompter prints Kafka's prompt if the tool runs in a terminal.
+// prompter returns a function that prints the prompt ">". The function does nothing unless the tool
+// runs in a terminal.
 func prompter(io tool.IO) func() {
 	if !tool.IsTerminal(io.In) || !tool.IsTerminal(io.Out) {
 		return func() {}

@@ -21,8 +21,9 @@ func text(lines []string) string {
 	return out.String()
 }
 
-// fitAdvice adapts the script names in the advice to this installation. It skips findings with a
-// list of affected items.
+// fitAdvice rewrites the script names in the findings' advice to commands that exist on this
+// machine. It skips findings that list affected items, so that it does not rewrite the name of such
+// an item by accident.
 func fitAdvice(r doctor.Report) {
 	for _, check := range r.Checks {
 		for i, f := range check.Findings {

@@ -39,8 +39,8 @@ func load(ctx context.Context, path string, warnings io.Writer) (state, error) {
 	return loaded, nil
 }
 
-// metadataIn returns the path of the metadata log or snapshot inside a log directory. It returns
-// any other path unchanged.
+// metadataIn returns the path of the metadata log or snapshot, if path is a log directory that
+// contains one. Otherwise it returns path.
 func metadataIn(path string) string {
 	for _, name := range []string{logfile.MetadataTopicDir, zookeeperCopy} {
 		inside := filepath.Join(path, name)

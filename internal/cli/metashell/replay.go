@@ -29,9 +29,9 @@ type position struct {
 	timestampMs int64
 }
 
-// replay builds an image from snapshot and segment files. Unlike rebuild.Loader, it reads raw files
-// that the user names, treats a gap as an error, and inspects each record for details that an image
-// omits.
+// replay builds a metadata image from the snapshot and segment files that the user names. Unlike
+// rebuild.Loader, it fails if offsets are missing. It also collects details that an image omits,
+// such as which brokers have reported their cordoned directories.
 type replay struct {
 	warnings     io.Writer
 	delta        *metadata.Delta

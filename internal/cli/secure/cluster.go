@@ -16,11 +16,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Cluster is a secured cluster: the files of its nodes, and the certificates and users beside them.
+// Cluster represents the directory of a secured cluster, with its nodes' files, certificates and
+// user credentials.
 type Cluster struct {
 	*clusterdir.Cluster
-	Names []string // more host names and addresses for new certificates
-	Days  int      // how long new certificates of nodes are valid
+	// Names lists extra host names and IP addresses to put into new certificates.
+	Names []string
+	Days  int // how long new certificates of nodes are valid
 }
 
 func (c *Cluster) keyStore(n *clusterdir.Node) string { return filepath.Join(c.Dir, n.Name+".pem") }

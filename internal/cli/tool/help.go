@@ -82,8 +82,8 @@ func wrap(text string, width int) []string {
 	return lines
 }
 
-// OptionsIn finds the options that a usage text explains: the first words of lines that begin with
-// a dash.
+// OptionsIn returns a function that lists the option names in a usage text. It takes the first word
+// of each indented line that begins with a dash.
 func OptionsIn(usage string) func() []string {
 	return func() (options []string) {
 		for line := range strings.Lines(usage) {

@@ -17,5 +17,6 @@ func IsTerminal(v any) bool {
 // Columns returns 80, the usual minimum, because the terminal's width is unknown on this system.
 func Columns(any) int { return 80 }
 
-// SurvivePipe does nothing: without SIGPIPE a write to a pipe that nobody reads is an error anyway.
+// SurvivePipe does nothing. This system has no SIGPIPE, so a write to a closed pipe just returns an
+// error.
 func SurvivePipe() (stop func()) { return func() {} }

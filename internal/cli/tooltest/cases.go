@@ -14,11 +14,15 @@ import (
 
 // Case is a command line with its expected result against a fake Broker.
 type Case struct {
-	Args    string
-	Code    int
-	Out     string // all of standard output, without spaces at line ends; the broker is at 127.0.0.1:PORT_
-	Err     string // a part of standard error
-	Changes string // the expected notes from the Answer function, joined by "; "
+	Args string
+	Code int
+	// Out is the whole expected standard output, without trailing spaces. The broker's address
+	// appears in it as 127.0.0.1:PORT_.
+	Out string
+	Err string // a part of standard error
+	// Changes lists the changes that the command must request, as the [Answer] function records
+	// them, joined by "; ".
+	Changes string
 }
 
 // Answer fills in a fake broker's response to req. It calls note to record any change that the

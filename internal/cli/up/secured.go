@@ -20,11 +20,11 @@ import (
 // cluster.
 const secureDir = "secure"
 
-// certificateDays is the lifetime of the node certificates that up creates.
+// certificateDays is the lifetime of the node certificates that `gregor up` creates.
 const certificateDays = 3650
 
-// securedLayout describes a cluster with TLS, SCRAM and ACLs. After its first start it always has
-// the same brokers and ports.
+// securedLayout returns the layout of a cluster with TLS, SCRAM and ACLs. The first start chooses
+// the brokers and ports, and later starts reuse them.
 func (s *start) securedLayout() (*layout, error) {
 	c, err := secure.Open(filepath.Join(s.dir, secureDir))
 	isNew := errors.Is(err, fs.ErrNotExist)
@@ -58,7 +58,8 @@ func (s *start) newSecured() (*secure.Cluster, error) {
 	return c, nil
 }
 
-// reuseSecured checks the options against a cluster that exists.
+// reuseSecured prepares an existing secured cluster for another start. It fails if the command line
+// asks for a different number of brokers or a different port.
 func (s *start) reuseSecured(c *secure.Cluster) error {
 	elsewhere := s.commandWith("secure", "", "data", "DIR")
 	if s.brokers.Seen() && s.brokers.Int() != len(c.Nodes) {

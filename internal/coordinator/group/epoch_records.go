@@ -88,7 +88,8 @@ func (g *epochGroup) targetRecord(member string, ts assign.Tasks) records.Record
 
 func (g *epochGroup) currentRecord(member string, c current) records.Record {
 	if c.since == nil && g.kind != Share {
-		c.since = map[assign.Task]int32{} // all tasks are new
+		// With an empty map, every task is stored as assigned in the member's current epoch.
+		c.since = map[assign.Task]int32{}
 	}
 	switch g.kind {
 	case Consumer:
@@ -148,7 +149,8 @@ func (c *current) readTasks(byRole ...[]records.Tasks) (ts assign.Tasks) {
 				continue
 			}
 			for i, p := range r.Partitions {
-				epoch := max(c.epoch, 0) // Kafka before 4.2 stored no epochs
+				// Kafka before 4.2 stored no epoch per task, so default to the member's epoch.
+				epoch := max(c.epoch, 0)
 				if i < len(r.Epochs) {
 					epoch = r.Epochs[i]
 				}
@@ -182,14 +184,15 @@ func (c *current) readState(stored int8) {
 	}
 }
 
-// fits reports whether r is small enough to be written. An oversized record would fail the append,
-// and make the shard reload all its groups.
+// fits reports whether r is small enough to be written to __consumer_offsets. An oversized record
+// would fail the append, and force the coordinator to reload all groups of the partition.
 func (m *Machine) fits(r records.Record) bool {
 	encoded := records.Encode(r)
 	return len(encoded.Key)+len(encoded.Value) <= m.maxRecordBytes()
 }
 
-// tooLarge returns the error for a part of a request that does not fit into a record.
+// tooLarge returns the error for request data that is too large to store in a record of
+// __consumer_offsets. The argument names the data.
 func tooLarge(what string) *failure {
 	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.",
 		what, ident.OffsetsTopic)

@@ -6,24 +6,25 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Event is an event for the state machine of one partition.
+// Event is an input to the group coordinator's state machine: either a client's request or an
+// internal notification.
 type Event struct {
 	Caller  Caller
 	Request kmsg.Request
 	// NewMemberID is used for a JoinGroup request that has no member id. The caller generates it,
 	// because it is random and the machine must be deterministic.
 	NewMemberID string
-	// Guard is the verification token of a TxnOffsetCommit. See
-	// coordinator.Log.AppendTransactional.
+	// Guard proves that the transaction coordinator has verified the transaction of a
+	// TxnOffsetCommit (KIP-890). It is passed to coordinator.Log.AppendTransactional.
 	Guard uint64
 	// DeletedTopics lists topics whose committed offsets must be deleted. This field and the fields
 	// below it are ignored unless Request is nil.
 	DeletedTopics []string
-	// Trashed maps the names in DeletedTopics that can be restored from the trash to their topic
-	// ids.
+	// Trashed maps the name of a deleted topic to its id, if the topic can still be restored from
+	// the trash. Its keys are a subset of DeletedTopics.
 	Trashed map[string]metadata.UUID
-	// Finished is work that the state machine has handed to the broker, now with its result. The
-	// work consists of requests to other nodes.
+	// Finished carries the result of requests to other nodes, which the broker has sent on behalf
+	// of the state machine.
 	Finished *Work
 	// Result is the result of a background computation that Machine.startJob has started.
 	Result outcome

@@ -49,7 +49,9 @@ func (m *Machine) expectHeartbeat(g *group, mb *member, timeoutMs int64) {
 // heartbeatExpired is called when the heartbeat deadline of a member has passed.
 func (m *Machine) heartbeatExpired(g *group, mb *member) {
 	if mb.needsNoHeartbeat() {
-		return // the member gets a new deadline when its waiting request is answered
+		// The member is waiting for a JoinGroup or SyncGroup response, and gets a new deadline with
+		// it.
+		return
 	}
 	m.failJoin(g, mb, "", kerr.UnknownMemberID)
 	g.live.remove(mb)

@@ -27,8 +27,8 @@ func RecordJSON(s *Schema, body []byte, inside func(field string, value []byte) 
 	return json, nil
 }
 
-// recordDecoder is a cursor over a record. After the first error it sets bad, and its results must
-// be ignored.
+// recordDecoder reads the fields of a record. On the first error it sets d.bad, and its results
+// must then be ignored.
 type recordDecoder struct {
 	p   []byte
 	bad bool

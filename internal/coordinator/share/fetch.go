@@ -26,8 +26,9 @@ type Fetch struct {
 // Fetched is the result of a fetch for one partition.
 type Fetched struct {
 	ident.TopicIDPartition
-	Err     error
-	Records []byte // whole batches, of which the consumer has acquired only Ranges
+	Err error
+	// Records contains whole batches. The consumer has acquired only the offsets listed in Ranges.
+	Records []byte
 	Ranges  []flight.Range
 }
 
@@ -120,7 +121,8 @@ func (q *poll) end() {
 	q.skipQuietSources()
 }
 
-// ready returns the partitions that can serve this session, and those that have failed.
+// ready returns the session's partitions that can be fetched from now, and an error result for each
+// partition that has failed.
 func (q *poll) ready() (ready []*visit, failed []Fetched) {
 	q.s.mu.Lock()
 	q.add(q.activated)

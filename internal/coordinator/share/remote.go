@@ -21,10 +21,10 @@ import (
 
 const (
 	firstPause = 10 * time.Millisecond // the first pause of the backoff between retries
-	// requestTimeout limits the wait for one response or commit. A retry goes to the current
-	// leader.
+	// requestTimeout limits how long one attempt waits for a response, or for its write to be
+	// committed.
 	requestTimeout = 6 * time.Second
-	// produceTimeout is how long another broker may wait for its in-sync replicas.
+	// produceTimeout is the timeout in the Produce requests that are sent to other brokers.
 	produceTimeout = 5 * time.Second
 )
 
@@ -76,7 +76,7 @@ func (m *Manager) State(ctx context.Context, e sharestate.Event) sharestate.Resu
 	}
 }
 
-// Exists reports whether the cluster has a partition.
+// Exists reports whether the given partition exists in image.
 func Exists(image *metadata.Image, topicID [16]byte, partition int32) bool {
 	t := image.TopicByID(topicID)
 	return t != nil && partition >= 0 && int(partition) < len(t.Partitions)
@@ -104,7 +104,9 @@ func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestat
 // Coordinate handles a request from another broker to this broker's share coordinator. It also
 // handles the notifications that StateChanged sends. It blocks until all results are committed.
 func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
-	partitions := int32(1) // if the topic is missing, any partition answers NOT_COORDINATOR
+	// If __share_group_state does not exist, any partition count will do: every result is then
+	// NOT_COORDINATOR.
+	partitions := int32(1)
 	if topic := m.o.Image().Topic(ident.ShareStateTopic); topic != nil {
 		partitions = int32(len(topic.Partitions))
 	}

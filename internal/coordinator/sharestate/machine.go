@@ -60,14 +60,14 @@ type Result struct {
 	State
 
 	written int // number of records that snapshotAll has written
-	// remaining is set if there are too many share partitions for snapshotAll to handle at once. It
-	// lists all of them, unsorted, and the caller must submit them in chunks.
+	// remaining is set if snapshotAll has found too many share partitions to snapshot in one step.
+	// It lists all of them, unsorted. The caller must request their snapshots in smaller chunks.
 	remaining []Key
 }
 
-// ProvesState reports whether a result of Summarize proves that the share partition has state. The
-// protocol has no field for that: a missing state looks the same as a state that was initialized in
-// epoch 0 and never read.
+// ProvesState reports whether the share partition certainly has stored state, judging by a result
+// of Summarize. If it returns false, state may still exist: in Kafka's protocol, a missing state
+// looks like one that was initialized in epoch 0 and never read.
 func (r Result) ProvesState() bool { return r.StartOffset >= 0 || r.StateEpoch > 0 }
 
 // Config has the settings of the coordinator.
@@ -103,7 +103,7 @@ type entry struct {
 
 type effects = coordinator.Effects[Result]
 
-// NewMachine returns the state machine of an empty partition.
+// NewMachine returns the state machine for an empty partition of __share_group_state.
 func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	return &Machine{config, logger, map[Key]*entry{}}
 }
@@ -152,8 +152,8 @@ func (m *Machine) applyUpdate(r *records.ShareUpdate) {
 		m.entries[k] = e
 	}
 	if r.StartOffset != Unknown {
-		// Only Apache Kafka before 4.4 writes updates that lower the start offset. Those versions
-		// go on to deliver records from the lower offset, so accept it.
+		// Accept an update that lowers the start offset. Only Apache Kafka before 4.4 writes such
+		// updates, and it then delivers records from the lower offset.
 		e.StartOffset = min(e.StartOffset, r.StartOffset)
 	}
 	e.State = e.withPosition(State{LeaderEpoch: r.LeaderEpoch, StartOffset: r.StartOffset, Completed: r.Completed})

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// addPartitions adds partitions to a transaction, or checks whether they are in it. A transaction
-// starts with its first partition.
+// addPartitions adds partitions to a transaction, and starts the transaction if necessary. If
+// e.verifyOnly is set, it only checks whether the partitions have been added.
 func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 	t := m.txns[e.id]
 	if err := t.mayAdd(e.producer); err != nil {
@@ -37,7 +37,8 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 	}
 	r := recordOf(t.id, &s, m.config().TransactionVersion)
 	if !m.fits(r, 0) {
-		// More partitions than fit into a record. Kafka only notices when the append fails.
+		// The transaction's partitions do not fit into one record. Refuse the request now, instead
+		// of letting the append fail as Kafka does.
 		m.logger.Error("a transaction has too many partitions for a record of "+ident.TransactionsTopic+
 			"; use fewer partitions in one transaction", "transactional_id", t.id, "partitions", len(all), "bytes", len(r.Value))
 		m.out.ReplyNow(to, addReply{err: kerr.UnknownServerError})
@@ -53,7 +54,7 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 	m.out.Reply(to, addReply{})
 }
 
-// mayAdd checks whether a producer may write to its transaction now.
+// mayAdd returns an error unless producer p may add partitions to its transaction now.
 func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	switch {
 	case t == nil:

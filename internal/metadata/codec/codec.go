@@ -144,7 +144,7 @@ func (d *Decoder) Float64() float64 { return math.Float64frombits(uint64(d.Int64
 
 func (d *Decoder) UUID() (v [16]byte) { copy(v[:], d.take(16)); return v }
 
-// Uvarint decodes an unsigned varint of at most 32 bits.
+// Uvarint decodes an unsigned varint. It fails if the value exceeds math.MaxInt32.
 func (d *Decoder) Uvarint() int {
 	v, n := binary.Uvarint(d.B)
 	if n <= 0 || v > math.MaxInt32 {
@@ -250,7 +250,7 @@ func (d *Decoder) Tags(field func(tag int, d *Decoder) bool) {
 	}
 }
 
-// NoTags is the argument of Tags for a structure without tagged fields.
+// NoTags is the callback to pass to [Decoder.Tags] for a structure that defines no tagged fields.
 func NoTags(int, *Decoder) bool { return false }
 
 // End returns the first error, or an error if bytes are left.
@@ -265,12 +265,11 @@ func (d *Decoder) End() error {
 // records.
 func (e *Encoder) ShortString(v string) { e.Int16(int16(len(v))); e.B = append(e.B, v...) }
 
-// ShortString decodes a string with a length of 16 bits.
+// ShortString decodes a string with a 16-bit length prefix.
 func (d *Decoder) ShortString() string { return string(d.take(int(d.Uint16()))) }
 
-// NullStruct encodes a nullable structure as the byte 1 followed by the structure. If v is nil, it
-// writes a single byte, whose value the null argument gives. Pass 0 in a tagged field, and -1
-// elsewhere.
+// NullStruct encodes a nullable structure. It writes the byte 1 and then *v, or a single null
+// marker if v is nil. The caller supplies the marker: 0 in a tagged field, and -1 elsewhere.
 func NullStruct[T any](e *Encoder, v *T, null int8, item func(*Encoder, T)) {
 	if v == nil {
 		e.Int8(null)
@@ -291,5 +290,5 @@ func ReadNullStruct[T any](d *Decoder, item func(*Decoder) T) *T {
 // UUID encodes an item of an array of ids.
 func UUID[T ~[16]byte](e *Encoder, v T) { e.UUID(v) }
 
-// ReadUUID decodes an item of an array of ids.
+// ReadUUID decodes a UUID. It can be passed to [ReadArray].
 func ReadUUID[T ~[16]byte](d *Decoder) T { return d.UUID() }

@@ -13,14 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// logsTag is the tagged field of DescribeLogDirs that asks for the restorable logs. In each
-// directory of the response, it contains pairs of topic id and partition.
+// logsTag is a tagged field of DescribeLogDirs. In a request, it asks for the logs that the broker
+// can restore, such as those of topics in the trash. In the response, it lists each directory's
+// logs as pairs of topic id and partition.
 const logsTag = 26541
 
 const logBytes = 16 + 4
 
-// PutLogs adds the restorable logs to a directory of the response, if the request came from
-// [LogsIn].
+// PutLogs lists the logs that a broker can restore in a tagged field of dir, an entry of its
+// DescribeLogDirs response. It does nothing unless the request asks for the list, as [LogsIn] does.
 func PutLogs(req *kmsg.DescribeLogDirsRequest, dir *kmsg.DescribeLogDirsResponseDir, logs iter.Seq2[[16]byte, int32]) {
 	if !tagged.Has(&req.UnknownTags, logsTag) {
 		return

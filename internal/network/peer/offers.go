@@ -17,8 +17,8 @@ const offersTag = 26490
 // the peer has listed its key with Offer.
 type needsOffer interface{ NeedsOffer() }
 
-// Offer lists the API keys of gregor's private requests that this node serves in an ApiVersions
-// response. Call it only if the client software name in the request equals SoftwareName.
+// Offer adds a tagged field to an ApiVersions response. The field lists the private API keys that
+// this node serves. Call Offer only if the request's client software name equals SoftwareName.
 func Offer(resp *kmsg.ApiVersionsResponse, keys ...int16) {
 	var value []byte
 	for _, key := range keys {

@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitUnacknowledged ends the connection if sent data is not acknowledged for this long.
+// limitUnacknowledged sets TCP_USER_TIMEOUT, so that the kernel closes the connection if sent data
+// stays unacknowledged for longer than d.
 func limitUnacknowledged(c *net.TCPConn, d time.Duration) {
 	raw, err := c.SyscallConn()
 	if err != nil {

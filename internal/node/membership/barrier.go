@@ -19,9 +19,9 @@ const barrierPause = 250 * time.Millisecond
 // metadata records that were committed before that call.
 type Barrier func(*metadata.Image) bool
 
-// WriteBarrier finds out where the metadata log ends, by committing a write that changes no topic.
-// A read would not be enough: a deposed leader can still answer reads, but cannot commit. The
-// result tests whether an image has caught up to that point.
+// WriteBarrier finds the end of the metadata log by committing a harmless write. It returns a
+// function that tests whether an image has caught up to that point. A read would not be enough: a
+// deposed controller can still answer reads, but cannot commit.
 type WriteBarrier func(ctx context.Context, brokerEpoch int64) (Barrier, error)
 
 // barriers batches calls of a [WriteBarrier], so that concurrent callers share one write to the
@@ -30,9 +30,11 @@ type barriers struct {
 	write WriteBarrier
 	calls atomic.Int64
 
-	mu     turn.Mutex // guards the following fields
-	last   Barrier
-	served int64     // b.calls at the start of the last successful write
+	mu   turn.Mutex // guards the following fields
+	last Barrier
+	// served is the number of calls that had arrived when the last successful write began. These
+	// calls can all use its result.
+	served int64
 	due    time.Time // the earliest time for the next write
 }
 

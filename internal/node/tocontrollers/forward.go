@@ -114,7 +114,8 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 		return err
 	}
 	if !n.isWholly(onZooKeeper) {
-		return nil // An interrupted run has already checked this node.
+		// The broker is partly migrated, so an earlier run of this command has checked it already.
+		return nil
 	}
 	if slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ID.IsZero() }) {
 		return fmt.Errorf("the directories of broker %d are still those of Apache Kafka; run gregor on them first", n.id)
@@ -178,7 +179,8 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 	if err == nil && string(existing) != text && !n.isWholly(onControllers) {
 		return fmt.Errorf("%s exists, and is not what this move would write; delete or rename it", n.newFile)
 	}
-	written, _ := properties.Parse(existing) // The node reports syntax errors when it starts.
+	// Ignore syntax errors in the file. The node reports them when it starts.
+	written, _ := properties.Parse(existing)
 	if named := written["controller.quorum.voters"]; named != "" && named != quorum.String() {
 		s.plan.found("%s names other voters. If it is from an earlier move, rename it, and run this command again.", n.newFile)
 	}

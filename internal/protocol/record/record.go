@@ -64,7 +64,7 @@ func parseRecord(body []byte, headers []Header) (Record, error) {
 	r.Key = f.bytes()
 	r.Value = f.bytes()
 	n := f.varint(maxVarint)
-	// A header has at least two bytes.
+	// n is the number of headers, and each header takes at least two bytes.
 	if !f.ok || n < 0 || n > int64(len(f.p)/2) {
 		return Record{}, invalidf("record of %d bytes has invalid field lengths", len(body))
 	}
@@ -85,7 +85,7 @@ func parseRecord(body []byte, headers []Header) (Record, error) {
 	return r, nil
 }
 
-// appendRecord encodes a record with its length.
+// appendRecord appends an encoded record, including its length prefix, to dst.
 func appendRecord(dst []byte, attributes int8, timestampDelta int64, offsetDelta int32, key, value []byte, headers []Header) []byte {
 	size := 1 + sizeVarlong(timestampDelta) + sizeVarlong(int64(offsetDelta)) +
 		sizeBytes(key) + sizeBytes(value) + sizeVarlong(int64(len(headers)))

@@ -66,8 +66,8 @@ func nextRecord(s *source, headers []Header) (Record, error) {
 	return parseRecord(body, headers)
 }
 
-// checkEnd is called after the last record. It returns an error for a negative count or for extra
-// bytes.
+// checkEnd is called when all records of b have been read. It returns an error if the batch's
+// record count is negative, or if bytes are left over.
 func (b Batch) checkEnd(s *source) error {
 	if b.NumRecords() < 0 {
 		return invalidf("%d records", b.NumRecords())
@@ -134,8 +134,8 @@ func walkOutline(s *source) (outline, error) {
 	return o, w.err
 }
 
-// walker skips over the fields of one record; left is the number of unread bytes in that record.
-// After the first error it does nothing.
+// walker skips over the fields of one record. w.left counts the record's unread bytes. After the
+// first error, its methods do nothing.
 type walker struct {
 	// s provides the batch's bytes. It is held by value, because a pointer would cause a heap
 	// allocation for every batch.

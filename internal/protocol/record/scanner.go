@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// Scanner reads the batches of a file, completely or only their headers, through a buffer that is
-// filled in chunks. Only Batch needs more memory than one chunk.
+// Scanner reads record batches, or just their headers, from a file. It uses a buffer of bounded
+// size, except in [Scanner.Batch], which returns a whole batch.
 //
-// limit is the position where the batches in the file end. Results are valid until the next call.
-// Errors in a batch are ErrTruncated (it extends beyond limit), ErrCorrupt and ErrOldMagic. All
-// other errors come from reading the file.
+// The methods take a limit, the file position at which the batches end. Their results are valid
+// until the next call. An invalid batch causes ErrTruncated (it extends beyond the limit),
+// ErrCorrupt or ErrOldMagic. All other errors come from reading the file.
 type Scanner struct {
 	f io.ReaderAt
 	// chunk is the usual number of bytes to read at once.
@@ -44,7 +44,8 @@ func NewScanner(f io.ReaderAt, chunkBytes int) *Scanner {
 	return s
 }
 
-// Close returns the scanner to the pool. Its results are no longer valid.
+// Close returns the scanner to the pool. Bytes that the scanner has returned must not be used
+// afterwards.
 func (s *Scanner) Close() {
 	if cap(s.buf) > maxKeptBytes {
 		s.buf = nil

@@ -39,7 +39,8 @@ func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 	if err := e.value(s.root, document, place{}); err != nil {
 		return nil, nil, fmt.Errorf("the document does not fit the Avro schema: %w", err)
 	}
-	// Top-level bytes have no length prefix; see Decode.
+	// If the whole schema is just "bytes", the record holds the raw bytes, so drop the length
+	// prefix.
 	if s.root.kind == kindBytes {
 		_, lengthBytes := binary.Varint(e.out)
 		return e.out[lengthBytes:], nil, nil
@@ -121,8 +122,8 @@ func (e *encoder) union(n *node, v *jsontree.Value, at place) error {
 	return e.unwrapped(n, v, at)
 }
 
-// unwrapped encodes a union value that has no wrapper object. Outside of defaults, the value must
-// match exactly one branch.
+// unwrapped encodes a union value that does not name its branch, such as 5 instead of {"int": 5}.
+// The value must match exactly one branch. In a field's default, the first matching branch is used.
 func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
 	e.budget.Spend(len(union.branches))
 	var found *node

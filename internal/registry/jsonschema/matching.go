@@ -47,10 +47,9 @@ func (m *matching) place(writer int, k *check) {
 	}
 }
 
-// shift adds one pair to the bipartite matching between the writer's and the reader's subschemas.
-// It applies the augmenting path that ends at the unmatched reader subschema with the index free.
-// Each writer subschema on the path gets a new partner, and leaves its old partner to its
-// predecessor on the path.
+// shift grows the matching by one pair, by applying an augmenting path. The first argument is the
+// unmatched reader subschema at the end of the path. wantedBy maps each reader subschema on the
+// path to the writer subschema that becomes its partner.
 func (m *matching) shift(free int, wantedBy map[int]int) {
 	m.size++
 	m.next = free + 1
@@ -61,7 +60,8 @@ func (m *matching) shift(free int, wantedBy map[int]int) {
 	}
 }
 
-// leftOver yields the unmatched readers and writers, paired in index order.
+// leftOver pairs the unmatched reader subschemas with the unmatched writer subschemas, in order,
+// and yields their indexes.
 func (m *matching) leftOver(yield func(reader, writer int) bool) {
 	reader := 0
 	for writer, partner := range m.readerOf {

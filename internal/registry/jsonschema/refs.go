@@ -99,7 +99,8 @@ func (c *compiler) scan(v *jsontree.Value, in *resource) {
 	}
 }
 
-// identify indexes the $id of v, if any, and returns the resource that the keywords of v belong to.
+// identify adds the $id of the schema v, if any, to the index. If the $id gives a subschema its own
+// base URI, it returns a new resource for v. Otherwise it returns the enclosing resource.
 func (c *compiler) identify(v *jsontree.Value, in *resource) *resource {
 	address, anchor, _ := strings.Cut(textOf(v, in.draft.idKeyword()), "#")
 	hiddenByRef := in.draft < draft2020 && v.Get("$ref") != nil && v != in.root
@@ -134,8 +135,8 @@ func (c *compiler) link() {
 	}
 }
 
-// shorten points every $ref in a chain of references directly at the final target. It unlinks each
-// reference as it passes, so it also terminates on a cycle, which ends up without a target.
+// shorten points every $ref in a chain of references directly at the final target. If the chain is
+// a cycle, one reference is left without a target, and the others point to it.
 func shorten(n *node) {
 	var chain []*node
 	for n.kind == kindRef && n.parts != nil {
@@ -176,9 +177,9 @@ func (c *compiler) target(ref reference) *node {
 	if v == nil {
 		return nil
 	}
-	// In JSON Schema, any enclosing schema can redirect a dynamic reference by defining the same
-	// anchor. Which schemas enclose the reference is known only during validation, except for the
-	// main schema. So only the main schema can redirect it here.
+	// JSON Schema lets any enclosing schema redirect a dynamic reference, by defining the same
+	// anchor. This package resolves references before validation, when the main schema is the only
+	// one known to enclose them. So only the main schema can redirect a reference.
 	if outer := main.find(fragment); ref.isDynamicAt(v, fragment) && ref.isDynamicAt(outer, fragment) {
 		return c.node(outer, main.draft)
 	}

@@ -72,9 +72,8 @@ func (c *comparer) hasEnded() bool {
 	return len(c.reasons) >= schema.MaxMessages || c.Budget.Err() != nil
 }
 
-// proceed reports whether the comparison should go on to match the given number of declarations.
-// The total work of a comparison is limited, and proceed counts these declarations against that
-// limit.
+// proceed charges the comparison's work budget for the given number of declarations. It returns
+// false if the budget is used up, or if the comparison has already ended.
 func (c *comparer) proceed(declarations int) bool {
 	const stepsEach = 4
 	return !c.hasEnded() && c.Budget.Spend(stepsEach*(1+declarations))

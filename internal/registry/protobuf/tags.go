@@ -87,8 +87,8 @@ type tagStep struct {
 	isField bool
 }
 
-// tagTargets resolves an entity path one component at a time. The path of a field in a oneof may
-// include or omit the oneof's name.
+// tagTargets finds the message or field that a path such as "Order.id" names, one component at a
+// time. The path of a field in a oneof may include or omit the oneof's name.
 type tagTargets map[tagStep]*tagTarget
 
 func (t tagTargets) addMessages(outer *tagTarget, messages []*message) {
@@ -153,8 +153,8 @@ func (t *tagTarget) apply() {
 	t.removed = nil
 }
 
-// replace removes the items that match. If keep is set, it inserts the replacement (with) at the
-// position of the first match, or at the end if nothing matched.
+// replace replaces all matching items with a single new item, at the position of the first match.
+// If nothing matches, it appends the new item. If keep is false, it only removes the matches.
 func replace[T any](items []T, matches func(T) bool, with T, keep bool) []T {
 	place := slices.IndexFunc(items, matches)
 	if place < 0 {

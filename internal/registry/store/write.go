@@ -35,11 +35,12 @@ var errOtherWriters = errors.New("other writers have come first")
 
 // write is the state of one call of Store.Write.
 type write struct {
-	s        *Store
-	decide   func(*subjects.State) (subjects.Decision, error)
-	basis    view
-	decision subjects.Decision // the result of decide for basis.state
-	inTurn   bool              // true while this write has the leader's exclusive permission to append
+	s      *Store
+	decide func(*subjects.State) (subjects.Decision, error)
+	basis  view
+	// decision is what w.decide has returned for w.basis.state.
+	decision subjects.Decision
+	inTurn   bool // true while this write has the leader's exclusive permission to append
 }
 
 // Write calls decide with the current state, and appends the decision's records if nothing else was
@@ -187,9 +188,9 @@ func (w *write) updateInTurn(ctx context.Context, endTurn func()) error {
 	return err
 }
 
-// awaitTurn waits until this write may append: first for the other writes of this broker, and then
-// at the leader for the writes of other brokers. endTurn releases the turn, and may be called more
-// than once.
+// awaitTurn waits for exclusive permission to append to the schemas topic. It first locks out this
+// broker's other writes, and then asks the topic's leader, which admits one broker at a time.
+// endTurn releases the permission, and may be called more than once.
 func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	if w.s.writing.Lock(ctx) != nil {
 		return nil, request.Transient(errOtherWriters)
@@ -267,8 +268,8 @@ func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step,
 	return resp.MayBeStored, request.Answer(resp.ErrorCode, &resp.ErrorMessage)
 }
 
-// batchOf puts the records of a decision into one batch, so that they are stored atomically. The
-// headers are added to the first record.
+// batchOf puts the records into one batch, so that they are stored atomically. The headers are
+// added to the first record.
 func batchOf(records []subjects.Record, now time.Time, headers ...record.Header) (record.Batch, error) {
 	size := 0
 	for _, r := range records {

@@ -35,7 +35,8 @@ func (l *Log) AppendAt(records []byte, leaderEpoch int32, offset int64) (AppendI
 	return l.appendLeader(records, leaderEpoch, Client, &offset, producer.AppendOptions{})
 }
 
-// appendLeader implements the appends of a leader. If at is not nil, the log must end at *at.
+// appendLeader appends records to a leader's log. If at is not nil, it fails with
+// ErrUnexpectedOffset unless the log end offset before the append equals *at.
 func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at *int64, t producer.AppendOptions) (AppendInfo, error) {
 	cfg := l.config.Load()
 	nowMs := l.now().UnixMilli()
@@ -180,8 +181,8 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 	return l.finish(info, cfg)
 }
 
-// appendInParts appends one batch at a time. Compaction can leave batches whose offsets are too far
-// apart for one segment.
+// appendInParts appends fetched batches one at a time, so that a new segment can begin between
+// them. That is needed if compaction has left their offsets too far apart for one segment.
 func (l *Log) appendInParts(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	all := AppendInfo{FirstOffset: -1, LastOffset: -1, MaxTimestampMs: -1, LogAppendTimeMs: -1}
 	for len(records) > 0 {
@@ -339,8 +340,8 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 
 // publishWritten makes all written records visible to readers. The caller holds mu.
 //
-// With flush.messages=1, records stay hidden until they are flushed. If that setting has just been
-// turned off, those records become visible too, even in sealed segments.
+// Sealed segments may have hidden records too, if the topic had flush.messages=1 until just now.
+// That setting hides records until they are flushed.
 func (l *Log) publishWritten() {
 	list := *l.segments.Load()
 	for i := len(list) - 1; i >= 0 && list[i].size.Load() < list[i].written; i-- {
@@ -394,8 +395,8 @@ func (l *Log) checkBatches(records []byte, info *AppendInfo, t producer.AppendOp
 	return nil
 }
 
-// assignEpochs stores the leader epochs of written records, before anybody can read them. mu is
-// held.
+// assignEpochs adds any new leader epochs in records to the leader epoch cache. It must be called
+// before the records become visible to readers. mu is held.
 func (l *Log) assignEpochs(records []byte) {
 	for rest := records; len(rest) > 0; {
 		var b record.Batch

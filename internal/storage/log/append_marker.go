@@ -8,7 +8,8 @@ import (
 // Marker ends a producer's transaction in this partition.
 type Marker struct {
 	ProducerID int64
-	// ProducerEpoch is the transaction's epoch, or that epoch plus one with transaction version 2.
+	// ProducerEpoch is the producer's epoch in the transaction. With transaction version 2, it is
+	// one higher.
 	ProducerEpoch    int16
 	CoordinatorEpoch int32 // leader epoch of the coordinator's partition of __transaction_state
 	Commit           bool  // Commit is false for an abort marker.
@@ -34,12 +35,12 @@ func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 }
 
 // StartVerification is called before a transaction's first batch is appended to this log. The
-// caller then has the coordinator confirm the transaction, and passes the returned Guard to the
-// append. Concurrent callers get the same Guard. The Guard is 0 if the transaction is already open
-// in this producer epoch, and so needs no verification.
+// caller must then ask the coordinator to confirm the transaction, and pass the returned Guard to
+// the append. Concurrent callers get the same Guard. The Guard is 0 if the transaction is already
+// open in this producer epoch, and so needs no verification.
 //
-// The sequence argument is the batch's first sequence number, or -1. The adds argument is true if
-// the coordinator is asked to add the partition to the transaction.
+// sequence is the batch's first sequence number, or -1. Pass adds=true if the coordinator is also
+// asked to add the partition to the transaction.
 //
 // Errors: ErrInvalidProducerEpoch, ErrClosed, ErrDirOffline.
 func (l *Log) StartVerification(producerID int64, epoch int16, sequence int32, adds bool) (producer.Guard, error) {
@@ -51,8 +52,8 @@ func (l *Log) StartVerification(producerID int64, epoch int16, sequence int32, a
 	return l.producers.StartVerification(producerID, epoch, sequence, adds, l.now().UnixMilli())
 }
 
-// OpenTransactionsBelow returns the producers whose transactions began below an offset, and have no
-// marker in the log.
+// OpenTransactionsBelow returns the producers that have an open transaction whose first record is
+// below offset.
 func (l *Log) OpenTransactionsBelow(offset int64) []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()

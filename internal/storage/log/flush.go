@@ -43,8 +43,9 @@ type flusher struct {
 	removal atomic.Pointer[chan struct{}] // removal is set while retention deletes unsynced segments.
 
 	onFlushed atomic.Pointer[func()] // onFlushed is the callback of OnFlushed, or nil.
-	// pending is the end offset of the last append that returned before its flush; see
-	// AppendInfo.Pending. mu guards it.
+	// pending is the offset up to which the log must be flushed in the background. It is the end
+	// offset of the last append that did not wait for its flush ([AppendInfo.Pending]). mu guards
+	// it.
 	pending  int64
 	flushing bool // flushing is true while flushPending runs.
 	gathering
@@ -81,8 +82,8 @@ func (f *flusher) stop(err error) {
 	}
 }
 
-// lower lowers the recovery point after a truncation. The log's mutex is held, so no flush raises
-// it at the same time.
+// lower moves the recovery point back after a truncation. Log.mu is held, so no flush can advance
+// the recovery point at the same time.
 func (f *flusher) lower(end int64) {
 	f.point.Store(min(f.point.Load(), end))
 	f.synced.Store(min(f.synced.Load(), end))
@@ -116,8 +117,8 @@ func (l *Log) Flush(upTo int64) error {
 		if !f.running {
 			break
 		}
-		// The running flush may have begun before the caller's records were written, so its end
-		// proves nothing. Check the offset again afterwards.
+		// Wait for the running flush, and then check again. That flush may have begun too early to
+		// cover the caller's records.
 		f.cond.Wait()
 	}
 	f.running = true
@@ -180,8 +181,8 @@ func (l *Log) flushPending() {
 		if err == nil {
 			(*f.onFlushed.Load())()
 		} else if logio.Retriable(err) {
-			// The retries are used up, and clients are waiting. Go offline, so that another replica
-			// can lead.
+			// The flush still fails after several retries, and clients are waiting for it. Take the
+			// log offline, so that another replica can lead.
 			l.Fail(err)
 		}
 	}
@@ -193,8 +194,9 @@ func (l *Log) flushAcknowledged(upTo int64) error {
 	return logio.RetryBriefly(func() error { return l.Flush(upTo) })
 }
 
-// FlushPending waits until all Pending appends are durable, or the log has failed. The caller must
-// prevent new appends meanwhile. FlushPending does not wait for the OnFlushed callback.
+// FlushPending waits until all appends that returned with [AppendInfo.Pending] are durable, or
+// until the log fails. The caller must prevent new appends meanwhile. FlushPending does not wait
+// for the OnFlushed callback.
 func (l *Log) FlushPending() {
 	f := &l.flush
 	f.mu.Lock()

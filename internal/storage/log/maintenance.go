@@ -14,19 +14,21 @@ import (
 // locking, and never expose a lock or a segment.
 type Maintenance struct{ *Log }
 
-// Maintenance returns the methods for the owner of the log.
+// Maintenance gives access to the methods with which package logdirs manages the log.
 func (l *Log) Maintenance() Maintenance { return Maintenance{l} }
 
 // Status is the part of a log's state that package logdirs needs to manage the log.
 type Status struct {
-	// Offsets holds the current values of the checkpointed offsets, for reopening the log.
+	// Offsets holds the offsets to save in the checkpoint files. They are needed to reopen the log.
 	Offsets logfile.Offsets
-	// CommittedEnd is the end offset that the log must reach when it is opened again.
+	// CommittedEnd is the end of the log's committed records. If the log is shorter when it is
+	// reopened, it has lost records.
 	CommittedEnd int64
 	// NeverFlushed is true while a power failure could still lose the log's newly created
 	// directory.
 	NeverFlushed bool
-	// LostRecords is true if Open removed a torn write or records after a gap, or found a hole.
+	// LostRecords is true if Open found records missing, or had to remove a torn write or the
+	// records after a gap.
 	LostRecords bool
 	// NeedsSync is true if the log was recovered, and SyncRecovered must still make the result
 	// durable.
@@ -34,7 +36,8 @@ type Status struct {
 	// HasSuspects is true if segments were found damaged before the last restart, and
 	// RecheckSuspects has not yet checked them again.
 	HasSuspects bool
-	// Damage lists the damaged ranges that reach above the log start offset.
+	// Damage lists the log's damaged offset ranges, except those entirely below the log start
+	// offset.
 	Damage []Damage
 }
 
@@ -54,8 +57,9 @@ func (l Maintenance) Status() Status {
 	}
 }
 
-// CheckpointOffset returns the log's entry for a checkpoint file, or -1 if the log needs none. It
-// takes no lock, so Options.Lowered may call it.
+// CheckpointOffset returns the offset to store for this log in the given checkpoint file, or -1 if
+// the log needs no entry. It takes no lock, so it is safe to call from the [Options.Lowered]
+// callback.
 func (l Maintenance) CheckpointOffset(kind logfile.CheckpointKind) int64 {
 	switch kind {
 	case logfile.HighWatermarkCheckpoint:
@@ -71,12 +75,12 @@ func (l Maintenance) CheckpointOffset(kind logfile.CheckpointKind) int64 {
 // SaveEpochs brings leader-epoch-checkpoint up to date.
 func (l Maintenance) SaveEpochs() error { return l.epochs.save() }
 
-// AwaitTruncation waits for a running truncation, which may still be saving a copy of the records
-// that it removes. It reports whether the log is usable.
+// AwaitTruncation waits until any running truncation has finished, and then reports whether the log
+// is usable. A truncation can be slow, because it may save a copy of the removed records.
 func (l Maintenance) AwaitTruncation() bool { return l.checkUsable() == nil }
 
-// CheckCopy is for a move between log directories. It returns ErrUnexpectedOffset unless the log in
-// the new directory (the future argument) has all the offsets that it needs to replace l.
+// CheckCopy checks that a future log, the copy made during a move between log directories, is ready
+// to replace l. It returns ErrUnexpectedOffset if their offsets do not match.
 func (l Maintenance) CheckCopy(future *Log) error {
 	if have, want := future.EndOffset(), l.EndOffset(); have != want {
 		return fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.Dir(), have, want)
@@ -169,7 +173,8 @@ func (l *Log) describeDamage() string {
 	return ""
 }
 
-// unrepaired returns the damaged ranges that reach above the log start offset.
+// unrepaired returns the log's damaged offset ranges, except those entirely below the log start
+// offset.
 func (l *Log) unrepaired() []Damage {
 	return slices.DeleteFunc(l.Damages(), func(d Damage) bool { return d.EndOffset <= l.StartOffset() })
 }

@@ -19,16 +19,15 @@ import (
 // So a snapshot that survives a power failure proves that the log below it was on disk. Recovery
 // uses this proof to tell the gaps of a compacted log from lost records; see Log.lostBefore.
 
-// takeSnapshot writes the producers' state at an offset, unless there is a snapshot at or after it.
-// The next flush syncs it. mu is held.
+// takeSnapshot writes a producer snapshot for offset, unless one exists for that offset or a later
+// one. The file is not synced until the next flush. mu is held.
 func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
-	// A snapshot normally has a temporary name until the records below it are synced. The exception
-	// is while fsyncs are deferred to one sync of the whole disk (logio.LateSync). All records were
-	// synced when that phase began, so the final name is safe. If a crash tears the snapshot file,
-	// its checksum reveals the damage.
+	// A snapshot normally has a temporary name until the records that it covers are synced. If l.fs
+	// defers its fsyncs (see logio.LateSync), all records are already synced, so the snapshot gets
+	// its final name at once. If a crash tears the file, its checksum reveals that.
 	final := logio.SyncsLater(l.fs)
 	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	if !final {
@@ -57,8 +56,9 @@ func (l *Log) takeSnapshotAgain(offset int64) error {
 	return l.takeSnapshot(offset)
 }
 
-// keepSnapshots syncs the given snapshots, and gives them their final names. The caller must have
-// synced the records below them. A concurrent truncation may remove the snapshots.
+// keepSnapshots syncs the producer snapshots at the given offsets, and removes their .tmp suffix.
+// The caller must have synced the records that they cover. A missing file is not an error, because
+// a concurrent truncation may have deleted it.
 func (l *Log) keepSnapshots(offsets []int64) error {
 	if len(offsets) == 0 {
 		return nil
@@ -88,7 +88,7 @@ func (l *Log) snapshotsAt(offset int64) (all []int64, unsynced bool) {
 	return slices.Clone(l.snapshots), slices.Contains(l.unsyncedSnapshots, offset)
 }
 
-// addSnapshot adds a snapshot that is on disk to the list. mu is held.
+// addSnapshot adds the offset of an existing snapshot file to l.snapshots. mu is held.
 func (l *Log) addSnapshot(offset int64) {
 	if i, found := slices.BinarySearch(l.snapshots, offset); !found {
 		l.snapshots = slices.Insert(l.snapshots, i, offset)

@@ -49,7 +49,8 @@ func (l *Log) describeSealed(list []*segment, from int64, limit int) ([]SealedSe
 func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 	timestampMs, err := l.ageTimestamp(s)
 	if logio.IsNotExist(err) {
-		// Retention may just have renamed the file, which must not count as a disk failure.
+		// The file may be missing because retention has just removed the segment. Do not report
+		// that as a disk failure.
 		if _, gone := l.topOf(s); gone != nil {
 			err = gone
 		}
@@ -82,8 +83,8 @@ func (l *Log) explainCorruption(s *segment, cause error) error {
 	return cause
 }
 
-// SizeFrom returns the size of the segments that contain offsets at or above from. It also returns
-// the number and size of the sealed segments among them. It does no I/O.
+// SizeFrom returns the total size of the segments from the given offset to the end of the log. It
+// also returns the number and size of the sealed segments among them. It does no I/O.
 func (l *Log) SizeFrom(from int64) (bytes int64, sealed int, sealedBytes int64) {
 	list := *l.segments.Load()
 	for _, s := range list[max(floor(list, from), 0) : len(list)-1] {
@@ -187,12 +188,12 @@ func (l *Log) noteBeforeCopy() error {
 	return l.trySaveRemoteNote()
 }
 
-// snapshotAfter returns the encoded producer snapshot at the end of the last segment in list. The
-// end argument is that offset. If the snapshot file is missing or damaged, the state is rebuilt
-// from an earlier snapshot and the batches after it.
+// snapshotAfter returns the encoded producer snapshot for the given end offset, where the last
+// segment in list ends. If the snapshot file is missing or damaged, it rebuilds the state from an
+// earlier snapshot and the batches after it.
 //
-// The producer state may be lost for records that exist only in the remote store. In that case
-// snapshotAfter returns both errRemoteProducersLost and a snapshot built from the local batches.
+// If the producer state of the remote records is lost, it returns errRemoteProducersLost, together
+// with a snapshot that covers only the local batches.
 func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]byte, error) {
 	ps, from, err := l.producersAtOrBefore(end, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
@@ -220,7 +221,8 @@ type checkedRecords struct {
 	s      *segment
 	sealed SealedSegment
 	epochs []logfile.EpochStart
-	seen   revision // seen counts the log's truncations and repairs when the segment was opened.
+	// seen is the log's count of truncations and repairs at the time when the segment was opened.
+	seen revision
 
 	file     Slice // file covers the whole segment.
 	position int64 // position is the number of bytes that Read has returned.
@@ -234,7 +236,8 @@ type checkedRecords struct {
 	times          []logfile.TimeEntry
 }
 
-// open opens the file, and encodes the indexes that the segment has in memory.
+// open opens the segment's log file for reading, and stores the segment's encoded indexes in
+// *indexes.
 func (r *checkedRecords) open(indexes *SegmentIndexes) error {
 	s := r.s
 	s.mu.Lock()
@@ -271,7 +274,8 @@ func (r *checkedRecords) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := r.read(p)
-	// After a truncation the bytes may belong to other records, so a mismatch is not damage.
+	// If the segment was removed or the log was truncated meanwhile, the bytes may belong to other
+	// records. Report the segment as gone, and not as damaged.
 	if _, gone := r.l.topOf(r.s); gone != nil || r.l.rewrittenSince(r.seen) {
 		err = errGone
 	}
@@ -361,7 +365,8 @@ func (r *checkedRecords) compare(b record.Batch, position, end int64) error {
 	return nil
 }
 
-// damaged notes the damage that begins at a position, and returns it.
+// damaged records that the segment is damaged at the given position, and returns an error that
+// describes the damage.
 func (r *checkedRecords) damaged(position, offset int64, cause error) error {
 	err := r.l.damagedAt(r.s, r.file.file, r.seen, r.sealed.Size, r.sealed.End, position, offset, cause)
 	if !errors.Is(err, errReadAgain) {

@@ -14,13 +14,14 @@ type OffsetIndex struct {
 	index logfile.OffsetIndex
 }
 
-// ParseOffsetIndex decodes the offset index of a segment with a base offset and a size.
+// ParseOffsetIndex decodes a segment's offset index. base and sizeBytes are the segment's base
+// offset and size.
 func ParseOffsetIndex(name string, b []byte, base, sizeBytes int64) (OffsetIndex, error) {
 	index, err := logfile.DecodeOffsetIndex(name, b, sizeBytes)
 	return OffsetIndex{base: base, index: index}, err
 }
 
-// Position returns the position of a batch at or before the one that holds an offset.
+// Position returns the file position at which to start scanning for the batch that contains offset.
 func (x OffsetIndex) Position(offset int64) int64 { return x.index.Lookup(offset - x.base) }
 
 // After returns the last offset and the position of the first indexed batch that begins at or after
@@ -47,7 +48,7 @@ type TimeIndex struct {
 	index logfile.TimeIndex
 }
 
-// ParseTimeIndex decodes the time index of a segment with a base offset.
+// ParseTimeIndex decodes a segment's time index. The base argument is the segment's base offset.
 func ParseTimeIndex(name string, b []byte, base int64) (TimeIndex, error) {
 	index, err := logfile.DecodeTimeIndex(name, b)
 	return TimeIndex{base: base, index: index}, err

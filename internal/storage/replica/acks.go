@@ -12,8 +12,8 @@ type ack struct {
 	done   func(error)
 }
 
-// ackQueue holds waiting requests, sorted by offset. Requests arrive almost in order, so add
-// searches from the back.
+// ackQueue holds the requests that wait for their records to be acknowledged, sorted by offset.
+// They arrive almost in order, so an insertion searches from the back.
 type ackQueue struct {
 	waiting []ack
 	next    uint64

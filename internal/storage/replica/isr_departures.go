@@ -28,15 +28,15 @@ type departures struct {
 	// unmarked is set if a replica has left the ISR, but the controller has not yet recorded that
 	// it may lack committed records (Departure.Behind).
 	unmarked bool
-	// lacksEnd is set if a replica has left the ISR, and the controller does not know yet up to
-	// which offset that replica has the committed records.
+	// lacksEnd is set if a replica has left the ISR, and the leader has not yet told the controller
+	// where that replica's committed records end.
 	lacksEnd bool
-	// answered is set if the controller turns out not to track the replicas that have left the ISR.
-	// The leader finds out when it reports, with AlterPartition, that these replicas are about to
-	// fall behind. A controller without the tracking accepts the request, but writes no metadata
-	// record.
+	// answered is set if the controller has answered the leader's report on replicas outside the
+	// ISR, but has written no metadata record for it. Such a controller does not track these
+	// replicas, so the leader stops holding back the high watermark for them.
 	answered bool
-	// askAt is the earliest time for the next AlterPartition request that leaves the ISR unchanged.
+	// askAt is the earliest time at which the leader may send another AlterPartition request just
+	// to report on replicas that have left the ISR.
 	askAt time.Time
 }
 
@@ -124,9 +124,9 @@ func (ld *leader) owesProgress() bool {
 	return ld.recovering || ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
 }
 
-// reportProgress sends AlterPartition with the unchanged ISR, if the controller needs an update
-// from this leader (see owesProgress). It does nothing while another such request is outstanding.
-// ld.mu is held.
+// reportProgress sends an AlterPartition request that leaves the ISR unchanged, if the leader has
+// something else to report: its own recovery, or news about replicas that have left the ISR. It
+// does nothing while another AlterPartition request is outstanding. ld.mu is held.
 func (ld *leader) reportProgress(now time.Time, todo *effects) {
 	if ld.owesProgress() && ld.proposed == nil && !now.Before(ld.departures.askAt) {
 		todo.proposal = ld.propose(ld.isr, false)
@@ -147,9 +147,11 @@ func (ld *leader) progress(isr []int32) logreport.Progress {
 // new ISR is stored. ld.mu is held.
 func (ld *leader) progressAccepted(pr *proposal, partitionEpoch int32, now time.Time) {
 	ds := &ld.departures
-	// If this proposal removes a replica, the next metadata update sets lacksEnd again.
+	// The controller now knows the end offsets of the replicas that have left the ISR. If this
+	// request has removed another replica, the next metadata update sets lacksEnd again.
 	ds.lacksEnd = false
-	// An unchanged partition epoch means that the controller has written no record.
+	// If the partition epoch is unchanged, the controller has accepted the request without writing
+	// anything to the metadata log.
 	if partitionEpoch == pr.partitionEpoch {
 		ds.answered = ds.answered || pr.progress.Commits
 		if ds.answered {

@@ -25,19 +25,21 @@ type Partition struct {
 	sinceStart bool
 	diskWork
 
-	// configMu is held to change config or log, so that the log always has the newest
+	// configMu is held while p.config or p.log is replaced, so that the log always has the newest
 	// configuration.
-	configMu      sync.Mutex
-	config        atomic.Pointer[TopicConfig]
-	configsQueued atomic.Int32 // configsQueued counts the configuration changes that wait for the disk.
+	configMu sync.Mutex
+	config   atomic.Pointer[TopicConfig]
+	// configsQueued counts the configuration changes that could not be applied at once, and are
+	// queued as background jobs.
+	configsQueued atomic.Int32
 
 	// futureMu is held while the future log of a move between directories is created or deleted,
 	// and while it replaces the current log.
 	futureMu sync.Mutex
 
-	// epochMu keeps coordinators from appending while this broker, as leader, passes from one
-	// leader epoch to the next. The partition briefly has no leader at that point, so the append
-	// would fail. The lock is held:
+	// epochMu blocks the appends of coordinators while the leader epoch changes. The partition
+	// briefly has no leader then, even if this broker stays the leader, so an append would fail.
+	// The lock is held:
 	//   - for writing while a leader epoch begins;
 	//   - for reading while a coordinator appends;
 	//   - for reading while the replica switches to another log directory.
@@ -63,8 +65,8 @@ type Partition struct {
 	lost atomic.Bool
 	// offlineCause is the error that last took the replica offline.
 	offlineCause atomic.Pointer[error]
-	// A replica that has lost its log gets a new log, and copies the records from the leader. The
-	// refill field is the stage of that process, and the refilled field is the new log.
+	// A replica that has lost its log gets an empty one, and copies the records from the leader.
+	// p.refill is the current stage of that process, and p.refilled is the new log.
 	refill   atomic.Int32
 	refilled *log.Log
 	waiters  waiters
@@ -81,10 +83,10 @@ type role struct {
 	offline     bool // offline is set if the replica has no usable log.
 	ahead       bool // ahead is set if the log has a newer leader epoch than the metadata.
 
-	// continues is set only briefly, while the leader epoch rises and this broker stays the leader.
-	// It is the leader's state from the old epoch.
+	// continues holds the leader state of the old epoch while this broker switches to a new leader
+	// epoch in which it also leads. At all other times it is nil.
 	continues *leader
-	// otherLeaders increases each time the replica takes on a role in which another broker leads.
+	// otherLeaders counts the role changes after which another broker was the leader.
 	otherLeaders int
 }
 

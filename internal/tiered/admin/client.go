@@ -14,7 +14,7 @@ import (
 // safe for concurrent use.
 type Client func(broker int32) kmsg.Requestor
 
-// AnyBroker asks a Client for any broker that answers.
+// AnyBroker is the broker id to pass to a Client if any reachable broker will do.
 const AnyBroker int32 = -1
 
 // RetryTimeout is how long a request is retried while it fails with transient errors.
@@ -30,14 +30,14 @@ func (c Client) to(broker int32) kmsg.Requestor {
 	return request.WithTimeout(c(broker), requestTimeout)
 }
 
-// answer converts a response's error code and message to an error, like [request.Answer]. needs is
-// the permission that the request requires, which an authorization error then names.
+// answer converts a response's error code and message to an error, like [request.Answer]. The last
+// argument names the required permission, for the message of an authorization error.
 func answer(code int16, message *string, needs string) error {
 	return explainDenial(request.Answer(code, message), needs)
 }
 
-// explainDenial rewrites an authorization error so that it names the missing permission, which the
-// caller passes in needs. It returns other errors unchanged.
+// explainDenial gives an authorization error a message that names the required permission. It
+// returns other errors unchanged.
 func explainDenial(err error, needs string) error {
 	switch code, _ := errors.AsType[*kerr.Error](err); code {
 	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed:

@@ -54,7 +54,7 @@ func ReadManifest(ctx context.Context, bucket *layout.Bucket, s tiered.Segment) 
 	return RetryValue(ctx, func() (*layout.Manifest, error) { return bucket.Manifest(ctx, s) })
 }
 
-// Final marks an error after which Retry does not repeat the request.
+// Final marks err as permanent, so that [Retry] does not retry the request.
 func Final(err error) error { return finalError{err} }
 
 type finalError struct{ error }

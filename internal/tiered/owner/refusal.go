@@ -42,9 +42,9 @@ func IsRefusal(err error) bool {
 	return isForeign(err) || errors.Is(err, ErrNotYet) || errors.Is(err, ErrClusterUnknown)
 }
 
-// report shows in the node's health and in the log whether this cluster owns its prefix in the
-// remote store. err is the result of Allow. Store failures are ignored, because they reveal nothing
-// about ownership. Each new reason for a refusal is logged, because each has its own remedy.
+// report updates the node's health problems with err, the result of Allow. It also logs each change
+// in the reason why this cluster does not own its prefix in the remote store. Failures of the store
+// itself are ignored, because they say nothing about ownership.
 func (g *Guard) report(err error) {
 	if err != nil && !isForeign(err) {
 		return

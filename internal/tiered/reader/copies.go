@@ -14,9 +14,9 @@ import (
 // records that the new upload has finished. So reads also try uploads that are not recorded as
 // finished. If an upload has a manifest, it is complete, because the manifest is written last.
 
-// copiesOf yields the remote segments that contain the offsets [from, end), whatever their upload
-// state. It skips segments whose leader epochs differ from those of the log, which are given by
-// lineage.
+// copiesOf yields the remote segments that contain the offsets [from, end), even if their upload is
+// not recorded as finished. It skips segments that do not match lineage, the local log's history of
+// leader epochs.
 func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		for s := range view.Holding(from) {
@@ -27,13 +27,12 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy reads records that may have been uploaded to the remote store more than once. The
-// callback reads one upload. It is first called with the upload that is recorded as finished. If
-// that upload is missing or damaged at offset, the others are tried.
+// useAnyCopy reads from a segment that may have several copies in the remote store. The callback
+// reads one copy. It is first called with the copy whose upload is recorded as finished. If that
+// copy is missing or damaged at offset, the others are tried.
 //
-// An upload that an earlier download found missing or damaged is skipped, even while that download
-// is being retried. Otherwise, if all uploads were lost, the read would wait for one retry after
-// another, and never return an error.
+// useAnyCopy does not wait for a new download of a copy that was already found missing or damaged.
+// Otherwise, if all copies were lost, it would wait for one retry after another, and never fail.
 func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
 	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
 	pending, err := use(finished)

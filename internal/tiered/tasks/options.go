@@ -19,7 +19,8 @@ import (
 
 // Replica provides the log and the role of a partition replica on this broker.
 type Replica interface {
-	// Topic returns the name that the topic has in the remote tier.
+	// Topic returns the topic name under which the segments are kept in the remote store. It may
+	// differ from the topic's current name.
 	Topic() string
 	TopicID() metadata.UUID
 	Index() int32
@@ -52,8 +53,8 @@ type Catalog interface {
 	// Sync waits until View reflects all records that were committed before the call.
 	Sync(context.Context, tiered.Partition) error
 	Partitions() []tiered.Partition
-	// Leads reports whether this broker is responsible for cleaning up a partition. It is true on
-	// one broker, even after the topic was deleted.
+	// Leads reports whether this broker is responsible for cleaning up a partition's remote
+	// segments. One broker has that duty even after the topic has been deleted.
 	Leads(tiered.Partition) bool
 
 	Add(context.Context, tiered.Segment) error
@@ -69,7 +70,8 @@ type Bucket interface {
 	Open(context.Context, tiered.Segment, ...layout.Index) (*layout.Opened, log.SegmentIndexes, error)
 }
 
-// Guard says whether this cluster may write and delete in the bucket now.
+// Guard decides whether this cluster may currently write and delete objects in the remote store.
+// Allow returns an error if it may not.
 type Guard interface {
 	Allow(context.Context) error
 }
@@ -81,8 +83,8 @@ type Options struct {
 	Catalog Catalog
 	Bucket  Bucket
 	Guard   Guard
-	// Replicas returns the local replicas that tiered storage must look after. Their topic has
-	// tiering enabled or had it until just now, or part of their log is in the remote store.
+	// Replicas returns this broker's replicas that use tiered storage. That includes replicas whose
+	// tiering has just been disabled, or that still have records in the remote store.
 	Replicas func() []Replica
 	// TopicExists reports whether the metadata of this broker has a topic.
 	TopicExists func(metadata.UUID) bool

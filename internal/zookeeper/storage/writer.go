@@ -37,9 +37,10 @@ type writer struct {
 	durable  func(zxid int64) // called by the writer goroutine after each sync, in order
 	failed   func(error)      // called once, when a write or sync fails
 
-	mu        sync.Mutex
-	wake      sync.Cond
-	queue     []batch // batches to write; append adds to the last of them
+	mu   sync.Mutex
+	wake sync.Cond
+	// queue holds the batches to write. New transactions are added to the last one.
+	queue     []batch
 	spare     []byte
 	synced    sync.Cond // signals a change of durableTo or err
 	durableTo int64     // last transaction on disk
@@ -47,7 +48,7 @@ type writer struct {
 	closing   bool
 	done      chan struct{}
 
-	// Only the goroutine that executes run uses the following fields.
+	// Only the writer's own goroutine, w.run, uses the following fields.
 	file      vfs.File
 	pos, size int64
 	scratch   []byte

@@ -14,8 +14,8 @@ type Session struct {
 	TimeoutMs int32
 }
 
-// NumberedACL is a list of ACLs in a snapshot, with the number that nodes refer to. The number -1
-// is never listed: it is world:anyone:cdrwa.
+// NumberedACL is an entry in a snapshot's table of ACLs. Znodes refer to it by its ID. The ID -1
+// always means world:anyone:cdrwa, and has no entry.
 type NumberedACL struct {
 	ID  int64
 	ACL []proto.ACL
@@ -86,7 +86,8 @@ func (s *Snapshot) End() (zxid int64, digest proto.TxnDigest) { return s.t.zxid,
 // znode that would have followed it. If a new znode has been created at the same path, its children
 // are skipped. Replaying the transaction log creates them when the snapshot is loaded.
 func (s *Snapshot) advance() bool {
-	if s.at.kids != nil { // a deleted node has no children
+	// Descend to the first child. If the znode has been deleted meanwhile, it has no children.
+	if s.at.kids != nil {
 		s.at = s.at.kids.first()
 		s.path += "/" + s.at.name
 		return true

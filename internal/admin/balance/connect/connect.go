@@ -45,8 +45,8 @@ type oneBroker struct {
 	id    int32
 }
 
-// Request tries twice, because a broker that has restarted has closed its connections, and may have
-// another address.
+// Request sends req to the broker. After a failure other than a timeout, it refreshes the brokers'
+// addresses and tries once more, because the broker may have restarted at another address.
 func (b oneBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	broker := b.kafka.Broker(int(b.id))
 	resp, err := broker.Request(ctx, req)
@@ -174,8 +174,8 @@ func (a *anyBroker) others() []*kgo.Broker {
 	return append(brokers, a.kafka.SeedBrokers()...)
 }
 
-// controllerError returns the error code of resp if resp answers a request that the controller
-// handles, and otherwise 0.
+// controllerError returns the error code of a response about reassignments or leader elections,
+// which the controller handles. It returns 0 for other responses.
 func controllerError(resp kmsg.Response) int16 {
 	switch r := resp.(type) {
 	case *kmsg.ListPartitionReassignmentsResponse:

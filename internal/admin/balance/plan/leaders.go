@@ -14,14 +14,15 @@ import (
 // optimal when no broker has a chain to a broker with at least two fewer leaderships.
 type leaderSearch struct {
 	*model
-	counts []int // counts is the number of preferred leaderships per broker.
-	// inTopic is the number of preferred leaderships per topic and broker. The entry of a small
-	// topic is nil.
+	// counts holds, for each broker, the number of partitions whose preferred leader it is.
+	counts []int
+	// inTopic[t][b] counts the partitions of topic t whose preferred leader is broker b. Small
+	// topics are not tracked, and their entry is nil.
 	inTopic  [][]int32
 	possible [][]handover // possible lists the leadership transfers that each broker can make.
 	position []int32      // position maps a replica to the index of its entry in possible.
-	// settled is true for each broker that cannot pass a leadership to a broker that leads too few
-	// partitions, either directly or through other brokers.
+	// settled marks the brokers that later searches can skip. From these brokers, no chain of
+	// transfers reaches a broker with too few leaderships.
 	settled []bool
 	// reached holds, for each broker, the leadership transfer through which the breadth-first
 	// search has reached it.
@@ -70,8 +71,8 @@ func (m *model) evenLeaders() {
 			l.count(int32(p), +1)
 		}
 	}
-	// Start with partitions that are reassigned anyway, because changing their leader needs no
-	// extra move.
+	// Start with the partitions that the plan already reassigns. Changing their preferred leader
+	// needs no extra reassignment.
 	l.listPartitions(m.hasOtherBrokers)
 	l.even(func(*broker) bool { return true }, true)
 	if evensAll {
@@ -154,8 +155,8 @@ func (l *leaderSearch) even(mayTake func(*broker) bool, beyondAverage bool) {
 	}
 }
 
-// fillUpTo moves preferred leaderships from the most loaded brokers to brokers that have fewer than
-// limit.
+// fillUpTo moves preferred leaderships from the brokers that have the most to the brokers whose
+// count is below the given limit.
 func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 	l.settled = make([]bool, len(l.brokers))
 	for level := slices.Max(l.counts); level > slices.Min(l.counts)+1; level-- {
@@ -168,9 +169,9 @@ func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 	}
 }
 
-// handOverFrom makes the broker giver lead one partition less, and a broker that satisfies isTaker
-// lead one more. Other brokers may have to act as go-betweens, each taking one leadership and
-// giving up another. The shortest such chain is used.
+// handOverFrom tries to move one preferred leadership from the given broker to a broker for which
+// isTaker returns true. If no direct move is possible, it uses the shortest chain of other brokers,
+// each of which takes one leadership and gives up another.
 func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 	l.queue = append(l.queue[:0], giver)
 	l.visited[giver] = true
@@ -188,12 +189,11 @@ func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 	}
 }
 
-// scan looks for a leadership that broker b can pass directly to a broker for which isTaker returns
-// true. It compares only the first few candidates, and returns the one that best spreads the
-// leaders of its topic.
+// scan is one step of the breadth-first search. It looks for a leadership that broker b can pass
+// directly to a taker, a broker for which isTaker returns true. Of the first few candidates, it
+// returns the one that best spreads the leaders of its topic.
 //
-// If b could pass a leadership to a broker for which isTaker returns false, that broker is added to
-// the queue of the breadth-first search.
+// Brokers that could receive a leadership from b, but are not takers, are queued for later steps.
 func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool) {
 	var best handover
 	bestGain := math.MinInt
@@ -229,7 +229,8 @@ func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool
 	return best, found > 0
 }
 
-// mayLead reports whether a broker with a replica of a partition may become its preferred leader.
+// mayLead reports whether broker b may become the preferred leader of partition p. The broker must
+// have a replica of p.
 func (m *model) mayLead(p int32, b *broker) bool {
 	if m.isUnsafeFirst(p, b) {
 		return false

@@ -84,14 +84,16 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Progress is the state of a run. The totals change when it plans again.
+// Progress reports how far a rebalancing has got. The totals change if the moves are planned again.
 type Progress struct {
 	Moves, MovesDone int           // Moves and MovesDone count partitions.
 	Bytes, BytesDone int64         // Bytes is the total to copy, and BytesDone the part copied.
 	Rate             int64         // Rate is the recent total copy rate in bytes per second.
 	Left             time.Duration // Left is the estimated remaining time, or negative if unknown.
-	Throttle         int64         // Throttle is the current limit, which may have been raised.
-	Running          []Move
+	// Throttle is the current limit in bytes per second. With [Options.RaiseThrottle], it may
+	// exceed the initial limit.
+	Throttle int64
+	Running  []Move
 	// Waiting describes what blocks the run, such as "orders-3: broker 4 is down". It is empty
 	// while copying proceeds normally.
 	Waiting string
@@ -104,22 +106,28 @@ type Move struct {
 	// From and To are the replicas before and after the move. They are equal for a move between the
 	// directories of a broker.
 	From, To []int32
-	Bytes    int64 // Bytes is the total size to copy to all new replicas.
-	Copied   int64
-	Ours     bool // Ours is set if Execute started the move, in any process.
+	// Bytes is the amount to copy, summed over all new replicas.
+	Bytes  int64
+	Copied int64
+	// Ours is set if the move was started by [Execute], in this process or another, and not by some
+	// other tool.
+	Ours bool
 }
 
 // Result describes what Execute or Cancel has done. It is valid even if they return an error.
 type Result struct {
-	Moves     int   // partitions that have got their new replicas, order or directories
-	Copies    int   // replicas that were copied
-	Bytes     int64 // Bytes is the total size of the copied replicas.
-	Elections int   // partitions that have got their preferred leader
-	Cancelled int   // Cancelled counts the cancelled moves.
+	// Moves counts the partitions whose replicas, replica order or log directories were changed.
+	Moves int
+	// Copies counts the replicas that were copied.
+	Copies int
+	Bytes  int64 // Bytes is the total size of the copied replicas.
+	// Elections counts the partitions whose preferred leader was elected.
+	Elections int
+	Cancelled int // Cancelled counts the cancelled moves.
 	// Notes explains what the run left unchanged, and why.
 	Notes []string
-	// Withheld explains which broker settings prevent some of the requested moves, or is empty. It
-	// comes from the last plan that covered the whole goal.
+	// Withheld explains which broker settings prevent some of the requested moves. It is empty if
+	// none do.
 	Withheld string
 	// Cluster is the state of the cluster when it was last read completely, or nil if it never was.
 	// If Execute succeeds, it was read after the last move.

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// IsUnfinished reports whether a rebalancing run is in progress or was interrupted, according to
-// the state that runs store in the cluster. If so, its throttles may still be set. IsUnfinished
-// returns false if that state cannot be read.
+// IsUnfinished reports whether a rebalancing is in progress or was interrupted, so that its
+// throttles may still be set. It looks for the state that a rebalancing saves in the dynamic broker
+// settings, and returns false if it cannot read them.
 func IsUnfinished(ctx context.Context, client Client) bool {
 	found, err := client.brokerSettings(ctx, allBrokers)
 	return err == nil && !parseMarks(found.shared).isEmpty()

@@ -64,8 +64,8 @@ func findingsOf(c background.Checkup) (all []finding) {
 	return all
 }
 
-// checkups returns the session's recent checkups, newest first. If there are none, it returns a
-// single placeholder.
+// checkups returns the recent results of gregor doctor's checks for this session, newest first. The
+// list is never empty: if there is no result, it contains a placeholder.
 func (r *Request) checkups() []background.Checkup {
 	if r.state.Partitions > maxPlannedPartitions || len(r.state.Topics) > maxCheckedTopics {
 		return []background.Checkup{{Err: invalid("this cluster is too large to be checked by a broker; run gregor doctor")}}
@@ -174,8 +174,8 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	if len(page.Sections) == before {
 		details.Links = []view.Link{{Text: "Brokers and disks", URL: "/brokers"}, {Text: "Controllers", URL: "/controllers"}}
 	}
-	// Show the finding's own list of affected items only if it adds details to the names in the
-	// tables above.
+	// The tables above already name the affected items. List them again only if the doctor's lines
+	// say more than a name, that is, if a line has several words.
 	if slices.ContainsFunc(f.Affected, func(line string) bool { return strings.Contains(line, " ") }) {
 		details.Table = view.Paged(r.Query, "details", "What the doctor saw", f.Affected, func(line string) view.Row {
 			return view.Row{view.Cell{Text: view.Line(line, 1000)}.FoundBy(line)}

@@ -15,8 +15,8 @@ import (
 // maxPlannedPartitions bounds the broker's memory and CPU time spent on one plan.
 const maxPlannedPartitions = 100_000
 
-// mayPlan returns an error if the cluster is too large to plan in the console. The error recommends
-// command instead.
+// mayPlan returns an error if the cluster is too large for the console to plan replica moves. The
+// error tells the user to run the given command instead.
 func (r *Request) mayPlan(command string) error {
 	if r.state.Partitions > maxPlannedPartitions {
 		return invalid("the console plans for up to %s partitions; use %s for this cluster", view.Digits(maxPlannedPartitions), command)

@@ -43,8 +43,8 @@ var NewTopics = kind(func(r *Record, req *kmsg.CreateTopicsRequest) {
 	}
 })
 
-// size adds the partition count and replication factor of a new topic. It omits -1, which requests
-// the default.
+// size adds a new topic's partition count and replication factor to the audit record. It leaves out
+// a value of -1, which means the broker's default.
 func (res *resource) size(partitions int32, replicationFactor int16) {
 	if partitions > 0 {
 		res.number("partitions", int64(partitions))
@@ -127,8 +127,8 @@ var Reassignments = kind(func(r *Record, req *kmsg.AlterPartitionAssignmentsRequ
 	}
 })
 
-// Elections defines how to audit ElectLeaders. A request for all partitions is recorded as the
-// cluster resource, plus the partitions that the response lists.
+// Elections defines how to audit ElectLeaders. If the request is for all partitions, the audit
+// record names the cluster, and each partition that needed an election.
 var Elections = kind(func(r *Record, req *kmsg.ElectLeadersRequest) {
 	describe := func(res *resource) {
 		res.value("election", nameOf(req.ElectionType, map[int8]string{0: "preferred", 1: "unclean"}))

@@ -8,7 +8,7 @@ import (
 
 type memDisk struct{ m *Mem }
 
-// OpenDisk returns the only disk of a Mem.
+// OpenDisk returns the same disk for every existing path, because a Mem simulates a single disk.
 func (m *Mem) OpenDisk(name string) (vfs.Disk, error) {
 	if _, err := m.Stat(name); err != nil {
 		return nil, err

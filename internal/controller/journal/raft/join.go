@@ -30,8 +30,8 @@ type joining struct {
 	ticks  int // ticks counts the ticks since joining began.
 }
 
-// askTicks is how long a joining voter waits for the epochs of all voters before it settles for a
-// majority.
+// askTicks is how long a joining voter waits for all other voters to report their epochs. After
+// that, a majority is enough.
 const askTicks = 10 * electionTicks
 
 // openJoining decides at startup whether this voter may have lost votes or records, and so must
@@ -133,9 +133,9 @@ func (e *eventLoop) askEpochs() error {
 func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
-		// This voter has lost its state. It may vote again only once a leader is elected in an
-		// epoch after e.quorum.Joining. If the quorum has a stable leader in exactly the epoch
-		// e.quorum.Joining, the voter could wait forever. So force another election.
+		// This voter has lost its state, and may vote again only after an election in a later epoch
+		// than e.quorum.Joining. If a leader is stable in that very epoch, no such election may
+		// ever happen, so force one.
 		s := e.node.BasicStatus()
 		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
@@ -172,8 +172,8 @@ func (e *eventLoop) finishAsking() error {
 	return e.beginEpoch(highest)
 }
 
-// beginEpoch moves a joining voter to the epoch after highest, the highest epoch that the other
-// voters have reported. From then on the voter accepts entries, but does not vote yet.
+// beginEpoch moves a joining voter to the epoch highest+1. The argument is the newest epoch that
+// the voter has heard of. From then on the voter accepts entries, but does not vote yet.
 func (e *eventLoop) beginEpoch(highest uint64) error {
 	if highest >= metalog.MaxEpoch {
 		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, metalog.MaxEpoch)

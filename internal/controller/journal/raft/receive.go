@@ -85,7 +85,8 @@ func (r *MessageResponse) fail(err error) {
 	}
 }
 
-// checkRequest refuses messages from or for another cluster, node or disk.
+// checkRequest returns an error if a request is meant for another cluster, another node id, or
+// another directory id.
 func (e *Engine) checkRequest(r *MessageRequest) error {
 	if err := checkAddressee(&e.o, r); err != nil {
 		return err
@@ -132,8 +133,9 @@ func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
 	return v != nil && v.DirectoryID != (journal.DirectoryID{}) && r.FromDirectory != v.DirectoryID
 }
 
-// removalOffset returns the offset of the current voter set if that set is committed and excludes
-// the given node and directory. Otherwise it returns -1.
+// removalOffset checks whether a node with the given directory id is outside the quorum. If the
+// current voter set is committed and lacks that node, it returns the set's offset in the log.
+// Otherwise it returns -1.
 func (e *Engine) removalOffset(id int32, dir journal.DirectoryID) int64 {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
@@ -182,7 +184,8 @@ func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 	return m, nil
 }
 
-// checkEntries refuses entries that are not consecutive batches.
+// checkEntries returns an error unless the entries of m are valid record batches with consecutive
+// indexes and offsets.
 func checkEntries(m *pb.Message) error {
 	index, term, offset := m.GetIndex(), m.GetLogTerm(), int64(-1)
 	for _, entry := range m.GetEntries() {
@@ -228,7 +231,8 @@ func checkBatch(b record.Batch, term uint64, offset int64) error {
 	return b.CheckCRC()
 }
 
-// handle passes a message to Raft, unless this node must not act on it.
+// handle passes a message from another node to the Raft library. It first intercepts messages that
+// are invalid or need special treatment, such as snapshots.
 func (e *eventLoop) handle(m *pb.Message) error {
 	now := e.node.BasicStatus()
 	if e.join != nil {

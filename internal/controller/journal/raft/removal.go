@@ -20,8 +20,8 @@ import (
 //
 // If C had already become an observer, the quorum would lack a voter that later elections may need.
 
-// removalPending reports whether the newest change in the log removes this node, and is not known
-// to be committed.
+// removalPending reports whether the latest change of the voter set removes this node, but is not
+// yet known to be committed.
 func (e *eventLoop) removalPending() bool {
 	return e.voters.MayStillVote(e.o.NodeID, e.log.OffsetAfter(e.applied)) &&
 		metalog.VoterSet{Voters: e.voters.Removed}.Has(e.o.NodeID, e.o.DirectoryID)
@@ -45,9 +45,9 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 	return err == nil && !state.Observer
 }
 
-// isRemovedAt is called when this node learns that it is not in the voter set that was committed at
-// the given offset. It reports whether the node has really been removed from the quorum. The set
-// may just be outdated: a later set in the local log may have added the node.
+// isRemovedAt reports whether this node has been removed from the quorum, given that the voter set
+// committed at offset does not contain it. It returns false if a later voter set in the local log
+// supersedes that one.
 func (e *eventLoop) isRemovedAt(offset int64) bool {
 	switch {
 	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID):
@@ -74,8 +74,7 @@ func (e *eventLoop) checkRemoval() {
 	}
 }
 
-// askWhetherLeftOut asks the other voters whether they have a committed set of voters without this
-// node.
+// askWhetherLeftOut asks the other voters whether this node's removal from the quorum is committed.
 func (e *eventLoop) askWhetherLeftOut() {
 	if e.links == nil {
 		return

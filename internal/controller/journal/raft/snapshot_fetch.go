@@ -101,7 +101,9 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	c, _ := snapshotOf(m.GetSnapshot())
 	index, have := e.numberSnapshot(c)
 	if !have && m.GetTerm() >= e.node.BasicStatus().GetTerm() && !e.admitsSnapshot(c) {
-		return nil // The leader will send its MsgSnap again.
+		// The local log could not be backed up, so keep it for now. The leader will send its
+		// MsgSnap again.
+		return nil
 	}
 	m.Snapshot.Metadata.Index = &index
 	cs := m.GetSnapshot().GetMetadata().GetConfState()
@@ -116,7 +118,8 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if err := e.node.Step(m); err != nil {
 		e.o.Logger.Debug("ignored the offer of a snapshot", "error", err)
 	}
-	return e.drain() // Install the snapshot now, because the next message's indexes depend on it.
+	// Install the snapshot now, so that the next Raft message is handled against the new log.
+	return e.drain()
 }
 
 // writePart appends downloaded bytes to the file. sizeBytes is the size of the whole snapshot, and
@@ -180,8 +183,8 @@ func (e *eventLoop) dropFetch() {
 	_ = e.o.FS.Remove(f.path)
 }
 
-// install replaces the log with the downloaded snapshot that Raft has accepted, if any, and passes
-// the snapshot to the handler.
+// install replaces the log with a downloaded snapshot once Raft has accepted it, and passes the
+// snapshot on to be applied. It does nothing if s is empty.
 func (e *eventLoop) install(s *pb.Snapshot) error {
 	if etcd.IsEmptySnap(s) {
 		return nil
@@ -194,13 +197,12 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	if err := e.log.Replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
 		return err
 	}
-	// The Raft library now uses the voters from the leader's MsgSnap. But this node must use the
-	// voters in its own log, as it would after a restart. e.config mirrors the library's
-	// configuration, so update it. adoptVoters then corrects any difference between e.config and
-	// the log.
+	// The Raft library has just adopted the voters from the leader's MsgSnap. Copy them to
+	// e.config, which mirrors the library's configuration. If they differ from the voters in the
+	// local log, adoptVoters later switches to the log's voters, as a restart would.
 	//
-	// If this node is not a voter in MsgSnap, stepOffer has added it as a learner to make the
-	// library accept the snapshot. Remove that learner again.
+	// If MsgSnap does not list this node as a voter, stepOffer has added it as a learner to make
+	// the library accept the snapshot. Remove that learner again.
 	e.config = metalog.VoterSet{}
 	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
 		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// entityKeys maps the znode path of a user or a broker to keys of its credentials or settings.
+// entityKeys holds configuration keys, grouped by the znode path of the user or broker that they
+// belong to.
 type entityKeys map[string][]string
 
 // addRequested adds to k the configuration keys that req sets or deletes. If resp is not nil,
@@ -36,8 +37,8 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	refused := map[string]bool{}
 	if resp != nil {
 		for _, result := range resp.Results {
-			// RESOURCE_NOT_FOUND counts as a successful deletion, because the client now relies on
-			// the credential being absent. A retried deletion also gets this error.
+			// Treat RESOURCE_NOT_FOUND as a successful deletion. It tells the client that the
+			// credential is gone, and it is what the retry of a successful deletion gets.
 			refused[result.User] = result.ErrorCode != 0 && result.ErrorCode != kerr.ResourceNotFound.Code
 		}
 	}

@@ -1,11 +1,12 @@
 package zk
 
-// mirrorPass is one attempt to synchronize the settings: the mirror applies the pending changes of
-// kafka-configs --zookeeper, and then writes the settings to the znodes below /config.
+// mirrorPass is one attempt to synchronize the settings with ZooKeeper. It first applies the
+// changes that users have made with kafka-configs --zookeeper. It then writes the cluster's
+// settings to the znodes below /config.
 type mirrorPass struct {
 	done chan struct{} // closed after the attempt, also if it has failed
-	// endsPause makes this attempt apply the changes of kafka-configs at once, even during the
-	// backoff after a failure.
+	// endsPause cancels the backoff after a failure. The attempt then immediately applies the
+	// changes that kafka-configs has written to ZooKeeper.
 	endsPause bool
 }
 
@@ -19,8 +20,8 @@ func (m *Mirror) nextPass(endPause bool) <-chan struct{} {
 	return m.pass.done
 }
 
-// beginPass starts an attempt to synchronize the settings. The returned function ends the attempt,
-// and closes the channel from nextPass.
+// beginPass starts an attempt to synchronize the settings with ZooKeeper. The returned function
+// ends the attempt, and wakes the goroutines that wait for it.
 func (m *Mirror) beginPass() (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -28,7 +29,8 @@ func (m *Mirror) beginPass() (end func()) {
 	m.pass = mirrorPass{done: make(chan struct{})}
 	if pass.endsPause {
 		m.applying.pauseEnds = nil
-		m.nextPoll = nil // ZooKeeper may have dropped the watch
+		// Check /config/changes at once, because ZooKeeper may have dropped the watch on it.
+		m.nextPoll = nil
 	}
 	return func() { close(pass.done) }
 }

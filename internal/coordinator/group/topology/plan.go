@@ -57,8 +57,8 @@ type rules int8
 
 const (
 	// kafkaRules compute partition counts as Apache Kafka does. They visit the subtopologies in the
-	// order of a Java HashMap of their ids. Once the repartition topics have been sized, a topic
-	// that already exists counts with its actual number of partitions.
+	// order of a Java HashMap of their ids. They first compute the counts of the repartition
+	// topics. Later steps use a topic's actual count if the topic already exists.
 	kafkaRules rules = iota
 	// earlierRules are the rules of earlier gregor releases. They visit the subtopologies in the
 	// order of the request, and ignore existing internal topics until all partition counts are
@@ -111,7 +111,7 @@ func (p *planner) checkSources() error {
 	return nil
 }
 
-// size returns the partition count to assume for an input topic. It is valid after
+// size returns the partition count to assume for an input topic. It must be called after
 // sizeRepartitions.
 func (p *planner) size(topic string) int32 {
 	if p.rules == earlierRules && p.isRepartition[topic] {
@@ -150,8 +150,9 @@ func (p *planner) sizeTasks() error {
 		p.Tasks[s.ID] = widest
 		p.TaskCount += widest
 		for _, t := range s.Changelogs {
-			// Several subtopologies may share a changelog topic. Apache Kafka takes its partition
-			// count from the last of them. Earlier gregor releases took the largest count.
+			// Several subtopologies may share a changelog topic. With kafkaRules, the last of them
+			// determines its partition count, as in Apache Kafka. Otherwise the largest count is
+			// used, for compatibility with earlier gregor releases.
 			if p.rules == kafkaRules || widest > p.Partitions[t.Name] {
 				p.Partitions[t.Name] = widest
 			}

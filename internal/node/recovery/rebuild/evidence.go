@@ -12,7 +12,7 @@ type Evidence struct {
 	Empty       []int32 // the nodes whose directories were inspected and are empty
 }
 
-// Directory is a log directory.
+// Directory describes what a recovery has found in one log directory.
 type Directory struct {
 	Path      string        `json:"path"`
 	ClusterID string        `json:"clusterId"`
@@ -31,13 +31,13 @@ type Directory struct {
 	Replicas []Replica `json:"replicas"`
 }
 
-// Sibling is a directory that the same node used at its last start.
+// Sibling identifies one of the log directories that a node used at its last start.
 type Sibling struct {
 	ID   metadata.UUID `json:"id"`
 	Path string        `json:"path"`
 }
 
-// Replica is the directory of a partition.
+// Replica describes a partition's log as it was found on a disk.
 type Replica struct {
 	Topic          string        `json:"topic"`
 	Partition      int32         `json:"partition"`
@@ -50,10 +50,12 @@ type Replica struct {
 	Stray          bool          `json:"stray"` // the log was set aside, because the metadata did not list the replica
 
 	// Trashed is true if the log was set aside because its topic was deleted.
-	Trashed       bool `json:"trashed,omitempty"`
-	HasOpenTxn    bool `json:"hasOpenTxn,omitempty"`    // a transaction lacks its marker
-	Tiered        bool `json:"tiered,omitempty"`        // the log has had tiered storage
-	StartsEarlier bool `json:"startsEarlier,omitempty"` // the first leader epoch starts before the first local segment
+	Trashed    bool `json:"trashed,omitempty"`
+	HasOpenTxn bool `json:"hasOpenTxn,omitempty"` // a transaction lacks its marker
+	Tiered     bool `json:"tiered,omitempty"`     // the log has had tiered storage
+	// StartsEarlier is true if the log's leader epochs begin at a lower offset than its first local
+	// segment.
+	StartsEarlier bool `json:"startsEarlier,omitempty"`
 }
 
 // Kind says where a copy of the metadata comes from.
@@ -68,8 +70,8 @@ const (
 	OtherLog Kind = "log"
 	// SetAsideLog is a metadata log that a node or an earlier recovery has set aside.
 	SetAsideLog Kind = "set aside"
-	// SnapshotFile is the file in which a broker on ZooKeeper keeps a copy of the metadata. It is
-	// not rewritten when only leaders and epochs change.
+	// SnapshotFile is the file in which a broker in ZooKeeper mode keeps a copy of the metadata.
+	// Its leaders and epochs may be stale, because changing them does not rewrite the file.
 	SnapshotFile Kind = "snapshot"
 )
 
@@ -84,8 +86,8 @@ type Copy struct {
 	Image     *metadata.Image `json:"-"`
 	ChangedMs int64           `json:"changedMs"` // the timestamp of the last record
 
-	// Marks lists the offset, epoch and timestamp of the metadata log's batches, in order. The list
-	// may have gaps only below the offset MarksFrom. The timestamp of a control batch is zero.
+	// Marks lists the offset, epoch and timestamp of the metadata log's batches, in order. It is
+	// complete from the offset MarksFrom on. Control batches have a zero timestamp.
 	Marks       []journal.Mark `json:"marks"`
 	MarksFrom   int64          `json:"marksFrom"`
 	IsCommitted bool           `json:"isCommitted"` // the log is an observer's, so all of it is committed

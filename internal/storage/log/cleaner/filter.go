@@ -6,7 +6,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Producer is a producer that may still write. Its last batch is kept.
+// Producer describes an active producer, whose last batch compaction must keep.
 type Producer struct {
 	Epoch int16
 	// LastOffset is the last offset of the producer's last data batch. Compaction must keep that
@@ -32,7 +32,7 @@ type Filter struct {
 	keep    []bool // keep[i] is true if record i of the current batch is kept.
 }
 
-// Stats counts the records of a cleaning.
+// Stats counts the records that a compaction has processed.
 type Stats struct {
 	ReadRecords, KeptRecords int64
 	InvalidRecords           int64 // InvalidRecords counts the records removed for having no key.

@@ -40,8 +40,9 @@ func (d *Dirs) Unplan(name ident.TopicPartition) {
 	d.takePlan(name)
 }
 
-// takePlan forgets the directory that Plan has chosen for a partition, and returns its id if it is
-// still online. mu is held.
+// takePlan removes a partition from d.planned, and returns the id of the directory that [Dirs.Plan]
+// had chosen for it. It returns the zero id if there is none, or if the directory is offline. mu is
+// held.
 func (d *Dirs) takePlan(key ident.TopicPartition) (id [16]byte) {
 	dir := d.planned[key]
 	if dir == nil {
@@ -55,7 +56,8 @@ func (d *Dirs) takePlan(key ident.TopicPartition) (id [16]byte) {
 	return dir.id
 }
 
-// choose returns the directory for a new log. mu is held.
+// choose returns the directory for a new log: the one with the given id, or the best online
+// directory if id is zero. mu is held.
 func (d *Dirs) choose(id [16]byte) (*logDir, error) {
 	var best *logDir
 	for _, dir := range d.dirs {

@@ -32,7 +32,7 @@ import (
 const (
 	// spaceInterval is how often the free space of a directory is checked.
 	spaceInterval = 250 * time.Millisecond
-	// maxReserve and reserveShare are the default of the reserve: 1 % of the disk, up to 1 GB.
+	// By default, 1/reserveShare of each disk (1%) is kept free, but at most maxReserve bytes.
 	maxReserve   = 1 << 30
 	reserveShare = 100
 )
@@ -53,8 +53,10 @@ type dirSpace struct {
 	checkAfterBytes atomic.Int64 // checkAfterBytes is the value of writtenSince that triggers a check.
 	spaceMu         sync.Mutex
 
-	fullSince time.Time   // when noSpace was set; guarded by spaceMu
-	staysFull atomic.Bool // staysFull is true once noSpace has been set for Options.HangTimeout.
+	fullSince time.Time // when noSpace was set; guarded by spaceMu
+	// staysFull is true once the disk has been too full for clients' records for
+	// Options.HangTimeout.
+	staysFull atomic.Bool
 	// exhausted is true if the disk has been full for Options.HangTimeout, and even the space
 	// reserved for internal writes is used up.
 	exhausted atomic.Bool
@@ -87,7 +89,8 @@ func (d *Dirs) mayLogFull(dir *logDir) bool {
 	return (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now)
 }
 
-// logDiskFull reports that a directory's disk has refused a write.
+// logDiskFull records a health problem when a write fails because the disk is full. It also logs an
+// error, at most once per fullInterval.
 func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 	d.refusals.Note(health.DiskFull, dir.path, cause.Error())
 	if d.mayLogFull(dir) {
@@ -127,7 +130,8 @@ func (d *Dirs) keepBallast(dir *logDir, free int64) {
 		return
 	}
 	err := logio.UpdateFile(d.fs, path, func(f vfs.File) error {
-		block := make([]byte, 64<<10) // a sparse file would reserve nothing
+		// Write actual zeros, because a sparse file would reserve no space.
+		block := make([]byte, 64<<10)
 		for at := int64(0); at < d.o.Ballast; at += int64(len(block)) {
 			if _, err := f.WriteAt(block[:min(int64(len(block)), d.o.Ballast-at)], at); err != nil {
 				return err
@@ -192,8 +196,8 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	dir.exhausted.Store(dir.staysFull.Load() && (dir.exhausted.Load() || free < lastPart))
 }
 
-// lastPartBytes caps the part of the reserved disk space that is kept for writes that help to free
-// space, such as metadata records and transaction markers.
+// lastPartBytes is the maximum size of a disk's final reserve. Only writes that help to free space
+// may use that reserve, such as metadata records and transaction markers.
 const lastPartBytes = 1 << 20
 
 // Full returns the ids of the directories that have been refusing records for lack of space for at
@@ -209,9 +213,9 @@ func (d *Dirs) Exhausted() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.exhausted.Load() })
 }
 
-// spaceCheck returns the function that refuses appends to a log when its disk is too full
-// (log.Options.Room). It returns nil for a topic that may be written even on a full disk. The
-// returned function measures the free space again whenever enough bytes have been written.
+// spaceCheck returns the callback for log.Options.Room, which refuses an append if the disk is too
+// full. The callback also measures the free space again after every dir.checkAfterBytes written.
+// spaceCheck returns nil for a topic that may be written even on a full disk.
 func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin log.Origin) error {
 	if strings.HasPrefix(topic, ident.MetadataTopic) || logreport.FreesSpace(topic) {
 		return nil
@@ -252,6 +256,7 @@ func (b *background) retentionIfFull(dir *logDir) {
 		return
 	}
 	b.eachLog(dir, func(l *log.Log) {
-		_, _ = l.DeleteOldSegments(b.ctx) // The regular retention check reports failures.
+		// Ignore errors, because the periodic retention check reports them.
+		_, _ = l.DeleteOldSegments(b.ctx)
 	})
 }

@@ -26,16 +26,16 @@ type RemoteNote struct {
 	Start     int64 // Start is the log start offset.
 	Base      int64 // Base is the base offset of the first local segment.
 	Confirmed bool  // Confirmed is true if the topic is known to have had tiered storage.
-	// Overruled is nonzero if Kafka's checkpoint files gave a higher log start offset than Start.
-	// It holds that higher offset. The checkpoint files have no checksum, so the log keeps using
-	// Start until the higher offset is known to be correct.
+	// Overruled is the log start offset from Kafka's checkpoint files if that is higher than Start,
+	// and otherwise 0. Those files have no checksum, so the log keeps using Start until the higher
+	// offset is known to be correct.
 	Overruled int64
 	Epochs    []EpochStart
 }
 
 const remoteNoteHead = "0 %d %d %t"
 
-// Encode returns the content of the file.
+// Encode returns n in the format of the gregor-remote-part file.
 func (n RemoteNote) Encode() []byte {
 	body := fmt.Appendf(nil, remoteNoteHead, n.Start, n.Base, n.Confirmed)
 	if n.Overruled != 0 {
@@ -48,7 +48,8 @@ func (n RemoteNote) Encode() []byte {
 
 func checksumText(b []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(b, Castagnoli)) }
 
-// DecodeRemoteNote decodes the file's content. Error: ErrCorrupt.
+// DecodeRemoteNote decodes the content of a gregor-remote-part file. It returns ErrCorrupt if the
+// content is invalid.
 func DecodeRemoteNote(path string, b []byte) (RemoteNote, error) {
 	sum, body, _ := bytes.Cut(b, []byte("\n"))
 	if string(sum) != checksumText(body) {

@@ -100,7 +100,8 @@ type SetAside struct {
 	Bytes     int64
 
 	StartOffset, EndOffset int64 // StartOffset and EndOffset bound the records in the directory.
-	Unreadable             bool  // Unreadable is true if the segments have bytes, but no valid batch header.
+	// Unreadable is true if the segments are not empty, but contain no valid batch header.
+	Unreadable bool
 
 	// ComesBack is true if the broker will serve this log again once the metadata assigns the
 	// partition to it.

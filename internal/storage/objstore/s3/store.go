@@ -58,7 +58,8 @@ type client struct {
 	region string
 }
 
-// New returns the store in a bucket. It checks the options and reads CAFile, and sends no request.
+// New returns a store that keeps its objects in an S3 bucket. It validates the options and reads
+// o.CAFile, but does not contact the server.
 func New(o Options) (objstore.Store, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -181,7 +182,8 @@ func (s *store) open(ctx context.Context, send request) (release func(), err err
 	return release, context.Cause(ctx)
 }
 
-// try sends a request once. The client is nil if there are no credentials.
+// try sends a request once, and returns the client that it used. It returns a nil client if it
+// could not send the request at all, for example for lack of credentials.
 func (s *store) try(ctx context.Context, send request) (*client, error) {
 	keys, err := s.credentials.Get(ctx)
 	if err != nil {

@@ -50,8 +50,8 @@ func NewMemory() *Memory {
 // and latency.
 func (m *Memory) Client() *Memory { return &Memory{bucket: m.bucket} }
 
-// Keys returns the sorted keys that begin with prefix. Like Bytes, SetBytes and Remove, it bypasses
-// the faults and the request counts.
+// Keys returns the sorted keys that begin with prefix. Like Bytes, SetBytes and Remove, it ignores
+// injected faults, and does not count as a request.
 func (m *Memory) Keys(prefix string) []string {
 	var keys []string
 	for _, object := range m.bucket.after(prefix, "") {
@@ -263,7 +263,7 @@ func (m *Memory) AbortUploads(ctx context.Context, prefix string, before time.Ti
 
 func (m *Memory) String() string { return "the store in memory" }
 
-// Close does nothing, so that a node that starts again finds its objects.
+// Close does nothing. The store stays usable, so that a test can restart a node with it.
 func (m *Memory) Close() error { return nil }
 
 func (b *memoryBucket) get(key string) (memoryObject, bool) {

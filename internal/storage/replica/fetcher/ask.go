@@ -28,9 +28,10 @@ import (
 //     epoch identify a remote segment.
 //
 // The partition then stays in fetchAwaitsTier until Follower.StartAfterTier has replaced its log.
-// After an error it pauses, fetches, and starts over. Every question carries the leader epoch, so
-// all answers describe the same log. The leader's start offsets may rise between two answers, which
-// the next fetch reveals.
+// If a question fails, the partition backs off, fetches again, and starts over.
+//
+// Every question carries the leader epoch, so all answers describe the same log. The leader's start
+// offsets may rise between two answers. The next fetch detects that.
 
 // isAsking reports whether a partition in this state waits for a ListOffsets or
 // OffsetForLeaderEpoch response.
@@ -70,7 +71,7 @@ func (m *Machine) ask() kmsg.Request {
 	if len(m.asking) == 0 || m.hasOpenQuestion() {
 		return nil
 	}
-	// Partitions that pause or were stopped meanwhile are skipped.
+	// Drop the queued partitions that have since been paused, or are no longer followed.
 	m.asking = slices.DeleteFunc(m.asking, func(fp *followedPartition) bool { return m.parts[fp.key] != fp || !fp.state.isAsking() })
 	if len(m.asking) == 0 {
 		return nil
@@ -175,8 +176,8 @@ func epochAnswers(r *kmsg.OffsetForLeaderEpochResponse) []leaderAnswer {
 	return answers
 }
 
-// answered handles a ListOffsets or OffsetForLeaderEpoch response. A partition that the response
-// omits fails.
+// answered handles a ListOffsets or OffsetForLeaderEpoch response. If a requested partition is
+// missing from the response, that counts as an error for the partition.
 func (m *Machine) answered(s *sentRequest, answers []leaderAnswer, now time.Time) {
 	open := make(map[ident.TopicIDPartition]*followedPartition, len(s.asked))
 	for _, fp := range s.asked {
@@ -204,8 +205,9 @@ func (m *Machine) answered(s *sentRequest, answers []leaderAnswer, now time.Time
 func (m *Machine) answeredPartition(fp *followedPartition, a leaderAnswer, now time.Time) error {
 	switch {
 	case fp.state == fetchAskPending && (errors.Is(a.err, kerr.UnsupportedVersion) || a.err == nil && a.offset <= fp.tierStart.LogStart):
-		// The leader is older than Kafka 4.2, has just been elected, or has tiered nothing yet.
-		// Fall back to its local log start, which is always a valid place to begin.
+		// The leader cannot tell where its uploaded records end: it is older than Kafka 4.2, has
+		// just been elected, or has uploaded nothing yet. Ask for its local log start offset
+		// instead. The follower's log can always begin there.
 		m.askNext(fp, fetchAskLocal)
 		return nil
 	case a.err != nil:
@@ -260,8 +262,8 @@ func (m *Machine) learnedStart(fp *followedPartition, start int64, now time.Time
 	return nil
 }
 
-// continueAtStart resumes fetching at or above the leader's log start, without reading state from
-// the remote tier.
+// continueAtStart resumes fetching without reading state from the remote store. If the follower's
+// log ends before the leader's log starts, it first empties the log and restarts it at that offset.
 func (m *Machine) continueAtStart(fp *followedPartition, now time.Time) error {
 	if err := fp.f.RestartAtLeaderStart(fp.tierStart.LogStart); err != nil {
 		return err

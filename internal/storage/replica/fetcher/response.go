@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// errProtocol: the response does not match the request. The connection must be closed.
+// errProtocol means that a response does not match its request.
 var errProtocol = errors.New("unexpected response")
 
-// Received handles the response to the oldest open request. After an error the caller closes the
-// connection.
+// Received handles the response to the oldest unanswered request. If it returns an error, the
+// caller must close the connection.
 func (m *Machine) Received(resp kmsg.Response, now time.Time) error {
 	if len(m.sent) == 0 {
 		return fmt.Errorf("%w: there was no request", errProtocol)
@@ -66,7 +66,9 @@ func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	written := m.writeInParallel(s, r)
 	m.each(s, r, func(fp *followedPartition, p *kmsg.FetchResponseTopicPartition) {
 		if err, ok := written[fp]; ok {
-			delete(written, fp) // Use the result only once, even if the partition is listed twice.
+			// Handle the result of the append only once, even if the response lists the partition
+			// twice.
+			delete(written, fp)
 			m.appended(fp, p, err, now)
 			return
 		}
@@ -78,12 +80,11 @@ func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	return nil
 }
 
-// each calls the do function for the partitions in r, which is the response to the Fetch request s.
-// It skips a partition whose fetch offset has changed since s was sent.
+// each calls the callback for each partition in r, the response to the Fetch request s.
 //
-// The reason is that two fetches can be in flight with the same fetch offset. Once the first
-// response has changed the log, applying the second would append records twice, or truncate
-// wrongly.
+// It skips a partition whose fetch offset has changed since s was sent. Two fetches with the same
+// offset can be in flight. Once the first response has changed the log, applying the second would
+// append records twice, or truncate wrongly.
 func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -100,7 +101,7 @@ func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedP
 	}
 }
 
-// writesAtOnce is how many logs are written at the same time if each write waits for the disk.
+// writesAtOnce limits the concurrent appends of writeInParallel.
 const writesAtOnce = 16
 
 // writeInParallel appends the fetched records of those partitions whose appends wait for an fsync

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Settings are the settings that decisions depend on.
+// Settings configures automatic balancing.
 type Settings struct {
 	// IntervalMs is how long the cluster must be stable before the balancer acts. The pauses
 	// between its attempts are multiples of this value.
@@ -23,8 +23,8 @@ type Broker struct {
 	Replicas int   // Replicas is the replica count once the running reassignments complete.
 	Lost     bool  // Lost is set if a replica was reassigned away since the last observation.
 	State    State
-	// Replaced counts the outages in which the broker's replicas were moved to other brokers, as
-	// stored in the metadata.
+	// Replaced counts how often the broker's replicas were moved away because the broker was down.
+	// The count comes from the metadata.
 	Replaced int
 }
 
@@ -78,15 +78,16 @@ type broker struct {
 	needsFilling bool
 	// leaveAlone stops the balancer from filling this broker with replicas. It is set, for example,
 	// when a replica was moved off the broker while it was running.
-	leaveAlone   bool
-	replacements int // replacements counts the outages in which the broker lost replicas.
+	leaveAlone bool
+	// replacements counts how often the broker's replicas were moved away while it was down.
+	replacements int
 	// replacedNow is set once the broker's current outage has been counted in the replacements
 	// field.
 	replacedNow bool
 }
 
-// New returns the policy for the broker self. The policy has no history yet, so all waiting periods
-// start at nowMs.
+// New returns a policy for the local broker, which has the given id. The policy has no history yet,
+// so it assumes that the cluster last changed at nowMs.
 func New(self int32, nowMs int64) *Policy {
 	return &Policy{self: self, changedMs: nowMs, reassignedMs: nowMs, attempts: map[task]*attempt{}}
 }
@@ -133,9 +134,9 @@ func (b *broker) observe(now Broker, share int) {
 		b.leaveAlone = now.State == Emptied || b.leaveAlone && b.State != Emptied
 	}
 	if now.Replaced != b.Replaced {
-		// now.Replaced comes from the metadata, and counts the outages in which the broker's
-		// replicas were moved away. It overrides the count in memory, which may be too low: this
-		// process may belong to the broker that was down, and so may have missed the moves.
+		// now.Replaced counts how often the broker's replicas were moved away while it was down. It
+		// comes from the metadata, and overrides b.replacements, which may be too low. This process
+		// has missed the moves if it runs on the broker that was down.
 		isNews := now.Replaced > b.replacements
 		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
 		b.replacements = now.Replaced
@@ -144,7 +145,8 @@ func (b *broker) observe(now Broker, share int) {
 	switch {
 	case !b.Lost:
 	case b.Cordoned:
-		// If the broker is empty, it gets replicas once it is no longer cordoned.
+		// Do not refill a broker that loses replicas while it is cordoned. If it ends up empty, it
+		// still gets replicas once the cordon is lifted.
 		b.needsFilling = false
 	case b.Down:
 		b.needsFilling = true
@@ -190,15 +192,16 @@ func (p *Policy) down() (ids []int32) {
 func (p *Policy) Follow(nowMs int64, c Controller) {
 	if c != p.controller {
 		p.controller = c
-		// Restart the waiting period, so that brokers have time to register with the new
-		// controller.
+		// Count this as a change of the cluster. That delays balancing, so that brokers have time
+		// to register with the new controller.
 		p.changedMs = nowMs
 	}
 }
 
-// Responsible returns the id of the broker that runs automatic balancing, or -1. That is the active
-// controller if it is a running broker. A controller-only node has no credentials for the brokers'
-// listeners, so the running broker with the lowest id acts instead.
+// Responsible returns the id of the broker that runs automatic balancing, or -1. It picks the
+// active controller if that is also a running broker, and otherwise the running broker with the
+// lowest id. A controller-only node cannot do the job, because it has no credentials for the
+// brokers' listeners.
 func (p *Policy) Responsible() int32 {
 	if p.controller.ID < 0 {
 		return -1
@@ -214,11 +217,11 @@ func (p *Policy) Responsible() int32 {
 	return -1
 }
 
-// States returns the running brokers whose State in the metadata is stale, each with its correct
+// States returns the running brokers whose State must be updated in the metadata, each with its new
 // State. It must not be called while automatic balancing is carrying out an action.
 //
-// The correct State is never Filling. The caller stores Filling itself when it begins to move
-// replicas to a broker.
+// It never changes a broker to Filling. The caller does that when it begins to move replicas to the
+// broker.
 func (p *Policy) States() (outdated []Broker) {
 	for _, b := range p.brokers {
 		want := Ordinary
@@ -235,11 +238,11 @@ func (p *Policy) States() (outdated []Broker) {
 	return outdated
 }
 
-// Replacements counts, for each broker, the outages in which its replicas were moved to other
-// brokers. The caller stores the counts in the metadata.
+// Replacements returns how often each broker's replicas were moved away because it was down. The
+// caller stores the counts in the metadata.
 //
-// The higher the count, the longer a returning broker must stay up before it gets replicas again. A
-// broker is omitted once it has been up for longer than the maximum of that wait.
+// The higher its count, the longer a returning broker must stay up before it gets replicas again. A
+// broker that has outlasted the longest possible wait is left out of the result.
 func (p *Policy) Replacements(nowMs int64, s Settings) map[int32]int {
 	counts := map[int32]int{}
 	for _, b := range p.brokers {

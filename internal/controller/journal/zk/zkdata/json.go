@@ -13,7 +13,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// object builds a JSON object with its keys in order.
+// object builds a JSON object. The keys appear in the order in which they are added.
 type object struct{ b []byte }
 
 func newObject() *object { return &object{b: []byte{'{'}} }
@@ -109,7 +109,7 @@ func ParseController(b []byte) int32 {
 // BrokerJSON returns the data of a broker's registration below /brokers/ids.
 func BrokerJSON(rack string, listeners []metadata.Endpoint, nowMs int64) []byte {
 	protocols, endpoints := newObject(), []byte{'['}
-	// Kafka uses null if there is no PLAINTEXT listener.
+	// As in Kafka, "host" is null and "port" is -1 if the broker has no PLAINTEXT listener.
 	host, port := []byte("null"), int64(-1)
 	for i, e := range listeners {
 		protocols.text(e.Name, e.SecurityProtocol.Name())
