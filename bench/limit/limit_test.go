@@ -145,8 +145,8 @@ func TestTail(t *testing.T) {
 	}
 }
 
-// Retention removes old segment files. A file that a response is still being sent from stays
-// readable until the send has finished.
+// Retention removes old segment files. If a response is still reading from such a file, the file
+// stays readable until the response is sent.
 func TestRetention(t *testing.T) {
 	batch := load.Batch(10, 1000, 1)
 	p := newPartition(&Options{SegmentBytes: int64(2 * len(batch)), RetainBytes: int64(4 * len(batch))}, filepath.Join(t.TempDir(), "t-0"))

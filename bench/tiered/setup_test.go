@@ -30,12 +30,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// system is a kind of broker on a kind of store.
+// system is one configuration to benchmark: gregor or Apache Kafka, with one kind of remote store.
 type system struct {
-	name    string
-	apache  bool
-	s3      bool
-	latency time.Duration // added to each request to the store, once the records are copied
+	name   string
+	apache bool
+	s3     bool
+	// latency is added to each request to the remote store, once the test data has been uploaded.
+	latency time.Duration
 }
 
 var (
@@ -54,10 +55,11 @@ const (
 	patience     = 3 * time.Minute
 )
 
-// bucket is an empty store.
+// bucket is the remote store of a benchmark. It starts empty.
 type bucket struct {
 	objstore.Store
-	settings []string // of a broker that uses it
+	// settings configures a broker to use this store.
+	settings []string
 	// latency is the delay in nanoseconds that a proxy adds to each request. Only the systems with
 	// a slow store use that proxy.
 	latency atomic.Int64
@@ -127,14 +129,15 @@ func (s system) directorySettings(t *testing.T, dir string) []string {
 	}
 }
 
-// startDelayingProxy returns the endpoint of a proxy that holds each request back for some
-// nanoseconds.
+// startDelayingProxy starts a proxy for endpoint, and returns the proxy's URL. It delays each
+// request by the current value of *delay, in nanoseconds.
 func startDelayingProxy(t *testing.T, endpoint string, delay *atomic.Int64) string {
 	target, err := url.Parse(endpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxy := httputil.NewSingleHostReverseProxy(target) // it keeps the header Host, which is signed
+	// This proxy leaves the Host header unchanged, so the requests' S3 signatures stay valid.
+	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport = &http.Transport{MaxIdleConnsPerHost: 100, DisableCompression: true}
 	proxy.BufferPool = &proxyBuffers{}
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
@@ -146,7 +149,7 @@ func startDelayingProxy(t *testing.T, endpoint string, delay *atomic.Int64) stri
 	return server.URL
 }
 
-// proxyBuffers are larger than the default ones, so that the proxy takes less from the processors.
+// proxyBuffers is a pool of large copy buffers, which reduce the proxy's CPU use.
 type proxyBuffers struct{ pool sync.Pool }
 
 func (p *proxyBuffers) Get() []byte {
@@ -181,7 +184,7 @@ func topicSettings(tiered bool, segmentBytes, localBytes int) []string {
 	return settings
 }
 
-// createTopic returns the address of each partition's leader.
+// createTopic creates a topic, and returns the address of each partition's leader.
 func (n *node) createTopic(t *testing.T, topic string, partitions int, settings []string) []string {
 	kit.CreateTopic(t, n.Addr, topic, partitions, settings...)
 	if _, err := load.Leaders(kit.Context(t), n.Addr, []string{topic}, partitions, 1); err != nil {
@@ -203,7 +206,7 @@ func fill(t *testing.T, topic string, leaders []string, segments, segmentBytes i
 	return int64(batches * batchRecords)
 }
 
-// Timestamps of ListOffsets.
+// Special timestamps in a ListOffsets request.
 const (
 	earliestLocal = -4
 	latestTiered  = -5
@@ -236,8 +239,8 @@ func listOffsets(ctx context.Context, client *kgo.Client, topic string, partitio
 	return offsets, nil
 }
 
-// awaitOffsets polls ListOffsets with the given timestamp until every partition of the topic
-// returns an offset >= least.
+// awaitOffsets polls ListOffsets with the given timestamp, until the result for every partition has
+// reached the given minimum.
 func awaitOffsets(t *testing.T, client *kgo.Client, topic string, partitions int, timestamp, least int64) {
 	t.Helper()
 	err := kit.Poll(patience, func() error {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The host of an ACL is compared with that of the client in an Envelope, not with that of the
-// broker that sends it.
+// For a forwarded request, an ACL's host must match the original client, and not the broker that
+// sends the Envelope.
 func TestEnvelopeIsJudgedByTheHostOfItsClient(t *testing.T) {
 	const clientHost, brokerHost = "10.1.2.3", "127.0.0.1"
 	e := kmsg.NewPtrEnvelopeRequest()

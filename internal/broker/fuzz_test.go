@@ -11,15 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fuzzed are the handlers that need neither a controller nor a group coordinator.
+// fuzzed lists the APIs to fuzz. Their handlers need neither a controller nor a group coordinator.
 var fuzzed = []kmsg.Key{
 	kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadata, kmsg.ApiVersions, kmsg.DeleteRecords, kmsg.InitProducerID,
 	kmsg.OffsetForLeaderEpoch, kmsg.DescribeCluster, kmsg.DescribeProducers, kmsg.DescribeTopicPartitions,
 	kmsg.AddPartitionsToTxn, kmsg.EndTxn, kmsg.WriteTxnMarkers, kmsg.DescribeTransactions, kmsg.ListTransactions,
 }
 
-// FuzzHandlers sends requests with random contents in valid frames. The broker answers or closes
-// the connection, without a panic, and serves the next client.
+// FuzzHandlers sends well-framed requests with random contents. The broker must respond or close
+// the connection. It must not panic, and must serve the next client.
 func FuzzHandlers(f *testing.F) {
 	tb := startBroker(f, nil)
 	tb.createTopic("t", 2)
@@ -54,7 +54,8 @@ func FuzzHandlers(f *testing.F) {
 		if req.IsFlexible() {
 			head = append(head, 0)
 		}
-		if fetch, ok := req.(*kmsg.FetchRequest); ok { // limit the wait
+		// Keep a Fetch request from blocking the test.
+		if fetch, ok := req.(*kmsg.FetchRequest); ok {
 			if _, err := shapes.Check(int16(key), int16(version), body); err == nil && fetch.ReadFrom(body) == nil {
 				fetch.MaxWaitMillis = 0
 				body = fetch.AppendTo(nil)
@@ -64,8 +65,9 @@ func FuzzHandlers(f *testing.F) {
 	})
 }
 
-// FuzzControllerHandlers sends random requests, also inside Envelopes, to a controller. It answers
-// or closes the connection, without a panic, and serves the next client.
+// FuzzControllerHandlers sends random requests to a controller, some of them inside an Envelope.
+// The controller must respond or close the connection. It must not panic, and must serve the next
+// client.
 func FuzzControllerHandlers(f *testing.F) {
 	h := startController(f)
 	h.quorum.log, h.quorum.snapshot, h.quorum.snapEnd = "--cdef", "0123456789", 2
@@ -99,7 +101,8 @@ func FuzzControllerHandlers(f *testing.F) {
 		if req.IsFlexible() {
 			head = append(head, 0)
 		}
-		if fetch, ok := req.(*kmsg.FetchRequest); ok { // limit the wait
+		// Keep a Fetch request from blocking the test.
+		if fetch, ok := req.(*kmsg.FetchRequest); ok {
 			if _, err := shapes.Check(int16(key), int16(version), body); err == nil && fetch.ReadFrom(body) == nil {
 				fetch.MaxWaitMillis = min(fetch.MaxWaitMillis, 1)
 				body = fetch.AppendTo(nil)

@@ -23,8 +23,8 @@ func (c oneBroker) WriteMarkers(_ int32, req *kmsg.WriteTxnMarkersRequest, done 
 	c.tb.b.WriteTxnMarkers(req, func(resp *kmsg.WriteTxnMarkersResponse) { done(resp, nil) })
 }
 
-// transactional starts a broker that coordinates transactions and has topic t. Transactional id
-// "app" gets a producer.
+// transactional starts a broker with a transaction coordinator and the topic "t". It then
+// initializes a producer with the transactional id "app".
 func transactional(t *testing.T, partitions int) (*testBroker, *client, *kmsg.InitProducerIDResponse) {
 	t.Helper()
 	tb := startBroker(t, nil)
@@ -42,7 +42,7 @@ func transactional(t *testing.T, partitions int) (*testBroker, *client, *kmsg.In
 	return tb, c, resp
 }
 
-// A transaction that is named a hundred times is described once.
+// If a DescribeTransactions request repeats a transactional id, the response contains it only once.
 func TestDescribeTransactionsOnce(t *testing.T) {
 	_, c, _ := transactional(t, 1)
 	req := kmsg.NewPtrDescribeTransactionsRequest()

@@ -47,7 +47,9 @@ func TestInheritedKeysExist(t *testing.T) {
 					t.Errorf("%s inherits from %s, which does not exist", k.Name, in.Name)
 					continue
 				}
-				if k.Name == "streams.assignor.name" { // the default is the first element of a list
+				// The types differ on purpose: this setting inherits the first element of the
+				// broker's list.
+				if k.Name == "streams.assignor.name" {
 					continue
 				}
 				if (b.Type == TypeList) != (k.Type == TypeList) || (b.Type == TypeBoolean) != (k.Type == TypeBoolean) {

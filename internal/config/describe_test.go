@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The files in testdata are the output of kafka-configs --describe --all of Apache Kafka 4.4 for
-// one broker, for a topic with retention.ms=1000 and for a group.
+// The files in testdata hold the output of kafka-configs --describe --all from Apache Kafka 4.4.
+// They describe a broker, a topic with retention.ms=1000, and a group.
 
 func lines(entries []Entry) string {
 	null := func(s *string) string {
@@ -50,7 +50,7 @@ func kafkaLive(t *testing.T) *Live {
 		}
 	}
 	l := NewLive(v)
-	// A new cluster of Kafka 4.4 sets this, for eligible leader replicas.
+	// Kafka 4.4 gives a new cluster this dynamic default, because eligible leader replicas need it.
 	if err := l.Update(map[string]string{"min.insync.replicas": "1"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -115,8 +115,9 @@ func TestSecretsAreNotShown(t *testing.T) {
 	}
 }
 
-// A gregor-only setting that is not set is described only when requested by name. Automatic
-// balancing relies on this to tell a broker that has the feature off from one that lacks it.
+// DescribeConfigs omits an unset gregor-only setting, unless the request names it. Automatic
+// balancing asks for its setting by name, to tell whether a broker has the feature disabled or does
+// not support it.
 func TestOwnKeyThatIsNotSetIsDescribedIfItIsAskedFor(t *testing.T) {
 	const key = "balance.auto.enable"
 	l := kafkaLive(t)

@@ -70,7 +70,8 @@ func TestCommandLinePairsOverrideProperties(t *testing.T) {
 	}
 }
 
-// FuzzBroker: no properties file causes a panic, and accepted properties are accepted again.
+// FuzzBroker checks that ParseBroker never panics, and that it accepts the settings that it has
+// returned.
 func FuzzBroker(f *testing.F) {
 	f.Add([]byte("node.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n"))
 	f.Add([]byte("broker.id=0\nlog.dirs=/a,/b\nlog.retention.hours=-1\nmax.connections.per.ip.overrides=a:1,[::1]:2"))

@@ -67,7 +67,8 @@ func TestElectionRoundSkipsDeletedTopics(t *testing.T) {
 		d, _ := s.m.tick(s.e)
 		elected += len(d.records)
 		s.decide(t, d)
-		if i == 0 { // the round is in the middle of the second topic
+		// Delete the second topic when only some of its leaders have been elected.
+		if i == 0 {
 			req := kmsg.NewPtrDeleteTopicsRequest()
 			req.Version, req.TopicNames = 5, []string{"b"}
 			s.decide(t, s.m.request(s.e, Caller{}, req))

@@ -73,8 +73,8 @@ func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 	})
 }
 
-// A leader that died during a transaction leaves it open. The next leader aborts it, and its
-// records are never published.
+// The active controller dies in the middle of a metadata transaction. The next one must abort the
+// transaction, and never publish its records.
 func TestOpenTransactionIsAborted(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -101,9 +101,10 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 	})
 }
 
-// A broker whose process has ended is fenced at once, unless it has registered again. OnActive is
-// called each time this node becomes the active controller, so that the caller can check which
-// brokers still run.
+// A broker whose process has ended is fenced at once, unless it has registered again.
+//
+// The test also checks that the OnActive callback runs when the node becomes the active controller.
+// The node uses it to find out which brokers still run.
 func TestDeadBrokerIsFencedAtOnce(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -245,14 +246,17 @@ func TestQueuedHeartbeatsPrecedeTimeouts(t *testing.T) {
 			busy := make(chan struct{})
 			c.enqueue(event{do: func() {
 				<-busy
-				// Make the delay look like many short events, and not like a pause of the process.
+				// Pretend that ticks have continued. Otherwise the controller would assume that its
+				// process was paused, and extend all sessions.
 				c.machine.soft.lastTickMs = c.o.Now().UnixMilli()
 			}})
 			time.Sleep(9001 * time.Millisecond)
 			beat()
 			close(busy)
 			synctest.Wait()
-			if len(j.batches) > written { // fenced, and then unfenced by the heartbeat
+			// Look for new metadata records, and not at the broker's state. The heartbeat would
+			// already have unfenced a fenced broker.
+			if len(j.batches) > written {
 				t.Fatal("the broker was fenced although its heartbeat was in the queue")
 			}
 		}

@@ -11,7 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Every placement satisfies the rules, for any racks, fenced brokers and random numbers.
+// In random clusters, a partition's replicas must be spread evenly over the racks. Within a rack,
+// unfenced brokers must be preferred.
 func TestPlacementSpreadsReplicasOverRacks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var brokers []*metadata.Broker
@@ -86,7 +87,7 @@ func checkPlaced(t *rapid.T, brokers []*metadata.Broker, placed []int32, replica
 			}
 		}
 	}
-	// A fenced broker is used only if its rack has no other free one.
+	// A fenced broker gets a replica only if every unfenced broker in its rack has one.
 	for _, id := range placed {
 		if !brokers[id].Fenced {
 			continue

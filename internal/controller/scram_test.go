@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The stored credential accepts the login in the example of RFC 7677, and gives the right answer.
+// The stored credential must match the example in RFC 7677: it verifies the client's proof, and
+// yields the server's signature.
 func TestScramCredentialMatchesRFC7677(t *testing.T) {
 	decode := func(text string) []byte {
 		b, err := base64.StdEncoding.DecodeString(text)

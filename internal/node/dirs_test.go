@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The only log directory can be locked, but fails while its logs are loaded. The start ends with
-// that error, and does not hang.
+// A node locks its only log directory, and then gets an I/O error while it loads the logs. Start
+// must return that error, and not hang.
 func TestStartEndsWhenTheLastDirectoryFailsWhileLoading(t *testing.T) {
 	dir := t.TempDir()
 	failing := func(disk vfs.FS) vfs.FS {

@@ -24,8 +24,7 @@ import (
 
 const aliceAndBob = `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret" user_bob="bob-secret";`
 
-// runSASL starts a node on which clients of the first listener log in, and those of the second need
-// not.
+// runSASL starts a node with two listeners: first SASL_PLAINTEXT, and then PLAINTEXT.
 func runSASL(t *testing.T, props ...string) *Node {
 	t.Helper()
 	return run(t, t.TempDir(), append([]string{
@@ -34,7 +33,7 @@ func runSASL(t *testing.T, props ...string) *Node {
 	}, props...)...)
 }
 
-// produce writes a record as a client that logs in, and returns why it could not.
+// produce logs in with the given SASL mechanism, and writes one record.
 func produce(t *testing.T, n *Node, with sasl.Mechanism) error {
 	t.Helper()
 	c := kit.Client(t, n.Addr(""), kgo.SASL(with), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("secured"))
@@ -99,7 +98,8 @@ func (r *raw) authenticate(message string) *kmsg.SASLAuthenticateResponse {
 	return kit.Do[*kmsg.SASLAuthenticateResponse](r.Conn, req)
 }
 
-// metadata tells whether the broker answers a Metadata request, or closes the connection.
+// metadata sends a Metadata request. It returns true if the broker responds, and false if it closes
+// the connection.
 func (r *raw) metadata() bool {
 	r.T.Helper()
 	req := kmsg.NewPtrMetadataRequest()

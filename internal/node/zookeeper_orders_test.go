@@ -51,8 +51,8 @@ func (o orderer) awaitGone(path string) {
 	})
 }
 
-// awaitEmptied waits until the controller has processed an admin request in ZooKeeper: the
-// request's znode is deleted, or its data equals the empty argument.
+// awaitEmptied waits until the controller has processed the admin request in a znode. The znode is
+// then gone, or holds the given data, which stands for an empty request.
 func (o orderer) awaitEmptied(path, empty string) {
 	o.t.Helper()
 	kit.Until(o.t, path+" is emptied", func() bool {
@@ -61,8 +61,8 @@ func (o orderer) awaitEmptied(path, empty string) {
 	})
 }
 
-// TestOrdersInZooKeeperAreCarriedOut: the controller carries out what people and old tools write
-// below /admin in ZooKeeper, and then removes it.
+// Old Kafka tools write admin requests as znodes below /admin. The controller must execute each
+// request, and then delete its znode.
 func TestOrdersInZooKeeperAreCarriedOut(t *testing.T) {
 	z := startZooKeeper(t)
 	nodes := []*Node{

@@ -31,7 +31,8 @@ func TestKillLosesNoAcknowledgedWrite(t *testing.T) {
 		for w := range 4 {
 			c := ts.session(60000)
 			wg.Go(func() {
-				for i := 0; ; i++ { // eight at a time, until the server is gone
+				// Create znodes, eight at a time, until the server is killed.
+				for i := 0; ; i++ {
 					var b []byte
 					var paths []string
 					for k := range 8 {

@@ -29,7 +29,7 @@ func TestDoctorPage(t *testing.T) {
 	p.Broker("web.listener=http://localhost:8080")
 	p.Topic("orders", 1, "first order")
 
-	// Each run waits ten seconds for its second sample, so both run at once.
+	// gregor doctor takes ten seconds, so run both commands concurrently.
 	for _, run := range []*page.Job{p.Start("doctor"), p.Start("--bundle")} {
 		// Exit codes 2 and 3 mean that the doctor ran and found problems. Allow them, because the
 		// test machine's disk may be nearly full.

@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestEmbedded runs two brokers inside this process; they share nothing, and leave nothing behind.
+// TestEmbedded runs two brokers inside this process. They must form separate clusters, and leave no
+// goroutines running when they are closed.
 func TestEmbedded(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	for round := range 2 {

@@ -39,7 +39,8 @@ func TestStartsFast(t *testing.T) {
 	kit.AtMost(t, "the fastest start", best, limit)
 }
 
-// TestStaysSmall checks that an idle broker holds less than 35 MB, with the pages of its binary.
+// TestStaysSmall checks that an idle broker's resident memory, including its executable, is below
+// 35 MB.
 func TestStaysSmall(t *testing.T) {
 	if kit.Apache() || runtime.GOOS != "linux" {
 		t.Skip("of our broker, on a system that tells the memory of a process")
@@ -58,8 +59,8 @@ func TestStaysSmall(t *testing.T) {
 	}
 }
 
-// TestEndsOnSIGTERM checks that a broker ends quickly and cleanly with clients connected and a
-// fetch waiting, and that the marker of a clean end is there.
+// TestEndsOnSIGTERM stops a broker while a client's fetch is waiting for records. The broker must
+// exit quickly, and write .kafka_cleanshutdown.
 func TestEndsOnSIGTERM(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "open", 1)
@@ -167,7 +168,8 @@ func TestScripts(t *testing.T) {
 		}
 	}()
 	s := &kit.Server{Addr: fmt.Sprintf("localhost:%d", port)}
-	if err := s.Ready(kit.Patience); err != nil { // the first start of a clone builds the binary
+	// This can take a while, because in a fresh clone bin/gregor first builds the binary.
+	if err := s.Ready(kit.Patience); err != nil {
 		t.Fatal(err, up.Out.String())
 	}
 	run := func(stdin, script string, args ...string) reference.Result {
@@ -186,7 +188,7 @@ func TestScripts(t *testing.T) {
 		t.Errorf("create printed %q", got)
 	}
 	run("one\ntwo\nthree\nfour\n", "kafka-console-producer.sh", "--topic", "greetings")
-	// Lines go to the partitions in turn.
+	// The console producer spreads the lines over the partitions round-robin.
 	if got := run("", "kafka-get-offsets.sh", "--topic", "greetings").
 		Stdout; got != "greetings:0:2\ngreetings:1:1\ngreetings:2:1\n" && strings.Count(got, ":1\n") != 2 {
 		t.Errorf("four lines in three partitions: %q", got)

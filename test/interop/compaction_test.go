@@ -46,8 +46,8 @@ func TestCompactedDirectoryChangesHands(t *testing.T) {
 	}
 }
 
-// fillCompacted writes a few keys again and again: outside of transactions, and in some that commit
-// or abort.
+// fillCompacted overwrites a few keys many times. It mixes plain writes, committed transactions and
+// aborted transactions.
 func fillCompacted(t *testing.T, s *kit.Server, want map[string]string, round int) {
 	t.Helper()
 	plain := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"),
@@ -118,7 +118,8 @@ func readToEnd(t *testing.T, s *kit.Server, value string) (records []*kgo.Record
 	}
 }
 
-// sameLast compares the last committed value of each key.
+// sameLast reads the compacted topic, and checks that each key's last committed value is the one in
+// want.
 func sameLast(t *testing.T, s *kit.Server, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
@@ -137,8 +138,8 @@ func sameLast(t *testing.T, s *kit.Server, want map[string]string) {
 	}
 }
 
-// dumpCompacted has dump-log read every file of a partition. Gaps between offsets, which compaction
-// leaves, are fine.
+// dumpCompacted checks a partition's files with Apache Kafka's kafka-dump-log. It tolerates the
+// offset gaps that compaction leaves.
 func dumpCompacted(t *testing.T, dir string) {
 	t.Helper()
 	runner, err := kafka(t).StartRunner(t.Context())

@@ -44,8 +44,8 @@ func (b registryBroker) runClient(env []string, interpreter, program, action str
 	}
 }
 
-// echo checks what the console consumer prints for the first record of a topic, and has the console
-// producer send that line again.
+// echo checks the line that the console consumer prints for a topic's first record. It then sends
+// that line back to the topic with the console producer.
 func (b registryBroker) echo(format, topic, want string, properties ...string) {
 	b.t.Helper()
 	args := []string{"--bootstrap-server", b.addr, "--topic", topic, "--property", "schema.registry.url=" + b.url}

@@ -70,9 +70,9 @@ func TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore(t *testing.T) {
 	p.checkServed()
 }
 
-// shareBucket tests two brokers that share a bucket. The first and second arguments say whether
-// nodes 1 and 2 run "gregor" or "apache". The readable argument is true if the objects are neither
-// compressed nor encrypted.
+// shareBucket tests two brokers that share a bucket. The two strings name the programs of nodes 1
+// and 2: "gregor" or "apache". Pass readable=true if the objects are neither compressed nor
+// encrypted.
 func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	t := c.t
 	c.nodes[1].start(first)

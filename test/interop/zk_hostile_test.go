@@ -25,8 +25,9 @@ func TestZooKeeperHostile(t *testing.T) {
 	}
 	zeros := make([]byte, 16)
 	cases := []struct {
-		name    string
-		greeted bool // after a session has begun
+		name string
+		// If greeted is set, the test opens a session before it sends the bytes.
+		greeted bool
 		bytes   []byte
 	}{
 		{"length -1 first", false, length(-1)},
@@ -107,7 +108,8 @@ func zkFate(t *testing.T, s *zk.Server, greeted bool, bytes []byte) (fate string
 	ask := func() {
 		_ = c.WriteFrame(*new(zk.Builder).Int(probe).Int(zk.OpExists).Str("/").Bool(false))
 	}
-	_, _ = c.Write(bytes) // the server may have ended it already
+	// Ignore errors, because the server may already have closed the connection.
+	_, _ = c.Write(bytes)
 	if greeted {
 		ask()
 	}

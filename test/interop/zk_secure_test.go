@@ -22,7 +22,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// secureZK is a ZooKeeper server with TLS and users, ours or Apache's, and what its clients need.
+// secureZK is gregor's or Apache's ZooKeeper server, set up with TLS and SASL users. It includes
+// the CA that issues the client certificates.
 type secureZK struct {
 	*zk.Server
 	secure string // address for TLS
@@ -45,7 +46,8 @@ func startSecureZK(t *testing.T, apache bool) *secureZK {
 	return z
 }
 
-// awaitTLS waits until the port for TLS serves. Apache's server opens it only after the other one.
+// awaitTLS waits until the server responds on its TLS port. Apache ZooKeeper opens that port later
+// than the plaintext port.
 func (z *secureZK) awaitTLS(t *testing.T) {
 	t.Helper()
 	store := z.ca.Issue("probe", time.Now().Add(time.Hour))
@@ -88,7 +90,7 @@ func writeFile(t *testing.T, dir, name, text string) string {
 	return path
 }
 
-// tlsLines are Kafka's settings of a client with a certificate.
+// tlsLines returns Kafka's settings for connecting to ZooKeeper with a client certificate.
 func (z *secureZK) tlsLines(commonName string) []string {
 	return []string{
 		"zookeeper.ssl.client.enable=true", "zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
@@ -97,7 +99,7 @@ func (z *secureZK) tlsLines(commonName string) []string {
 	}
 }
 
-// zkACL is what getAcl prints.
+// zkACL matches one ACL entry in the output of the shell's getAcl command.
 var zkACL = regexp.MustCompile(`'(?:x509|sasl|digest|world|ip),.*\n: \w+`)
 
 // TestZooKeeperSecure runs Apache's ZooKeeper shell and gregor's against both Apache's server and
@@ -156,7 +158,8 @@ func TestZooKeeperSecure(t *testing.T) {
 	}
 }
 
-// output runs a command that must end soon.
+// output runs a command, and returns its output followed by any error. The test fails if the
+// command takes more than a minute.
 func output(t *testing.T, run func(context.Context) ([]byte, error)) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

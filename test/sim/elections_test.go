@@ -38,7 +38,8 @@ func newStory(t *testing.T, seed uint64) *story {
 	return s
 }
 
-// await lets time pass until something holds.
+// await advances the simulation until the condition is true. The test fails if that takes longer
+// than healTime.
 func (s *story) await(what string, holds func() bool) {
 	s.t.Helper()
 	deadline := s.w.now + healTime

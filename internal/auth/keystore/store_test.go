@@ -81,8 +81,8 @@ func TestChangedStoreGivesNothingElse(t *testing.T) {
 	}
 }
 
-// A certificate that is not in DER is left out of a trust store like any other that Go cannot read,
-// and the rest is trusted.
+// Go cannot parse a BER-encoded certificate. A trust store skips it with a warning, and its other
+// certificates are still trusted.
 func TestCertificateInBERIsLeftOut(t *testing.T) {
 	text := corpusFile(t, "trust.pem")
 	first, rest := pem.Decode(text)
@@ -125,7 +125,7 @@ func TestCommentedOutCertificateIsNotTrusted(t *testing.T) {
 	}
 }
 
-// No file takes unbounded time or memory.
+// A key store that would take too much time or memory to read is refused.
 func TestNoStoreTakesUnboundedTimeOrMemory(t *testing.T) {
 	large := filepath.Join(t.TempDir(), "large")
 	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, MaxBytes+1)); err != nil {

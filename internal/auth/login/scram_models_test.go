@@ -8,7 +8,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// withUser returns an image with one more user of SCRAM-SHA-256, or with a new password for it.
+// withUser returns a copy of image in which the user's SCRAM-SHA-256 credential is added or
+// replaced.
 func withUser(t *testing.T, image *metadata.Image, name, storedKey string, iterations int32) *metadata.Image {
 	t.Helper()
 	delta := metadata.NewDelta(image)
@@ -68,8 +69,8 @@ func TestUnknownNamesLookLikeAllKindsOfUsers(t *testing.T) {
 		t.Errorf("another node answers differently for %d names", n)
 	}
 
-	// If one password change altered the answers for all unknown names, the unchanged names would
-	// be exposed as real users.
+	// Adding a user may change the fake credentials of only some unknown names. If it changed them
+	// all, the names whose answers stayed the same would be exposed as real users.
 	image = withUser(t, image, "user4", "key4", 4096)
 	if n := differences(first, answers(node)); n < names/10 || n > names*3/10 {
 		t.Errorf("%d of %d names have changed with a fifth user, want about a fifth", n, names)

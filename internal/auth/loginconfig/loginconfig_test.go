@@ -27,7 +27,7 @@ func section(name, options string) string {
 	return name + " {\n " + sasl.PlainModule + " required " + options + ";\n};\n"
 }
 
-// withOptions returns properties with options of Java, each written NAME=VALUE.
+// withOptions converts JVM options, each given as NAME=VALUE, to broker properties.
 func withOptions(lines ...string) map[string]string {
 	var options jvm.Options
 	for _, line := range lines {

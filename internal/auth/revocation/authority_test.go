@@ -52,7 +52,8 @@ func asAuthority(c *x509.Certificate) {
 
 func newAuthority(name string) *identity { return (*identity)(nil).issue(name, asAuthority) }
 
-// issue makes a certificate that names listURL and responderURL. Without an issuer it signs itself.
+// issue creates a certificate whose CRL is at listURL, and whose OCSP responder is at responderURL.
+// If the receiver is nil, the certificate is self-signed.
 func (by *identity) issue(name string, changes ...func(*x509.Certificate)) *identity {
 	return by.certify(kit.MustGet(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), name, changes...)
 }
@@ -171,7 +172,7 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// rig is a Checker with its network and its log.
+// rig is a test fixture: a Checker with a fake network and captured log output.
 type rig struct {
 	*revocation.Checker
 	network
@@ -242,8 +243,8 @@ func peer(chains ...*identity) (p revocation.Peer) {
 	return p
 }
 
-// expect runs the revocation check on a certificate. The want argument is the kind of result,
-// followed by a substring of the expected error.
+// expect checks the revocation status of a certificate. The expected result is a prefix such as
+// "revoked: ", followed by a substring of the error.
 func (r *rig) expect(who *identity, want string) {
 	r.t.Helper()
 	r.expectPeer(peer(who), want)

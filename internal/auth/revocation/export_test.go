@@ -11,7 +11,8 @@ func (c *Checker) UseTransport(t http.RoundTripper) {
 	c.responders.fetcher.client.Transport = t
 }
 
-// PointsAreSound parses the extension with the distribution points of a certificate.
+// PointsAreSound parses a CRL distribution points extension, and reports whether the result
+// contains only known revocation reasons.
 func PointsAreSound(extension []byte) bool {
 	return !slices.ContainsFunc(parsePoints(extension), func(p point) bool { return p.reasons&^allReasons != 0 })
 }

@@ -75,7 +75,7 @@ func TestScramMatchesTheRFCExample(t *testing.T) {
 	}
 }
 
-// exchange lets a client talk to a server, and returns who is logged in.
+// exchange runs a SASL exchange between client and server, and returns the authenticated user.
 func exchange(client Client, server Server) (user string, err error) {
 	message, done, err := client.Next(nil)
 	for err == nil && message != nil {
@@ -159,8 +159,8 @@ func TestScramAcceptsARepeatedClientNonce(t *testing.T) {
 	}
 }
 
-// A user that does not exist gets the same messages as a wrong password, and the same salt each
-// time.
+// A login as an unknown user must fail with the same messages as a login with a wrong password. The
+// unknown user must get the same salt each time.
 func TestScramUnknownUserLooksLikeAWrongPassword(t *testing.T) {
 	lookup := stored(t, ScramSHA256, "alice")
 	try := func(name string) (first string, told string) {

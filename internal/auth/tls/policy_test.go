@@ -19,7 +19,7 @@ const (
 	defaultsOfJDK25 = "SSLv3, TLSv1, TLSv1.1, DTLSv1.0, RC4, DES, MD5withRSA, DH keySize < 1024, EC keySize < 224, 3DES_EDE_CBC, anon, NULL, ECDH, " +
 		"TLS_RSA_*, rsa_pkcs1_sha1 usage HandshakeSignature, ecdsa_sha1 usage HandshakeSignature, dsa_sha1 usage HandshakeSignature"
 	defaultsForChains = "MD2, MD5, SHA1 jdkCA & usage TLSServer, RSA keySize < 1024, DSA keySize < 1024, EC keySize < 224, SHA1 usage SignedJAR & denyAfter 2019-01-01"
-	// strictPolicy is in the manner of the strict crypto policies of Linux distributions.
+	// strictPolicy imitates the strict crypto policies of Linux distributions.
 	strictPolicy = "DH keySize < 3072, RSA keySize < 3072, include jdk.disabled.namedCurves, TLSv1.1, TLSv1, SSLv3, SSLv2, DHE_DSS, RSA_EXPORT, DH_anon, " +
 		"ECDH, AES_256_CBC, AES_128_CBC, AES_128_GCM, AES_128_CCM, ChaCha20-Poly1305, 3DES_EDE_CBC, RC2, HmacSHA1, HmacMD5, SHA1withRSA, Ed25519"
 )
@@ -221,7 +221,7 @@ func TestEachSidePresentsAKeyThatThePeerCanUse(t *testing.T) {
 	}
 }
 
-// The listener of an HTTP server chooses an allowed suite too, also if it must ask for a second
+// An HTTPS listener must honour ssl.cipher.suites in TLS 1.3, even if the handshake needs a second
 // ClientHello.
 func TestHTTPSChoosesAnAllowedTLS13Suite(t *testing.T) {
 	server := quietServer(t, settingsOf(newIdentity(nil, "server"), nil, "ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1"))

@@ -10,16 +10,16 @@ import (
 	"gregor/test/kit"
 )
 
-// pemStores returns the settings of a key store and a trust store of type PEM, and more settings as
-// pairs.
+// pemStores returns the settings for a PEM key store and a PEM trust store. Further arguments are
+// the keys and values of extra settings.
 func pemStores(keyStore, trustStore string, more ...string) map[string]string {
 	return props(append(more,
 		"ssl.keystore.type", "PEM", "ssl.keystore.location", keyStore,
 		"ssl.truststore.type", "PEM", "ssl.truststore.location", trustStore)...)
 }
 
-// handshakeOverTCP returns the error of each side. On a pipe without a buffer, an alert would block
-// while the other side still writes.
+// handshakeOverTCP runs a TLS handshake, and returns each side's error. It uses TCP because an
+// unbuffered pipe would deadlock if one side sent an alert while the other was still writing.
 func handshakeOverTCP(t *testing.T, server *Server, client *Client) (serverErr, clientErr error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -72,8 +72,8 @@ func TestMalformedFilesAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzParse: no file causes a panic, and the result is the same after writing it with escapes and
-// parsing it again.
+// FuzzParse checks that Parse never panics, and that its result survives a round trip through \u
+// escapes.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(sample))
 	f.Add(utf16Of(sample, binary.BigEndian, false))

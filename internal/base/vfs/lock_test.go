@@ -16,8 +16,8 @@ func wantLocked(t *testing.T, err error, name string) {
 	}
 }
 
-// TestLockExcludes checks that a lock has one holder until it is closed, also if others open and
-// close its file.
+// TestLockExcludes checks that a lock stays held until its holder closes it. A failed attempt to
+// take it, which opens and closes the same file, must not release it.
 func TestLockExcludes(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "lock")
@@ -48,7 +48,8 @@ func TestLockKeepsTheBootID(t *testing.T) {
 	})
 }
 
-// TestOwnerOfForeignFiles checks that a file without a valid process id names no process.
+// TestOwnerOfForeignFiles checks that ReadOwner reports no owner for a lock file without a valid
+// process id.
 func TestOwnerOfForeignFiles(t *testing.T) {
 	for text, want := range map[string]vfs.Owner{
 		"": {}, "text": {}, "-5\n": {}, "\x00\x00": {}, "12": {PID: 12}, "12\r\nboot\r\n  ": {12, "boot"},

@@ -97,8 +97,8 @@ func TestOnlyTheLastSegmentIsWorthWaitingFor(t *testing.T) {
 		ask(5*size, 2*size, 0).expect("0: records", 0)
 		ask(5*size, testMaxBytes, 9).expect("0: records", 0)
 		ask(5*size, 2*size, 10).expect("0: records", time.Second)
-		// The fetch must not wait for the last byte, because Kafka would reach the minimum size by
-		// adding a partial batch.
+		// Two whole batches fit, which is one byte less than the minimum. The fetch must return at
+		// once anyway, because Kafka would fill that byte with a partial batch.
 		ask(2*size+1, 2*size+1, 10).expect("0: records", 0)
 		waiting := ask(100*size, testMaxBytes, 19)
 		f.produceMany(0, 2)

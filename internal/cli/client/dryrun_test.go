@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// TestDryRunSendsNoChange checks that the client of a dry run refuses each request that changes
-// something, and goes on working.
+// In a dry run, the client must refuse to send any request that could change the cluster. It must
+// stay usable afterwards.
 func TestDryRunSendsNoChange(t *testing.T) {
 	oldBroker := kversion.Stable()
 	oldBroker.SetMaxKeyVersion(kmsg.UpdateFeatures.Int16(), 0)

@@ -119,7 +119,7 @@ func TestShareConsumerReleasesWhatItCannotWrite(t *testing.T) {
 		[]tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
 }
 
-// slowOutput counts the fetches that arrive while it writes.
+// slowOutput is a slow io.Writer. It counts the fetches that reach the broker during its writes.
 type slowOutput struct {
 	fetches atomic.Int32
 	ahead   int32

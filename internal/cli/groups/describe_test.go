@@ -7,7 +7,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestGroupTablesMatchKafka compares with what Apache Kafka 4.3.0 printed for the same groups.
+// The expected tables are what Apache Kafka 4.3.0 printed for the same groups.
 func TestGroupTablesMatchKafka(t *testing.T) {
 	member := groupMember{
 		MemberID: "console-consumer-ec5ab084-283e-46c1-9acc-75c06fc5fdff", Host: "/127.0.0.1", ClientID: "console-consumer",

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// Produce, consume, and look at the files: the three tools on a broker in this process.
+// This test runs the two performance tools and kafka-dump-log against an embedded broker.
 func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 	dir := t.TempDir()
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: dir})
@@ -39,7 +39,8 @@ func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 	)
 	produce := func(want string, args ...string) {
 		t.Helper()
-		run(ProducerCommand(), want, append(args, "--reporting-interval", "3600000")...) // a slow run prints no line of progress either
+		// The long interval keeps progress lines out of the output, even on a slow machine.
+		run(ProducerCommand(), want, append(args, "--reporting-interval", "3600000")...)
 	}
 	produce(`2000 records sent, `+rate, "--num-records", "2000", "--throughput", "-1",
 		"--record-size", "100", "--command-property", "compression.type=zstd", "batch.size=2000")
@@ -68,7 +69,7 @@ func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 		strings.Count(errs.String(), "\n") != 2 || !strings.HasPrefix(out.String(), "0 records sent, ") {
 		t.Errorf("exit code %d, %q, %q", code, out.String(), errs.String())
 	}
-	// Ctrl-C: the totals so far, and the exit code of an interrupted program.
+	// After Ctrl-C, the tool prints the totals so far, and exits with the code for an interruption.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	out.Reset()

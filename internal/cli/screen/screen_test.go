@@ -35,7 +35,8 @@ func TestStatusIsRedrawnOnlyOnATerminal(t *testing.T) {
 	}
 }
 
-// A process that writes no line end does not fill the memory.
+// If a process never writes a newline, the screen must still buffer only a bounded part of its
+// output.
 func TestScreenBoundsALine(t *testing.T) {
 	var out bytes.Buffer
 	s := &Screen{Out: &out}

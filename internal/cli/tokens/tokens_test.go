@@ -13,7 +13,8 @@ import (
 
 const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 
-// The output is that of Apache Kafka 4.4.0's tool. A token that it prints lets a client log in.
+// The tool's output must match that of Apache Kafka 4.4.0. A client must be able to log in with the
+// printed token.
 func TestTokensArePrintedAsByKafkaAndAllowALogin(t *testing.T) {
 	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"listeners": "CLIENTS://127.0.0.1:0", "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT",

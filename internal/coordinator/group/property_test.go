@@ -59,10 +59,12 @@ type commit struct {
 }
 
 type history struct {
-	t            *rapid.T
-	w            *world
-	lost         []coordinator.Token // unanswered at a failover
-	mute         []coordinator.Token // events without a reply
+	t *rapid.T
+	w *world
+	// lost lists the requests that were still unanswered at a failover.
+	lost []coordinator.Token
+	// mute lists the events for which no reply is expected.
+	mute         []coordinator.Token
 	commits      map[coordinator.Token]commit
 	acknowledged map[place]int64
 	at           int64 // the latest offset; it only grows, so later commits have higher offsets
@@ -191,7 +193,8 @@ func (h *history) topicDeleted(t *rapid.T) {
 	h.w.decide(Event{DeletedTopics: []string{rapid.SampledFrom([]string{"t", "u"}).Draw(t, "topic")}})
 }
 
-// transaction writes an offset in a transaction, or ends one.
+// transaction takes one random step in a transaction: it writes an offset, or commits or aborts the
+// transaction.
 func (h *history) transaction(t *rapid.T) {
 	producer := rapid.Int64Range(1, 2).Draw(t, "producer")
 	switch rapid.IntRange(0, 2).Draw(t, "what") {
@@ -270,7 +273,7 @@ func (h *history) check() {
 			t.Fatalf("acknowledged offset %d of %v: a fetch returns %d", at, p, s.visible.at)
 		}
 	}
-	// A fetch returns only committed offsets.
+	// OffsetFetch must see only the offsets whose records are below the high watermark.
 	committed := replayed(config, w.log[:w.committed], w.markers)
 	for id, of := range w.m.offsets {
 		for topic, partitions := range of {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// timedLoop runs a machine without a log, and measures how long each decision holds the event loop.
+// timedLoop runs the coordinator's state machine without a log, and measures how long each event
+// blocks the event loop.
 type timedLoop struct {
 	*stepper
 	nowMs   int64

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fakeCoordinator is the real state machine of a share coordinator without a log. A test can delay
-// or refuse its operations.
+// fakeCoordinator runs the share coordinator's real state machine in memory, with no log behind it.
+// A test can delay or refuse its operations.
 type fakeCoordinator struct {
 	t *testing.T
 
@@ -86,14 +86,16 @@ func (c *fakeCoordinator) do(op sharestate.Op, tp ident.TopicIDPartition, s shar
 	return r.State
 }
 
-// initialize gives the group a partition, or resets its offset.
+// initialize creates or resets the group's share state for a partition, with the given start
+// offset.
 func (c *fakeCoordinator) initialize(tp ident.TopicIDPartition, startOffset int64) {
 	c.t.Helper()
 	c.epoch++
 	c.do(sharestate.Initialize, tp, sharestate.State{StateEpoch: c.epoch, StartOffset: startOffset})
 }
 
-// intercept sets a function that is asked before each operation of a kind. It may block.
+// intercept calls hook before each operation of type op. The hook may block, or return an error to
+// refuse the operation.
 func (c *fakeCoordinator) intercept(op sharestate.Op, hook func() *kerr.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,7 +107,7 @@ func (c *fakeCoordinator) intercept(op sharestate.Op, hook func() *kerr.Error) {
 	}
 }
 
-// refuse answers all operations of a kind with an error; nil ends that.
+// refuse makes every later operation op fail with err. A nil err lets them succeed again.
 func (c *fakeCoordinator) refuse(op sharestate.Op, err *kerr.Error) {
 	c.intercept(op, func() *kerr.Error { return err })
 }

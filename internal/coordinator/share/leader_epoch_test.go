@@ -77,8 +77,8 @@ func TestWriteOutlastsANewLeaderEpoch(t *testing.T) {
 	})
 }
 
-// TestLongPollOutlastsANewLeaderEpoch checks that the fetch goes on waiting, and gets only the new
-// records.
+// TestLongPollOutlastsANewLeaderEpoch re-elects the same leader while a fetch waits for records.
+// The fetch must keep waiting, and must not get the records that another consumer holds.
 func TestLongPollOutlastsANewLeaderEpoch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, _ *consumer) {
 		poll := f.join("b").poll()

@@ -21,7 +21,8 @@ type fakeTier struct {
 	arrived context.Context
 	arrive  func()
 	down    atomic.Bool
-	waiting atomic.Int64 // calls of Notify that are neither done nor stopped
+	// waiting counts the callbacks passed to Notify that have neither run nor been cancelled.
+	waiting atomic.Int64
 	asked   atomic.Int64 // MaxBytes of the last read
 }
 

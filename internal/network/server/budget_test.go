@@ -44,7 +44,8 @@ func TestRequestsThatHoldMemoryGoFirst(t *testing.T) {
 	cancel()
 	next("large gave up")
 	b.release(105)
-	next("second that holds some") // goes before the small one
+	// This request already holds memory, so it overtakes "small".
+	next("second that holds some")
 	if b.used != 105 {
 		t.Fatalf("%d in use, want 105", b.used)
 	}

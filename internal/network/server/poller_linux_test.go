@@ -73,7 +73,7 @@ func TestBusyConnectionIsSuspendedAfterAPause(t *testing.T) {
 	}
 }
 
-// A connection becomes busy by requests in quick succession, and not by rare ones.
+// A connection counts as busy only if its requests arrive in quick succession.
 func TestFrequentRequestsMarkAConnectionBusy(t *testing.T) {
 	for every, want := range map[time.Duration]bool{time.Millisecond: true, 500 * time.Millisecond: true, 3 * time.Second: false} {
 		var p pace

@@ -17,7 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// heldConn diverts writes into the held buffer instead of sending them, if that buffer is not nil.
+// heldConn is a connection that can hold back its writes. While c.held is not nil, they go into
+// that buffer.
 type heldConn struct {
 	net.Conn
 	held *bytes.Buffer

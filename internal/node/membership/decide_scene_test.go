@@ -39,7 +39,7 @@ const (
 	onZK      = single + " broker.id=1 listeners=PLAINTEXT://b1:9092 zookeeper.connect=z:2181/kafka"
 )
 
-// What the node remembers of its last run.
+// The ids and other values that the tests share.
 var (
 	thisProcess = [16]byte{0xaa}
 	idA, idB    = ID{0xa}, ID{0xb}
@@ -205,8 +205,9 @@ type cluster struct {
 	byOtherProgram bool
 	host           string
 	nextProducerID int64
-	replicas       []int32 // nil: there is no topic
-	more           []metadata.Record
+	// replicas lists the replicas of the topic "orders". If it is nil, the topic does not exist.
+	replicas []int32
+	more     []metadata.Record
 }
 
 func (c cluster) image() *metadata.Image {

@@ -97,7 +97,8 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 		kit.AwaitText(t, out.String, "may have older metadata", recoverAdvice)
 		kit.ExpectProblems(t, g.reportContact, "controller_unreachable")
 		image.Store(imageOf(101))
-		clock.Sleep(t.Context(), time.Minute+time.Millisecond) // ends between two heartbeats
+		// The extra millisecond keeps the checks from racing with a heartbeat.
+		clock.Sleep(t.Context(), time.Minute+time.Millisecond)
 		kit.ExpectProblems(t, g.reportContact)
 		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
 			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
@@ -105,7 +106,8 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 	})
 }
 
-// fencingController answers heartbeats with the value of fenced.
+// fencingController is a fake controller. Its heartbeat responses say that the broker is fenced
+// while c.fenced is true.
 type fencingController struct{ fenced atomic.Bool }
 
 func (c *fencingController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {

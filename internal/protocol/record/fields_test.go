@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// compareFields checks that VisitFields finds in a valid batch what Records finds.
+// compareFields checks that b.VisitFields and b.Records yield the same keys, values and headers. b
+// must be valid.
 func compareFields(t *testing.T, b Batch, frontBytes int) {
 	t.Helper()
 	var got, want []any

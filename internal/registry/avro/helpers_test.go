@@ -42,8 +42,8 @@ func wantError(t *testing.T, err error, part string) {
 	}
 }
 
-// record returns a record with the fields a, b, c and so on. Each type may be followed by more
-// attributes of its field.
+// record returns an Avro record schema whose fields a, b, c and so on have the given types. A type
+// may be followed by field attributes, as in `"int","default":0`.
 func record(name string, types ...string) string {
 	fields := list(len(types), func(i int) string { return fmt.Sprintf(`{"name":"%c","type":%s}`, 'a'+i, types[i]) })
 	return fmt.Sprintf(`{"type":"record","name":%q,"fields":%s}`, name, fields)

@@ -14,7 +14,7 @@ var seedSchemas = []string{
 	in3("repeated X a = 1; message X { option map_entry = true; int64 key = 1; R value = 2; }") + "\n== r\nmessage R { optional R r = 1; }",
 }
 
-// FuzzParse takes its input both as a text and as a descriptor.
+// FuzzParse parses its input twice: as the text of a .proto file, and as a binary file descriptor.
 func FuzzParse(f *testing.F) {
 	for _, text := range seedSchemas {
 		f.Add([]byte(text))

@@ -19,7 +19,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// compactNow cleans all that may be cleaned.
+// compactNow compacts the whole cleanable part of the log, and updates the model m.
 func compactNow(m *logtest.KeyedLog, l *Log, o CleanOptions) error {
 	d, err := l.dirtiness(l.Config(), l.now())
 	if err != nil || d.cleanable == 0 {
@@ -32,8 +32,9 @@ func compactNow(m *logtest.KeyedLog, l *Log, o CleanOptions) error {
 
 var smallMap = CleanOptions{MapBytes: 1 << 20, LoadFactor: 0.9, Chunk: 512}
 
-// The same operations run on a log that is sometimes compacted, and on a slice. Compaction, segment
-// sizes and restarts may affect only superseded records.
+// This test runs random operations on a compacted log and on a simple in-memory model. The log may
+// differ from the model only in superseded records, whatever the segment size, and despite
+// restarts.
 func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := newFixture(t)
@@ -217,7 +218,8 @@ func TestCompactionWaitsForItsTurn(t *testing.T) {
 	put()
 	put()
 	put()
-	due(false, 0) // not committed
+	// Nothing can be compacted yet, because the high watermark is still 0.
+	due(false, 0)
 	l.SetHighWatermark(2)
 	due(true, 2)
 	l.SetHighWatermark(3)

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Retention deletes a rolled segment before the segment is flushed. The flush must not sync the
-// later segments instead.
+// Retention deletes a rolled segment before the segment is flushed. A flush up to that segment's
+// end must succeed without syncing the later segments.
 func TestFlushOfADeletedSegmentLeavesLaterOnes(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

@@ -45,13 +45,16 @@ func TestReadsStayCorrectIfSettingsChangeDuringAFlush(t *testing.T) {
 					}
 				}
 				put("first")
-				synctest.Wait() // it waits for the disk
+				// Wait until the flush of the first record is blocked.
+				synctest.Wait()
 				put("second")
 				cfg := *l.Config()
 				change(&cfg)
 				l.SetConfig(&cfg)
 				if cfg.FlushMessages == 1 {
-					close(gate) // a roll waits for the disk, too
+					// Unblock the flush now. With flush.messages=1, an append that rolls the
+					// segment would wait for it.
+					close(gate)
 				}
 				put("third")
 				put("fourth")

@@ -46,7 +46,8 @@ func TestRetriesAreDeduplicatedAndSequenceGapsRefused(t *testing.T) {
 		_, err := try(0, sequence, "x")
 		logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	}
-	_, err := try(1, 14, "x") // a new epoch starts at 0
+	// A new producer epoch must start at sequence 0.
+	_, err := try(1, 14, "x")
 	logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	ok(1, 0, "new")
 	_, err = try(0, 14, "x")
@@ -64,8 +65,9 @@ func TestRetriesAreDeduplicatedAndSequenceGapsRefused(t *testing.T) {
 func TestSequenceWrapsAround(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	// Nothing is known of the producer, so it may start anywhere.
-	f.append(l, logtest.ProducerBatch(5, 0, math.MaxInt32-1, "a", "b", "c")) // MaxInt32-1, MaxInt32, 0
+	// The log does not know this producer, so it accepts any first sequence number.
+	// The three records have the sequence numbers MaxInt32-1, MaxInt32 and 0.
+	f.append(l, logtest.ProducerBatch(5, 0, math.MaxInt32-1, "a", "b", "c"))
 	_, err := l.AppendLeader(logtest.ProducerBatch(5, 0, 0, "x"), 0, Client)
 	logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	f.append(l, logtest.ProducerBatch(5, 0, 1, "d"))
@@ -165,7 +167,8 @@ func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(4)
-	expectLSO(1) // the marker is not replicated
+	// The abort marker is not below the high watermark yet, so the last stable offset stays.
+	expectLSO(1)
 	l.SetHighWatermark(5)
 	expectLSO(2)
 	if err := end(2, true, 3); err != nil { // offset 5
@@ -200,7 +203,8 @@ func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 	}
 	f.opts.CleanShutdown = true
 	check(f.open())
-	f.opts.CleanShutdown = false // the index is built again
+	// Delete the transaction index, and let recovery rebuild it.
+	f.opts.CleanShutdown = false
 	if err := logio.RemoveFile(f.fs, "/data/t-0/00000000000000000000.txnindex"); err != nil {
 		t.Fatal(err)
 	}
@@ -209,7 +213,7 @@ func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 	l.SetHighWatermark(l.EndOffset())
 	expectLSO(8)
 
-	// Truncation takes an abort back, and the transaction is open again.
+	// Truncating the abort marker reopens the transaction.
 	if err := l.TruncateTo(7); err != nil {
 		t.Fatal(err)
 	}

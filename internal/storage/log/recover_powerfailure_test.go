@@ -55,7 +55,7 @@ func TestSegmentsAfterALostTailAreRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	size := int64(len(logtest.Batch("0")))
-	// its last record never reached the disk
+	// Cut off the first segment's last record, as if it had never reached the disk.
 	if err := logio.CutFile(f.fs, first.path(logfile.LogSuffix), first.size.Load()-size); err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,8 @@ func worldWithHole(t *testing.T, replicas []int32, removed ...int64) (w *world, 
 	for _, id := range replicas {
 		l := w.partition(id, "t").Log()
 		c := *l.Config()
-		c.SegmentBytes = int(l.Size()) // one batch
+		// Each segment holds one batch.
+		c.SegmentBytes = int(l.Size())
 		l.SetConfig(&c)
 	}
 	for range 3 {
@@ -110,7 +111,7 @@ func TestLogWithAHoleStaysUntilALeaderAnswers(t *testing.T) {
 }
 
 // A log with missing segments is moved to another directory only after the missing records have
-// been fetched again. The new copy would not record that anything is missing.
+// been fetched again. If it were moved earlier, the copy would lack the records, but look complete.
 func TestMoveWaitsUntilTheHoleIsFilled(t *testing.T) {
 	for _, removed := range []int64{0, 2} {
 		w, all := worldWithHole(t, []int32{1, 2}, removed)

@@ -37,7 +37,9 @@ func (b *testBroker) removeOffline(s shortage, records ...metadata.Record) {
 		if isStarting && strings.Contains(name, "/t-0") && (op == vfs.OpRename || strings.HasSuffix(name, ".log")) {
 			return syscall.EMFILE
 		}
-		isAffected := s.err != syscall.EACCES || strings.Contains(name, "/t-0") // another user owns only that directory
+		// EACCES simulates that another user owns the directory t-0, so it affects only that
+		// directory.
+		isAffected := s.err != syscall.EACCES || strings.Contains(name, "/t-0")
 		if !isStarting && isAffected && slices.Contains(s.ops, op) {
 			return s.err
 		}

@@ -50,15 +50,15 @@ func (in *reportInbox) want(t *testing.T, want ...logreport.Log) {
 	in.logs = nil
 }
 
-// onlyEpochZero returns the epochs of a log that starts at offset 0, and has only records of the
-// first leader.
+// onlyEpochZero returns the leader epoch list of a log whose only epoch, 0, starts at offset 0.
 func onlyEpochZero() [logreport.MaxEpochs]logreport.EpochStart {
 	epochs := logreport.NoEpochs()
 	epochs[0].Epoch = 0
 	return epochs
 }
 
-// A report has the latest epochs with records, and where they start.
+// A replica's report to the controller lists the start offsets of its latest leader epochs. Epochs
+// without records are left out.
 func TestReportHasTheLatestEpochs(t *testing.T) {
 	w, _ := threeRecords(t)
 	for range 5 {

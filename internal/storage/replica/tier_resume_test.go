@@ -26,7 +26,8 @@ func staleLeaderWorld(t *testing.T) (*world, *Partition) {
 func TestUncleanLeaderServesNobodyUntilItHasTheRemoteRecords(t *testing.T) {
 	w, p := staleLeaderWorld(t)
 	w.settle()
-	w.publish(elect("t", 2)) // as after a restart
+	// Elect broker 2 once more, as would happen after its restart.
+	w.publish(elect("t", 2))
 	w.settle()
 	_, err := p.Append(batch("x"), AcksLeader, NoEpoch, log.Client)
 	wantErr(t, "an append", err, ErrNotLeader)

@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// save writes one backup as a leader in the given epoch. The offset argument is used as both the
-// log end offset and the committed offset. The since argument is the leader epoch of all records.
+// save writes one backup. Its last three arguments are the current leader epoch, the leader epoch
+// of the log's records, and the log end offset, which is also the committed offset.
 func save(t *testing.T, w *Writer, at time.Time, epoch, since int32, offset int64) error {
 	f := fileAt(at, epoch, offset)
 	f.Broker = w.o.Broker

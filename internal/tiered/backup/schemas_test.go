@@ -28,7 +28,8 @@ func writerOf(bucket *layout.Bucket, cluster byte, broker int32) *Writer {
 	})
 }
 
-// writeAsLeader makes one backup. Each byte of content stands for a record.
+// writeAsLeader writes one backup as the leader of the schemas topic. Each byte of content stands
+// for one record of that topic.
 func writeAsLeader(t *testing.T, w *Writer, epoch int32, content string) error {
 	observed := observationOf(&File{At: time.Now(), Broker: w.o.Broker, Topics: []Topic{schemasTopic}})
 	observed.LedSchemas = SchemasLog{Topic: schemasTopic.ID, LeaderEpoch: epoch, End: int64(len(content))}
@@ -92,8 +93,7 @@ func TestGoodSchemasAreNotReplaced(t *testing.T) {
 }
 
 func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
-	// A backup makes 11 requests to the store. They upload two segments, the generation file and
-	// the latest file, and list objects three times.
+	// A backup makes 11 requests to the store. Fail each of them in turn.
 	const requests = 11
 	for failing := 1; failing <= requests; failing++ {
 		store := storetest.NewMemory()

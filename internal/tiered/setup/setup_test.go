@@ -10,7 +10,7 @@ import (
 	"gregor/internal/config"
 )
 
-// parse reads the properties of a broker from lines of key=value, with spaces between them.
+// parse parses broker settings such as "a=1 b=2". Tiered storage is enabled by default.
 func parse(t *testing.T, lines string) *config.Values {
 	t.Helper()
 	props := map[string]string{config.TieringKey: "true"}

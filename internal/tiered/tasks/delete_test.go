@@ -277,8 +277,8 @@ func TestSwitchingOffAndOnAgainKeepsTheLocalRecords(t *testing.T) {
 		pass(soon)
 		c.wantSegments()
 		leader.wantStart(30)
-		// The follower has not seen that tiering is disabled. Even so, it must stop treating the
-		// deleted remote segments as copied.
+		// The follower has not seen that tiering is disabled. Even so, it must notice that the
+		// remote segments are deleted, and no longer count their records as uploaded.
 		follower.wantCopied(30)
 
 		leader.log.SetConfig(tieredConfig())
@@ -342,8 +342,8 @@ func TestATopicDeletionSurvivesABrokerCrashAtEachStep(t *testing.T) {
 			c.deleteTopic(leader.b)
 			pass(soon)
 			leader.b.stop()
-			// The follower has missed the topic's deletion, and is not the leader of
-			// __remote_log_metadata.
+			// The follower must finish deleting the remote segments, although it has missed the
+			// topic's deletion, and does not lead __remote_log_metadata.
 			follower.b.start()
 			pass(2*interval + soon)
 			c.wantSegments()

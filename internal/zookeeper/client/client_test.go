@@ -16,7 +16,7 @@ import (
 	"gregor/test/kit"
 )
 
-// events keeps what a watcher was told.
+// events records the events that a watcher receives.
 type events struct {
 	mu  sync.Mutex
 	all []string

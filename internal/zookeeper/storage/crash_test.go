@@ -71,7 +71,8 @@ func scenario(f *fixture) (acked, appended int64) {
 	return acked, appended
 }
 
-// TestCrash cuts the power at every change of the disk.
+// TestCrash runs a workload many times, and simulates a power failure at each of its disk changes
+// in turn.
 func TestCrash(t *testing.T) {
 	f := newFixture(t)
 	fault, count := powerOff(f.disk, -1)

@@ -125,7 +125,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// An idle connection costs the broker only two goroutines and a little state. It holds no buffer.
+// An idle connection holds no buffer, so it must cost the broker at most 10 KB.
 func TestMemoryOfIdleConnections(t *testing.T) {
 	const n, limit = 2000, 10 << 10
 	// A low GOGC reduces uncollected garbage, which would be counted as memory of the connections.

@@ -24,9 +24,9 @@ func TestMain(m *testing.M) { kit.Main(m) }
 
 const partitions = 3
 
-// TestKill kills the broker with SIGKILL while idempotent producers write with acks=all, again and
-// again. After each restart every acknowledged record is there, in order, once; and so are
-// committed offsets and created topics.
+// TestKill repeatedly kills the broker with SIGKILL while idempotent producers write with acks=all.
+// After each restart, every acknowledged record must be present exactly once, and in order.
+// Committed offsets and created topics must survive too.
 func TestKill(t *testing.T) {
 	random := newRandom(t, 0)
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=2", "log.flush.offset.checkpoint.interval.ms=200"}})
@@ -87,7 +87,7 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// newRandom makes a test's random choices, and logs the seed that repeats them.
+// newRandom returns a random generator, and logs its seed so that a run can be reproduced.
 func newRandom(t *testing.T, stream uint64) *rand.Rand {
 	t.Logf("GREGOR_SEED=%d", kit.Seed())
 	return rand.New(rand.NewPCG(kit.Seed(), stream))

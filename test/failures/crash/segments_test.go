@@ -70,7 +70,8 @@ func TestKillSmallSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, p := range places {
-		if n := len(segmentsOf(t, p, dirs...)); n < written[i]/2000 { // five batches each, of 100 records or less
+		// A segment holds five batches of at most 100 records, so there must be many segments.
+		if n := len(segmentsOf(t, p, dirs...)); n < written[i]/2000 {
 			t.Errorf("%v has %d segments after %d records", p, n, written[i])
 		}
 	}
@@ -80,7 +81,7 @@ func TestKillSmallSegments(t *testing.T) {
 
 const groupName = "followers"
 
-// startGroup starts members of one group that read, and commit what they read before they read on.
+// startGroup starts the consumers of one group. Each commits its offsets before it polls again.
 func startGroup(t *testing.T, addr string, places []place, members int) *group {
 	g := newGroup(places)
 	for range members {

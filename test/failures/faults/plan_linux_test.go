@@ -8,7 +8,7 @@ import (
 	"gregor/test/kit"
 )
 
-// plan says which faults a cluster goes through.
+// plan selects the faults that a test injects into a cluster.
 type plan struct {
 	faults     []fault  // all faults that can be injected into the cluster
 	gate       []string // the faults that a regular test run injects, by name and in order
@@ -16,7 +16,8 @@ type plan struct {
 	rounds     int      // the number of faults requested on the command line; negative if unset
 }
 
-// order returns the fault of each round. It skips the test if the flags leave none.
+// order returns the faults to inject, one per round. It skips the test if the command line flags
+// exclude all faults.
 func (p plan) order(t *testing.T) (order []fault) {
 	t.Helper()
 	if *only != "" {

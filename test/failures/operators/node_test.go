@@ -42,18 +42,21 @@ const (
 	otherID = "T3BlcmF0b3JDaGVja3MwMg"
 )
 
-// node is a node whose properties can differ from one start to the next. Unlike a kit.Server it
-// need not serve after its start.
+// node is a server process whose properties can change between starts. Unlike with a kit.Server, a
+// start that fails does not fail the test.
 type node struct {
 	t              *testing.T
 	id             int
 	dir            string
 	addr           string // for clients
 	controllerAddr string
-	command        string   // the tool that runs it; empty: server-start
-	fileName       string   // of its properties; empty: server.properties
-	properties     []string // the lines of its file
-	process        *kit.Process
+	// command is the gregor subcommand that runs the node. The default is server-start.
+	command string
+	// fileName is the name of the properties file. The default is server.properties.
+	fileName string
+	// properties holds the lines of the node's properties file.
+	properties []string
+	process    *kit.Process
 }
 
 func newNodes(t *testing.T, n int) []*node {
@@ -82,7 +85,7 @@ func (n *node) path(name string) string { return filepath.Join(n.dir, name) }
 
 func (n *node) file() string { return n.path(cmp.Or(n.fileName, "server.properties")) }
 
-// configure writes the node's properties anew, and returns the file.
+// configure replaces the node's properties file, and returns its path.
 func (n *node) configure(roles string, extra ...string) string {
 	n.t.Helper()
 	var listeners []string
@@ -142,7 +145,7 @@ func launch(nodes ...*node) {
 	}
 }
 
-// up starts the nodes' processes, and waits until each has logged the end of its start.
+// up starts the nodes' processes, and waits until each logs that it has started.
 func up(nodes ...*node) {
 	launch(nodes...)
 	for _, n := range nodes {
@@ -169,8 +172,8 @@ func (n *node) expectRunning() {
 	}
 }
 
-// expectRefusal starts the node, and checks that it ends with an error that matches each of the
-// regular expressions, and that it has changed nothing in the given directories.
+// expectRefusal starts the node, and checks that it exits with an error. Its output must match all
+// patterns, and the given directories must be unchanged.
 func (n *node) expectRefusal(dirs []string, patterns ...string) {
 	n.t.Helper()
 	before := contentOf(n.t, dirs...)
@@ -224,7 +227,7 @@ func (n *node) await(pattern string) {
 	kit.AwaitMatch(n.t, n.process.Out.String, pattern)
 }
 
-// stop ends the processes as a service manager does, all at the same time.
+// stop sends SIGTERM to all the nodes at once, and waits until they have exited.
 func stop(nodes ...*node) {
 	for _, n := range nodes {
 		_ = n.process.Cmd.Process.Signal(syscall.SIGTERM) // it may have ended already
@@ -234,7 +237,7 @@ func stop(nodes ...*node) {
 	}
 }
 
-// awaitWhole waits until the brokers serve, and all replicas are in sync.
+// awaitWhole waits until the brokers have started, and all replicas are in sync.
 func awaitWhole(t *testing.T, brokers ...*node) {
 	t.Helper()
 	for _, n := range brokers {
@@ -244,8 +247,8 @@ func awaitWhole(t *testing.T, brokers ...*node) {
 	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), admin, len(brokers)) })
 }
 
-// fill creates a topic with one partition on all brokers, and writes records with the given age and
-// different keys.
+// fill creates a topic with one partition, replicated to all the brokers. It writes 100 records
+// with distinct keys, and backdates their timestamps by age.
 func fill(t *testing.T, brokers []*node, topic string, age time.Duration, config map[string]*string) []*kgo.Record {
 	t.Helper()
 	client := kit.Client(t, brokers[0].addr, kgo.MetadataMinAge(10*time.Millisecond))

@@ -75,7 +75,8 @@ func loseDisks(nodes ...*node) {
 	}
 }
 
-// expectTopicSetting checks a setting of a topic.
+// expectTopicSetting checks that kafka-configs shows a setting, given as "key=value", for the
+// topic.
 func expectTopicSetting(t *testing.T, via *node, topic, setting string) {
 	t.Helper()
 	expectOutput(t, kit.MustTool(t, "configs", "--bootstrap-server", via.addr, "--describe", "--topic", topic),
@@ -279,8 +280,8 @@ func TestRecoverAControllerThatWasRestoredFromABackup(t *testing.T) {
 	orders.expectWorking(brokers[0])
 }
 
-// Brokers go on serving their partitions without a controller, so an operator may not have stopped
-// them.
+// The controller is restored from an old backup while the brokers keep running. `gregor recover`
+// must refuse to run until the brokers are stopped, so that it can read their newer metadata.
 func TestRecoverBesideRunningBrokers(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -304,7 +305,7 @@ func TestABrokerThatRunsFollowsARecovery(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
 	orders := createTopic(t, brokers[0], "orders", "2:3,3:2")
-	// The tool ends when both brokers have the change.
+	// kafka-configs exits only once both brokers have applied the change.
 	kit.MustTool(t, "configs", "--bootstrap-server", brokers[0].addr, "--alter", "--topic", "orders", "--add-config", "retention.ms=-1")
 	crash(c)
 	crash(brokers[0])

@@ -37,7 +37,8 @@ type panel struct {
 	Datasource               any
 	GridPos                  struct{ X, Y, W, H int }
 	Targets                  []struct{ Expr string }
-	Panels                   []panel // of a collapsed row
+	// If this panel is a collapsed row, Panels holds the panels inside it.
+	Panels []panel
 }
 
 func readFile(t *testing.T, path string) string {
@@ -118,7 +119,7 @@ var (
 	variableUse = regexp.MustCompile(`\$[a-zA-Z_]\w*`)
 )
 
-// chosen has the values of a dashboard's variables.
+// chosen maps each variable of a dashboard to its selected value.
 type chosen map[string]string
 
 // expand substitutes the dashboard variables in a query. It leaves an unknown variable unchanged,
@@ -132,7 +133,8 @@ func (c chosen) expand(text string) string {
 	})
 }
 
-// options returns what Grafana offers for a variable.
+// options returns the values that Grafana would offer in the drop-down list of a dashboard
+// variable.
 func (p prometheus) options(v variable, values chosen) ([]string, error) {
 	found := map[string]bool{}
 	query := values.expand(v.Query)

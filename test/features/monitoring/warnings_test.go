@@ -21,10 +21,12 @@ import (
 // serverSource is the directory with the packages of the servers.
 const serverSource = "../../../internal"
 
-// warning is a WARN or ERROR line in the source of a server.
+// warning identifies a WARN or ERROR log message in the server's source code.
 type warning struct {
-	pkg     string // below internal
-	message string // with * for each part that is no literal
+	// pkg is the package's path relative to internal/.
+	pkg string
+	// message is the log message, with "*" in place of each part that is not a string literal.
+	message string
 }
 
 // TestEachWarningHasAVerdict requires every WARN and ERROR message to be classified. A log line is
@@ -164,7 +166,9 @@ func logsForAServer(pkg string) bool {
 // messageOf returns the message expression if the AST node is a log call whose level is, or may be,
 // WARN or higher. Otherwise it returns nil.
 func messageOf(n ast.Node, file *ast.File) ast.Expr {
-	if literal, ok := n.(*ast.CompositeLit); ok { // the controller's state machine returns its warnings
+	// The controller's state machine does not log, but returns values of the form warning{message,
+	// ...}.
+	if literal, ok := n.(*ast.CompositeLit); ok {
 		if name, ok := literal.Type.(*ast.Ident); ok && name.Name == "warning" && len(literal.Elts) > 0 {
 			return literal.Elts[0]
 		}

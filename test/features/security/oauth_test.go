@@ -28,8 +28,9 @@ const (
 // identityProvider is a fake OAuth provider. While the up field is true, it serves a JWKS with one
 // usable key and one key of an unknown type.
 type identityProvider struct {
-	url   string
-	token sasl.Mechanism // signed with the key
+	url string
+	// token logs in with a token that this provider has signed.
+	token sasl.Mechanism
 	up    atomic.Bool
 	asked atomic.Int32
 }
@@ -114,7 +115,8 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 	staysOut(t, "a token of the other provider", b.enter("CLIENTS", nil, other.token))
 	audit.await(t, "'type':'login','result':'success','principal':'User:ann'", "OAUTHBEARER")
 	audit.await(t, "'type':'login','result':'failed'", "OAUTHBEARER", "signature")
-	audit.lacks(t, "eyJ") // the beginning of a token
+	// The audit log must not contain a token. Every JWT starts with "eyJ".
+	audit.lacks(t, "eyJ")
 	if asked, warned := other.asked.Load(), strings.Count(b.log(), "skipped a key"); asked != 0 || warned != 1 {
 		t.Errorf("got %d requests to the other provider and %d warnings about the unknown key, want 0 and 1", asked, warned)
 	}

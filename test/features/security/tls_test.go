@@ -89,7 +89,7 @@ func TestStoresBetweenNodes(t *testing.T) {
 		}
 	}
 
-	// No client connects, so the node must notice the file by itself.
+	// Replace the trust store file. The node must reload it even though no client connects.
 	_, trustFile, _ := strings.Cut(stores[len(stores)-1], "=")
 	both := writeFile(t, "both.pem", ca.certPEM()+next.certPEM())
 	if err := os.Rename(both, trustFile); err != nil {
@@ -109,7 +109,7 @@ func TestStoresBetweenNodes(t *testing.T) {
 	})
 	getsIn(t, "a node of the new authority", b.enter("NODES", ofNext.client(), nil))
 
-	// Any authority will do for the web listener.
+	// Unlike the listeners between nodes, the web listener may use a certificate from any CA.
 	if err := b.alter("listener.name.web.ssl.keystore.location=" + newKeys); err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,8 @@ func (r registry) wantID(t *testing.T, primitive string, want int) {
 	}
 }
 
-// register registers a primitive type of Avro, under a subject of its name.
+// register registers an Avro primitive type such as "int" as a schema, and returns its id. The
+// subject has the same name as the type.
 func (r registry) register(t *testing.T, primitive string) (id int) {
 	t.Helper()
 	body := strings.NewReader(fmt.Sprintf(`{"schema":"\"%s\""}`, primitive))
@@ -63,7 +64,8 @@ func redpandaRecords(primitives ...string) []*kgo.Record {
 	return records
 }
 
-// newSchemasTopic makes the topic as another registry would.
+// newSchemasTopic creates the schemas topic, and writes a schema for each Avro primitive type
+// given, as Redpanda's registry would.
 func (c *cluster) newSchemasTopic(t *testing.T, primitives ...string) {
 	t.Helper()
 	client := c.client(t, kgo.ProducerBatchCompression(kgo.NoCompression()))

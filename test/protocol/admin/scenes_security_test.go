@@ -8,7 +8,7 @@ import (
 	"gregor/test/kit"
 )
 
-// acls asks a broker without an authorizer about access control lists.
+// acls sends ACL requests to a broker that has no authorizer.
 func acls(s *script) {
 	create := kmsg.NewPtrCreateACLsRequest()
 	for _, topic := range []string{"t", "", "u"} {
@@ -36,7 +36,7 @@ func acls(s *script) {
 	}
 }
 
-// tokens asks for delegation tokens where nobody is authenticated.
+// tokens sends delegation token requests on a connection without authentication.
 func tokens(s *script) {
 	create := kmsg.NewPtrCreateDelegationTokenRequest()
 	owned := kmsg.NewPtrCreateDelegationTokenRequest()

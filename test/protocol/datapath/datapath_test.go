@@ -46,10 +46,11 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	}
 }
 
-// TestRecordings shows that Apache Kafka still answers as testdata says.
+// TestRecordings checks that Apache Kafka's responses still match the golden files in testdata.
 func TestRecordings(t *testing.T) {
 	skipRecordings(t)
-	t.Parallel() // Java takes its time to start
+	// Run in parallel, because Apache Kafka is slow to start.
+	t.Parallel()
 	playAll(t, apache(t), recorded)
 }
 
@@ -73,7 +74,7 @@ func recorded(t *testing.T, file, got string) {
 	}
 }
 
-// apache is the address of an Apache Kafka broker.
+// apache returns the address of an Apache Kafka broker, and starts one if necessary.
 func apache(t *testing.T) string {
 	t.Helper()
 	if addr := os.Getenv(referenceEnv); addr != "" {
@@ -160,7 +161,7 @@ func compare(t *testing.T, file, who, got string, change func(string) string) {
 	t.Errorf("%s:\n%s", file, strings.Join(lines, "\n"))
 }
 
-// shown is how many lines of a comparison are shown.
+// shown is the most lines that a failed comparison prints.
 const shown = 60
 
 // step returns the description of the request in a transcript line, which is the text between the

@@ -15,8 +15,8 @@ import (
 
 var noHiding = strings.NewReplacer()
 
-// TestConsumersShareATopic has consumers come and go while a topic is filled. Every record is read,
-// and in the end everything is committed.
+// Consumers join and leave a group while records are produced. The group must read every record,
+// and finally commit all offsets.
 func TestConsumersShareATopic(t *testing.T) {
 	b := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
 	for name, balancer := range map[string]kgo.GroupBalancer{

@@ -77,7 +77,8 @@ func emptyLists(s *script) {
 	s.do("a", "offset delete of no topics", 0, none)
 }
 
-// silence waits out the shortest session timeout that a broker allows.
+// silence lets a static member's session expire. It uses 6 seconds, the shortest session timeout
+// that a broker allows.
 func silence(s *script) {
 	o := joinOptions{instance: new("i"), session: 6_000}
 	id := s.do("a", "join", 9, s.join(o)).(*kmsg.JoinGroupResponse).MemberID
@@ -441,7 +442,9 @@ func findCoordinator(s *script) {
 	for _, kind := range []int8{2, 3, -1} {
 		for _, v := range []int16{1, 3, 5, 6} {
 			if kind == 2 && v == 6 {
-				continue // share groups have no coordinator here
+				// From version 6 on, type 2 means a share coordinator, which this scenario does not
+				// cover.
+				continue
 			}
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.CoordinatorType, req.CoordinatorKey, req.CoordinatorKeys = kind, s.group, []string{s.group}

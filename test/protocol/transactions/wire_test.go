@@ -128,7 +128,7 @@ func (s *script) topic(name string, partitions int32) string {
 	return name
 }
 
-// inOrder joins answers about partitions, which Kafka gives in the order of a hash table.
+// inOrder sorts and joins the results for several partitions. Kafka returns them in no fixed order.
 func inOrder(answers []string) string {
 	slices.Sort(answers)
 	return strings.Join(answers, " ")
@@ -242,7 +242,7 @@ func (s *script) commitOffset(
 	s.step(version, req, what, strings.TrimSpace(b.String()))
 }
 
-// topicID returns the id of a topic. One that does not exist gets an id that nobody has.
+// topicID returns the id of a topic, or a made-up id if the topic does not exist.
 func (s *script) topicID(name string) [16]byte {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}

@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestClone: another clone builds the same bytes.
+// TestClone checks that the build is reproducible: a fresh clone must yield identical release
+// files.
 func TestClone(t *testing.T) {
 	kit.SoakOnly(t)
 	begin(t)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// remember notes what clients see now.
+// remember saves the cluster's state as clients see it, for a later comparison by d.verify.
 func (d *data) remember() {
 	d.t.Helper()
 	kit.Eventually(d.t, func() (err error) {
@@ -67,7 +67,7 @@ func (s *survey) say(format string, args ...any) {
 }
 func (s *survey) check(errs ...error) { s.err = errors.Join(append(errs, s.err)...) }
 
-// look returns all that clients can see of the data, sorted.
+// look describes the cluster's state as clients see it, as a sorted list of lines.
 func (d *data) look() ([]string, error) {
 	c := d.connect()
 	defer c.Close()

@@ -22,7 +22,8 @@ const (
 	ordersID    = `"topic_id":"Y5uYgcLdT2yyoAd4Ao8bvQ"`
 )
 
-// recorded returns what Apache Kafka 3.9.2 wrote in TestMigrateFromZooKeeper of test/interop.
+// recorded returns the znodes of an Apache Kafka 3.9.2 cluster. They were recorded by
+// TestMigrateFromZooKeeper in test/interop.
 func recorded(t testing.TB) zk.Znodes {
 	text, err := os.ReadFile("testdata/kafka-3.9.2.txt")
 	kit.Must(t, err)
@@ -42,7 +43,7 @@ func settings(t testing.TB) *config.Values {
 	return v
 }
 
-// show returns findings and records, one in a line.
+// show formats a conversion's problems, notes and metadata records, one per line.
 func show(c *conversion) (text string) {
 	for _, p := range c.problems {
 		text += "PROBLEM " + p + "\n"

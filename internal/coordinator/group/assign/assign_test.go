@@ -15,7 +15,8 @@ func drawSizes(t *rapid.T) Sizes {
 	return Sizes{"a": size.Draw(t, "a"), "b": size.Draw(t, "b"), "c": size.Draw(t, "c")}
 }
 
-// drawMembers returns members with any previous assignment, also of partitions that are gone.
+// drawMembers returns members with random subscriptions and previous assignments. These may include
+// partitions that no longer exist.
 func drawMembers(t *rapid.T) []Member {
 	members, same := make([]Member, rapid.IntRange(1, 9).Draw(t, "members")), rapid.Bool().Draw(t, "same")
 	for i := range members {
@@ -144,7 +145,8 @@ func TestSimpleCoversAllPartitionsAndMembers(t *testing.T) {
 	})
 }
 
-// TestStickySettlesAfterItsWarmups repeats the assignment until all warm-ups have ended.
+// TestStickySettlesAfterItsWarmups runs the sticky assignor repeatedly on its own result. Within 30
+// rounds, no warm-up tasks may be left.
 func TestStickySettlesAfterItsWarmups(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		app := Application{

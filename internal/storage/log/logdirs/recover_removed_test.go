@@ -11,8 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// stoppedWithFourSegments leaves t-0 with segments at the offsets 0, 2, 4 and 6, and the log start
-// offset 1.
+// stoppedWithFourSegments returns a cleanly stopped fixture. Its partition t-0 has segments at the
+// offsets 0, 2, 4 and 6, and the log start offset 1.
 func stoppedWithFourSegments(t *testing.T) *dirsFixture {
 	f := newSteppedFixture(t)
 	d := f.open()

@@ -64,8 +64,8 @@ func (c *cloud) RoundTrip(r *http.Request) (*http.Response, error) {
 
 type variables = map[string]string
 
-// start returns a provider on a machine whose home directory has some files. In the variables, ~
-// stands for that directory.
+// start returns a Provider with the given environment, and a temporary home directory that contains
+// the given files. In both, "~" stands for that directory.
 func start(t *testing.T, o Options, c *cloud, env, files variables) (p *Provider, home string) {
 	t.Helper()
 	home = t.TempDir()
