@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AddOffsetsToTxn: versions 0-4 (KIP-98, KIP-588 PRODUCER_FENCED from 2, KIP-890
-// TRANSACTION_ABORTABLE from 4). It adds the partition that stores a group's offsets to the
-// transaction.
+// AddOffsetsToTxn: versions 0-4 (KIP-98). It adds a group's partition of __consumer_offsets to the
+// transaction. Version 2 adds the error PRODUCER_FENCED (KIP-588), and version 4 adds
+// TRANSACTION_ABORTABLE (KIP-890).
 func (b *Broker) addOffsetsToTxn(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AddOffsetsToTxnRequest)
 	producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}

@@ -78,8 +78,8 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	return failed
 }
 
-// coordinatorEpoch returns the epoch in which this broker leads a group's partition of
-// __consumer_offsets.
+// coordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets, and
+// whether this broker leads that partition.
 func (b *Broker) coordinatorEpoch(groupID string) (epoch int32, leads bool) {
 	topic := b.image().Topic(ident.OffsetsTopic)
 	if topic == nil {

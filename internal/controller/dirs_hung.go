@@ -95,10 +95,10 @@ func (m *machine) handleDiskFaults(e env, broker int32) (records []metadata.Reco
 		}
 		r := m.withoutReplica(e, at, broker).record()
 		if r.Leader == metadata.NoLeaderChange {
-			// The replica that leaves the ISR is a follower. Its leader would still wait for it,
-			// because the follower has recently caught up and its broker is unfenced. That would
-			// stall commits for replica.lag.time.max.ms. So elect the same leader again: in the new
-			// leader epoch, it forgets the follower's progress.
+			// A follower is leaving the ISR. The leader would still hold back the high watermark
+			// for it, for up to replica.lag.time.max.ms, because it is unfenced and has recently
+			// caught up. So elect the same leader again: in the new leader epoch, it forgets the
+			// follower's progress.
 			r.Leader = at.p.Leader
 		}
 		records = append(records, r)

@@ -212,7 +212,8 @@ func (c *partitionChange) keepLastInISR() {
 	}
 }
 
-// forgetLostDir lets a new leader that has lost its log choose another directory.
+// forgetLostDir resets the new leader's log directory assignment to the default if its log was
+// lost, so that the broker can create a new log.
 func (c *partitionChange) forgetLostDir(leader int32) {
 	if c.logOf(leader).state != logLost {
 		return
@@ -255,10 +256,9 @@ func (c *partitionChange) completeReassignment() {
 // smaller than min.insync.replicas. If the feature is disabled, an existing ELR is kept only while
 // the ISR is empty.
 func (c *partitionChange) eligible() []int32 {
-	// Clear the ELR in the same change that brings the ISR up to min.insync.replicas. An ELR member
-	// had all committed records when it left the ISR. While the ISR is below the minimum, that
-	// stays true, because the leader commits only records that every replica has. From the minimum
-	// on, the leader commits without the ELR members.
+	// Clear the ELR as soon as the ISR reaches min.insync.replicas. From then on, the leader may
+	// commit records that the ELR members lack. Below the minimum, it commits only records that
+	// every replica has, so the ELR members still have all committed records.
 	if len(c.isr) >= min(c.minISR, len(c.replicas)) || len(c.isr) > 0 && !c.hasELR {
 		return nil
 	}

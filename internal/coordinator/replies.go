@@ -2,16 +2,16 @@ package coordinator
 
 import "slices"
 
-// replies tracks the unanswered requests of a shard. A request stays in the waiting map until the
-// machine produces its reply: a JoinGroup, for example, waits for other members. The reply then
-// stays in the held list until its records are committed.
+// replies tracks the unanswered requests of one coordinator partition. A request first waits for
+// the state machine to produce its reply: a JoinGroup, for example, waits for the other members.
+// The reply is then held until the records that it depends on are committed.
 type replies[R any] struct {
 	last            Token
 	waiting         map[Token]func(R, error)
-	held            []heldReply[R] // ordered by position
+	held            []heldReply[R] // replies that wait for a commit, in log order
 	withoutDeadline int            // number of replies at the end of held that have no deadline yet
 
-	outgoing []outgoing[R] // ordered by position
+	outgoing []outgoing[R] // messages to send after a commit, in log order
 }
 
 type outgoing[R any] struct {
@@ -74,7 +74,8 @@ func (p *replies[R]) setDeadline(dueMs int64) {
 	p.withoutDeadline = 0
 }
 
-// release sends the replies and messages that waited for positions up to and including committed.
+// release sends the replies and messages whose records are now committed. The argument is the last
+// committed position.
 func (p *replies[R]) release(committed int64, send func(R)) {
 	n := 0
 	for n < len(p.outgoing) && p.outgoing[n].position <= committed {

@@ -40,7 +40,7 @@ type Delta struct {
 	// snapshot is set if the delta was computed by comparing two images (DeltaBetween).
 	snapshot bool
 
-	// deletions is set if the new image may list more topics as deleted than the base image.
+	// deletions is set if the delta may have added to the image's list of deleted topics.
 	deletions bool
 }
 
@@ -49,7 +49,7 @@ type TopicDelta struct {
 	Old *Topic // nil if the topic is new
 	New *Topic // nil if the topic was deleted
 
-	replaced []int32 // the partitions of Old that have changed, each once
+	replaced []int32 // the ids of the existing partitions that have changed, without duplicates
 }
 
 // BrokerDelta describes the change of one broker's registration.

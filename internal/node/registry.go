@@ -62,8 +62,8 @@ func (n *Node) cleanupPolicy(topic string) ([]string, error) {
 }
 
 // appendSchemasAPI returns the handler of AppendSchemas, the request with which the schema registry
-// writes to its topic. Serving the request blocks, so it runs on a worker goroutine of the server.
-// Starting a worker fails only if the server is closing.
+// writes to its topic. The request blocks, so it is served on one of the server's worker
+// goroutines.
 func (n *Node) appendSchemasAPI() broker.PrivateAPI {
 	return broker.PrivateAPI{
 		New: func() kmsg.Request { return new(sequencer.Request) },

@@ -25,9 +25,9 @@ func (s Settings) address(name string) (*url.URL, error) {
 		return nil, fmt.Errorf(
 			"%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
 	}
-	// There is one allow list for URLs and one for files. If the list for URLs is unset, check a
-	// file: URL against the list for files. In gregor, unlike in Kafka, an unset list allows
-	// everything, so the URL could otherwise name any file.
+	// If the operator has set no allow list for URLs, check a file: URL against the allow list for
+	// files. An unset list allows everything, unlike in Kafka, so the URL could otherwise name any
+	// file.
 	list, entry := AllowedURLs, s.get(name)
 	if _, set := s(AllowedURLs); !set && isFile(u) {
 		list, entry = allowedFiles, filePath(u)

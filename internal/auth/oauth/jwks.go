@@ -96,7 +96,8 @@ func decodeBase64(text string) ([]byte, error) {
 	return base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_", "=", "", " ", "").Replace(text))
 }
 
-// number decodes a base64 member as a big-endian integer, with or without leading zeros.
+// number decodes the named field of the key from base64 into a big-endian integer. Leading zeros
+// are allowed.
 func (j jwk) number(name string) (*big.Int, error) {
 	b, err := j.bytes(name)
 	return new(big.Int).SetBytes(b), err

@@ -51,8 +51,8 @@ func New(lookup func(key string) (value string, ok bool)) (*Routes, error) {
 	}
 	hosts, set := s("http.nonProxyHosts")
 	if !set || hosts != "" {
-		// Strip quotes, which remain if the value was quoted for a shell but never passed through
-		// one.
+		// The list is often quoted to protect its | characters from a shell. Strip the quotes, in
+		// case no shell has removed them.
 		for pattern := range strings.SplitSeq(strings.Trim(hosts, `"' `)+"|"+loopbackHosts, "|") {
 			r.direct = append(r.direct, strings.ToLower(strings.TrimSpace(pattern)))
 		}

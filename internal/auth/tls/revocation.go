@@ -11,8 +11,8 @@ import (
 	"gregor/internal/auth/revocation"
 )
 
-// revocationHistory carries the logger and the previous revocation checker, with its caches, across
-// a reload.
+// revocationHistory is the state that survives a reload of the TLS configuration: the logger, and
+// the previous revocation checker with its caches.
 type revocationHistory struct {
 	log      *slog.Logger
 	previous *revocation.Checker
@@ -111,13 +111,13 @@ func (c *Client) watchRevocation(conn *clientConn) (net.Conn, error) {
 	return conn, nil
 }
 
-// revocationWatch checks the peer of a connection from its handshake until it is closed.
+// revocationWatch closes a TLS connection if the peer's certificate is revoked after the handshake.
 type revocationWatch struct {
 	mu        sync.Mutex
 	closeConn func() // called on revocation; if nil, the socket is closed directly
 	revoked   bool
 	ended     bool
-	stop      func() // nil if there is nothing to stop
+	stop      func() // stops the periodic checks; nil if they were not started
 }
 
 // begin starts watching the peer's certificates. It does nothing if revocation checks are disabled.

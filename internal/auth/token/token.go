@@ -20,5 +20,5 @@ func HMAC(secret, id string) []byte {
 	return h.Sum(nil)
 }
 
-// Password is the HMAC in the form in which clients log in with it.
+// Password returns the password with which a client logs in with a token: its HMAC in base64.
 func Password(secret, id string) string { return base64.StdEncoding.EncodeToString(HMAC(secret, id)) }

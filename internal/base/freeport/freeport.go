@@ -33,7 +33,8 @@ func Reserve() (*Port, error) {
 		if p.accepted.RemoteAddr().String() == p.dialed.LocalAddr().String() {
 			return p, nil
 		}
-		// This connection comes from a client of a server that used the port earlier.
+		// This is not the connection dialed above. Some client is still trying to reach a server
+		// that used the port earlier.
 		_ = p.accepted.Close()
 	}
 }

@@ -4,8 +4,7 @@ package health
 // its size limit.
 const LogNotRotated Kind = "log_not_rotated"
 
-// processKinds describes the problems of the server process, as opposed to the node that runs in
-// it.
+// processKinds describes the problems of the operating system process, such as its message log.
 func processKinds() []Description {
 	return []Description{{
 		Kind:     LogNotRotated,

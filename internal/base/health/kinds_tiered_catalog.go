@@ -2,7 +2,7 @@ package health
 
 import "time"
 
-// The problems of the topic that lists the remote segments.
+// These are the problems of the topic __remote_log_metadata.
 const (
 	RemoteMetadataUnavailable Kind = "remote_metadata_unavailable"
 	RemoteMetadataDamaged     Kind = "remote_metadata_damaged"

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncPiece implements Piecewise. It uses msync, which is the only way to fdatasync a range on
-// Linux; the mapping is never accessed. sync_file_range would leave the pieces in the disk's cache,
-// and the next small sync would have to flush them all.
+// SyncPiece implements Piecewise. It maps the piece only to call msync, which is Linux's only way
+// to fdatasync part of a file. sync_file_range is not enough: it leaves the data in the disk's
+// write cache, and the next fsync would have to flush all of it.
 func (OS) SyncPiece(name string, position int64) error {
 	fd, err := openDescriptor(name, os.O_RDWR, 0)
 	if err != nil {

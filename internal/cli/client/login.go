@@ -103,8 +103,8 @@ func credentials(props map[string]string) (sasl.Credentials, error) {
 	return c, nil
 }
 
-// modules returns the login modules from sasl.jaas.config, or else from a JAAS file. where
-// describes their source, for error messages.
+// modules returns the login modules from sasl.jaas.config, or else from a JAAS file. The second
+// result describes their source, for error messages.
 func modules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {
 	modules, where, err = findModules(props)
 	if err != nil {
@@ -138,6 +138,7 @@ func findModules(props map[string]string) (modules []sasl.LoginModule, where str
 	return modules, where, err
 }
 
-// isShortName reports whether a class name lacks a package, as in "PlainLoginModule". Real
-// third-party modules always have a package, so such a name does not request custom behaviour.
+// isShortName reports whether a class name lacks a package, as in "PlainLoginModule". Such a name
+// is tolerated in a JAAS configuration: it cannot mean a custom login module, because those always
+// have a package.
 func isShortName(class string) bool { return !strings.Contains(class, ".") }

@@ -153,7 +153,7 @@ func (f *defaultFormatter) Write(w io.Writer, r *kgo.Record) error {
 	}
 	if f.epoch {
 		next()
-		line = append(line, "Epoch:NOT_PRESENT"...) // Kafka's tool never shows the leader epoch here either.
+		line = append(line, "Epoch:NOT_PRESENT"...) // Kafka's tool prints this for every record.
 	}
 	if f.headers {
 		next()

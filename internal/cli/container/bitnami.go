@@ -83,7 +83,7 @@ type bitnami struct {
 	env map[string]string
 	// dirs lists the configuration directories in search order.
 	dirs    []string
-	hasFile bool // a server.properties is mounted, so the image would add no defaults
+	hasFile bool // a server.properties is mounted, so Bitnami's defaults do not apply
 }
 
 // readBitnami adds the properties from KAFKA_CFG_* and from a mounted file. It returns nil if the
@@ -149,7 +149,8 @@ func bitnamiKey(variable string) string {
 	return strings.NewReplacer("sasl.ssl", "sasl_ssl", "sasl.plaintext", "sasl_plaintext").Replace(key)
 }
 
-// addProperties adds KAFKA_CFG_*. As in Bitnami's image, the same variable without CFG wins.
+// addProperties adds the settings from the KAFKA_CFG_* variables. As in Bitnami's image, KAFKA_X
+// normally takes precedence over KAFKA_CFG_X.
 func (b *bitnami) addProperties() error {
 	plainListeners := b.Properties["listeners"]
 	for _, name := range sortedNames(b.env) {
@@ -194,9 +195,9 @@ func (b *bitnami) conflict(key, winner, loser string) error {
 	return nil
 }
 
-// require sets a security property that the named Bitnami environment variable implies. It reports
-// a conflict if KAFKA_CFG_* or server.properties gives the property another value. (Bitnami's image
-// lets the named variable override KAFKA_CFG_*.)
+// require sets a security property to the value that a Bitnami environment variable implies. If
+// KAFKA_CFG_* or server.properties sets another value, it reports a conflict. Bitnami's image would
+// instead let the variable override KAFKA_CFG_*.
 func (b *bitnami) require(key, value, variable string) error {
 	if other, ok := b.Properties[key]; ok && !strings.EqualFold(strings.TrimSpace(other), value) {
 		return b.conflict(key, cmp.Or(b.variables[key], "server.properties"), variable)
@@ -205,8 +206,8 @@ func (b *bitnami) require(key, value, variable string) error {
 	return nil
 }
 
-// addFile adds a mounted server.properties. It wins over the variables, because Bitnami's image
-// then ignores them.
+// addFile adds the settings of a mounted server.properties, if there is one. They override the
+// environment variables, because Bitnami's image ignores the variables when that file is mounted.
 func (b *bitnami) addFile() error {
 	path := b.find("server.properties")
 	if path == "" {

@@ -66,16 +66,17 @@ func (s *Settings) warnAboutPrefix(variable string) {
 	}
 }
 
-// propertyValue decodes the escapes and line continuations in a variable's value, because Apache
-// Kafka's image writes the value into a properties file. Other line breaks remain part of the
-// value, and cannot start another setting.
+// propertyValue decodes an environment variable's value as if it stood in a properties file, which
+// is where Apache Kafka's Docker image puts it. Escapes and line continuations therefore work. An
+// unescaped line break stays in the value, so it cannot start another setting.
 func propertyValue(text string) (string, error) {
 	oneLine := strings.NewReplacer(`\\`, `\\`, "\\\r\n", "\\\n", "\\\n", "\\\n", "\n", `\n`, "\r", `\r`)
 	parsed, err := properties.Parse([]byte("value=" + oneLine.Replace(strings.TrimRight(text, "\r\n"))))
 	return parsed["value"], err
 }
 
-// secretKeys are the keys that name a file in secretsDir, and the settings that they stand for.
+// secretKeys maps the Docker image's properties that name a file in secretsDir to Kafka's TLS
+// settings.
 var secretKeys = []struct{ from, to string }{
 	{"ssl.keystore.filename", "ssl.keystore.location"},
 	{"ssl.keystore.credentials", "ssl.keystore.password"},
@@ -96,8 +97,9 @@ func (s *Settings) addSecrets() error {
 			}
 			variable, file := s.variables[key], s.Properties[key]
 			delete(s.Properties, key)
-			// An explicit per-listener location or password wins, because Confluent's image ignores
-			// the per-listener FILENAME and CREDENTIALS variables.
+			// If a listener's location or password is also set directly, keep that value.
+			// Confluent's image would use it too, because it ignores per-listener *_FILENAME and
+			// *_CREDENTIALS variables.
 			_, isSet := s.Properties[prefix+secret.to]
 			if variable == "" || file == "" || prefix != "" && isSet {
 				continue
@@ -127,7 +129,7 @@ func readSecret(path string) (string, error) {
 	}
 	text, err := properties.Decode(data)
 	if err != nil {
-		text = string(data) // Key stores are binary.
+		text = string(data) // The file is not text, for example a key store.
 	}
 	return strings.TrimRight(text, "\r\n"), nil
 }

@@ -50,8 +50,8 @@ func (x offsetIndex) lookup(offset int64) int64 {
 // sanityCheck performs the checks that a Kafka broker applies to an offset index at startup.
 func (x offsetIndex) sanityCheck(file string) error {
 	if n := x.entries(); n > 0 {
-		// Entries are relative to the base offset, so this check rarely fails. It mirrors Kafka's
-		// check.
+		// This mirrors a check in Kafka. It can fail only on overflow, because an entry is read as
+		// an unsigned distance from the base offset.
 		if last, _ := x.entry(n - 1); last < x.base {
 			//nolint:staticcheck // Kafka's words
 			return fmt.Errorf(
@@ -253,8 +253,8 @@ func (d *dumper) dumpTransactions(file string) error {
 	return nil
 }
 
-// dumpProducers prints a .snapshot file: the state of the producers at the segment's start. As in
-// Kafka, a corrupt one is reported but is not a failure: a broker rebuilds it from the log.
+// dumpProducers prints the producer state in a .snapshot file. As in Kafka, a corrupt file causes
+// only a warning, because a broker can rebuild it from the log.
 func (d *dumper) dumpProducers(file string) error {
 	b, err := os.ReadFile(file)
 	if err != nil {

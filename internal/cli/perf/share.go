@@ -94,7 +94,7 @@ func (p *sharePerf) addMember(props map[string]string) error {
 	return nil
 }
 
-// close closes all members at once, because each may wait for a broker that does not answer.
+// close closes all consumers concurrently, because each may wait for a broker that does not answer.
 func (p *sharePerf) close() {
 	var closing sync.WaitGroup
 	for _, m := range p.members {
@@ -135,8 +135,8 @@ func (p *sharePerf) consumeAll(ctx context.Context) error {
 	}
 }
 
-// checkJoin detects login and group errors that franz-go would retry without reporting them in a
-// poll.
+// checkJoin returns an error if the client cannot log in or use the share group. Polling would not
+// show these errors, because franz-go retries silently.
 func (p *sharePerf) checkJoin(ctx context.Context) error {
 	cl := p.members[0].client
 	if err := client.CheckAccess(ctx, cl, p.io.Err); err != nil {

@@ -24,8 +24,9 @@ type Child struct {
 	err  error
 }
 
-// Start starts cmd with its output going to w, and calls ended after the last write. The command
-// must exit when its standard input closes, for example by using EndWithInput.
+// Start starts cmd with its output going to w. The callback runs once the process has exited and
+// all its output is written. The command must exit when its standard input closes, for example by
+// using EndWithInput.
 func Start(cmd *exec.Cmd, w io.Writer, ended func()) (*Child, error) {
 	c := &Child{Cmd: cmd, Done: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = w, w
@@ -49,7 +50,7 @@ func Start(cmd *exec.Cmd, w io.Writer, ended func()) (*Child, error) {
 	return c, nil
 }
 
-// stop asks the process to end.
+// stop asks the process to exit by closing its standard input.
 func (c *Child) stop() { _ = c.Input.Close() }
 
 // Outcome describes how the process exited. Call it only after Done is closed.

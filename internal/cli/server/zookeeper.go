@@ -53,7 +53,7 @@ Examples
   SIGNAL=KILL zookeeper-server-stop.sh
 `
 
-// Exit codes of ZooKeeper's own start, org.apache.zookeeper.server.ExitCode.
+// These are the exit codes of Apache ZooKeeper's server (org.apache.zookeeper.server.ExitCode).
 const (
 	zookeeperUnexpected = 1
 	zookeeperBadConfig  = 2

@@ -45,7 +45,7 @@ type Command struct {
 	// NoSuffix is set for Confluent's scripts, whose file names do not end in .sh.
 	NoSuffix bool
 
-	// Build declares the flags and returns the action. Nil if Run is set.
+	// Build declares the command's flags, and returns its action. Build is nil if Run is set.
 	Build func(f *Flags) Action
 	// Raw disables the escaping of control characters, for tools that print record data or draw on
 	// the terminal.
@@ -67,8 +67,7 @@ func (c Command) ScriptFile() string {
 	return c.Script + ".sh"
 }
 
-// Flags returns the command's flags, declared and not parsed, or nil if the command reads its
-// arguments by itself.
+// Flags returns the command's flag definitions, or nil if the command parses its own arguments.
 func (c Command) Flags() *Flags {
 	if c.Build == nil {
 		return nil

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// samples are copies of the sample files, for a program that was installed without them.
+// samples embeds the sample properties files, in case gregor was installed without them.
 //
 //go:embed config
 var samples embed.FS
@@ -97,7 +97,8 @@ func (s *stage) fill(scripts []string) error {
 	return err
 }
 
-// addDataDir returns the path of a server's directory as it is written in a properties file.
+// addDataDir marks a server's data directory for removal when the tutorial cleans up. It returns
+// the directory's path, escaped for a properties file.
 func (s *stage) addDataDir(name string) string {
 	s.contents = append(s.contents, name)
 	return strings.ReplaceAll(filepath.ToSlash(filepath.Join(s.dir, name)), `\`, `\\`)
@@ -108,7 +109,8 @@ func (s *stage) addDataDir(name string) string {
 func (s *stage) addScripts(scripts []string) error {
 	if runtime.GOOS == "windows" {
 		_, err := install.Link(s.program, filepath.Join(s.dir, "bin", "windows"), scripts)
-		if errors.Is(err, install.ErrCodePage) { // the tutorial itself does not run the batch files
+		// The batch files are only for the user, so the tutorial can run without them.
+		if errors.Is(err, install.ErrCodePage) {
 			return nil
 		}
 		return err
@@ -129,8 +131,8 @@ func (s *stage) addScripts(scripts []string) error {
 	return err
 }
 
-// config copies a shipped properties file and replaces the values of some keys, each of which must
-// be there.
+// config copies a sample properties file into the tutorial's directory, and replaces the values of
+// the given keys. It fails if the file lacks one of the keys.
 func (s *stage) config(name string, values map[string]string) error {
 	text, err := samples.ReadFile("config/" + name)
 	if err != nil {
@@ -175,7 +177,7 @@ func (s *stage) remove() {
 // script returns the path of a script in the tutorial's bin/ directory.
 func (s *stage) script(name string) string { return filepath.Join(s.dir, "bin", name) }
 
-// command returns the process for a script, and the line that the reader would type.
+// command returns the command that runs a script, and the equivalent line that a user would type.
 func (s *stage) command(script string, args []string) (cmd *exec.Cmd, typed string) {
 	cmd, typed = exec.Command(s.script(script), args...), "bin/"+script
 	if runtime.GOOS == "windows" {

@@ -28,7 +28,8 @@ func newOptions(flags *tool.Flags, role string) options {
 // readConfig validates the common options, checks that the required options are given, and returns
 // the settings from the client's properties file.
 func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]string, error) {
-	// Unlike Kafka's other tools, these two exit successfully when run without arguments.
+	// Without arguments, Kafka's verifiable producer and consumer print their help and exit
+	// successfully, unlike its other tools.
 	if len(f.Given)+len(f.Rest) == 0 {
 		return nil, tool.ErrHelp
 	}
@@ -48,7 +49,7 @@ func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]str
 	return f.connection.Properties()
 }
 
-// wantsMore reports whether the tool goes on after this many records.
+// wantsMore reports whether the record count is still below --max-messages.
 func (f *options) wantsMore(records int64) bool {
 	limit := f.maxMessages.Int64()
 	return limit < 0 || records < limit

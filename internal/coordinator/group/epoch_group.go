@@ -31,10 +31,10 @@ type epochGroup struct {
 	target      map[string]assign.Tasks
 	members     map[string]*epochMember
 
-	regexes  map[string]*records.ConsumerRegex // the resolved expressions of a consumer group
+	regexes  map[string]*records.ConsumerRegex // the topics that match each regex subscription of a consumer group
 	shared   records.ShareTopics               // a share group's partitions that have state at the share coordinators
 	topology *records.StreamsTopology          // the topology of a streams group
-	configs  []records.KeyValue                // a streams group's assignment settings as of epoch
+	configs  []records.KeyValue                // a streams group's assignment settings at the current group epoch
 
 	epochIndex
 
@@ -56,7 +56,8 @@ type groupSoft struct {
 	// must be initialized or deleted. When a search finds nothing, ledgerFor remembers the versions
 	// of the topics and subscriptions. The next search runs only after these versions have changed.
 	ledgerFor inputs
-	// checkMs is when a share group next checks that its initialized partitions still have state.
+	// checkMs is when a share group next verifies that the share coordinators still have the state
+	// of its initialized partitions.
 	checkMs int64
 
 	targetSoft
@@ -86,10 +87,14 @@ type epochMember struct {
 	deadline timer // limits the time to revoke tasks, or for a classic member to join or sync
 	dueMs    int64 // when the member's next heartbeat is expected
 	progress *progress
-	view     *regexView // cached permissions; nil if the member never used a regular expression
+	// view caches which of the topics matched by the member's regex subscription it may access. It
+	// is nil if the member never used a regex.
+	view *regexView
 
-	blocked   reconcileInputs // the group's state at the member's last reconciliation
-	successor *epochMember    // the static member that has replaced this member, or nil
+	// blocked is the group's state at the member's last reconciliation. A member that waits for
+	// other members' tasks need not be reconciled again until that state changes.
+	blocked   reconcileInputs
+	successor *epochMember // the static member that has replaced this member, or nil
 }
 
 // profile is the metadata that a member sends about itself, including its subscription.
@@ -166,7 +171,8 @@ func (m *Machine) state(g *epochGroup) string {
 	return "Stable"
 }
 
-// topicsOfRegex returns the sorted names that are stored for a regular expression.
+// topicsOfRegex returns the sorted names of the topics that matched a subscription's regular
+// expression when it was last resolved.
 func (g *epochGroup) topicsOfRegex(regex string) []string {
 	if r := g.regexes[regex]; r != nil {
 		return r.Topics

@@ -17,9 +17,9 @@ type targetSoft struct {
 	// summaryFor records what the summary was computed from, to detect when it is stale.
 	summaryFor inputs
 
-	assigning  bool  // a target is being computed or stored
+	assigning  bool  // a target assignment is being computed or stored
 	assignedMs int64 // when the target was stored, by the monotonic clock
-	movedMs    int64 // when the epoch or the target last changed
+	movedMs    int64 // when the group epoch or the target assignment last changed
 }
 
 // updateEpoch raises the group epoch if changed is set, or if the inputs of the assignor have
@@ -39,9 +39,10 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	}
 }
 
-// maxInlineCost is the highest cost of an assignment that is computed in the event loop instead of
-// in a job. The heartbeat that triggers such an assignment receives it at once. The limit
-// corresponds to about 1,000 partitions, or less than a millisecond.
+// maxInlineCost separates small assignments from large ones. Up to this cost, an assignment is
+// computed in the event loop, so the heartbeat that triggers it gets the result at once. Larger
+// ones are computed in the background. The limit corresponds to about 1,000 partitions, or less
+// than a millisecond.
 const maxInlineCost = 10_000
 
 // memberCost is what each member adds to the cost of an assignment.
@@ -77,9 +78,9 @@ func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 	m.startJob(cost, compute)
 }
 
-// leaveJoinEpoch raises a target epoch of 0 to firstEpoch. A classic group gets target epoch 0 if
-// it is upgraded before its first generation. Members must never receive that epoch: they would
-// send it back, and a heartbeat with epoch 0 means a join.
+// leaveJoinEpoch raises a target assignment epoch of 0 to firstEpoch. Members must never receive
+// epoch 0: they would send it back, and a heartbeat with epoch 0 means a join. A group has that
+// epoch if it was upgraded from the classic protocol before its first rebalance.
 func (m *Machine) leaveJoinEpoch(g *epochGroup) {
 	if g.targetEpoch == joinEpoch {
 		m.updateEpoch(g, true) // keep the group epoch above the target epoch, so that an assignment follows
@@ -182,7 +183,7 @@ const (
 )
 
 // truncateToFit shortens a member's target assignment until it fits into one record of
-// __consumer_offsets.
+// __consumer_offsets. The dropped partitions stay unassigned, which is logged as an error.
 func (m *Machine) truncateToFit(g *epochGroup, mb *epochMember, ts assign.Tasks) assign.Tasks {
 	room := m.maxRecordBytes() - len(g.id) - len(mb.id)
 	for i, t := range ts {

@@ -44,9 +44,9 @@ func (l *live) selectProtocol() string {
 	return best
 }
 
-// subscribedTopics returns the topics that any member subscribes to under the chosen protocol. It
-// returns nil if that is unknown: with another protocol type, or if the metadata does not parse.
-// Newer versions of the metadata start like version 0.
+// subscribedTopics returns the topics that the members of a classic group subscribe to. It returns
+// nil if they are unknown, for example because the members are not consumers, or because a
+// subscription cannot be decoded.
 func (l *live) subscribedTopics() map[string]struct{} {
 	if !l.usesConsumerProtocol() {
 		return nil
@@ -63,8 +63,9 @@ func (l *live) subscribedTopics() map[string]struct{} {
 	return topics
 }
 
-// readSubscription adds the topics of a ConsumerProtocolSubscription. It reads the fields of
-// version 0: version int16, topics [string].
+// readSubscription decodes the ConsumerProtocolSubscription in b, and adds its topics to the given
+// set. It reads only the first two fields, the version and the topics, and returns false if they
+// are malformed. All versions of the format begin with these fields.
 func readSubscription(b []byte, into map[string]struct{}) bool {
 	if len(b) < 6 {
 		return false

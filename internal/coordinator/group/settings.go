@@ -22,8 +22,8 @@ func (k Kind) String() string { return [...]string{"consumer", "share", "streams
 // Cluster is an immutable snapshot of the metadata and settings that groups depend on.
 type Cluster struct {
 	Topics Topics
-	// TopicsVersion changes when a topic is created, deleted or gets partitions. It only rises, and
-	// it is not 0.
+	// TopicsVersion increases whenever a topic is created, is deleted or gains partitions. It is
+	// never 0.
 	TopicsVersion int64
 	Changes       TopicChanges
 	// Trashed returns the topic with the given id if it is in the trash, which holds deleted topics

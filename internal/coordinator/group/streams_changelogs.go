@@ -24,7 +24,7 @@ type Measurement struct {
 	// changelogs. Kafka Streams restores a state store from such a topic only up to the committed
 	// offset. Only the partitions of warm-up tasks have entries.
 	committed map[ident.TopicPartition]int64
-	sizes     map[string][]changelogSize // by subtopology and partition; nil before Sum
+	sizes     map[string][]changelogSize // by subtopology and partition; set by Measurement.Sum
 }
 
 // changelogSize sums the end offsets and the record counts of all changelogs of a task.
@@ -91,9 +91,9 @@ const measurementTimeoutMs = 15_000
 // one second, rising to five seconds for the largest groups.
 func measurementIntervalMs(plan *topology.Plan) int64 { return max(1000, int64(plan.TaskCount)/20) }
 
-// measureIfNeeded returns a request to look up the sizes of the group's changelogs, if the member
-// does not know the lag of one of its warm-up tasks. Otherwise it returns nil. The request covers
-// all tasks of the group, so that tasks with little state can be reassigned without a warm-up.
+// measureIfNeeded returns a request to look up the sizes of a streams group's changelogs, or nil.
+// The sizes are needed if mb has a warm-up task whose lag it does not know. The request covers all
+// tasks of the group, so that tasks with little state can be reassigned without a warm-up.
 func (m *Machine) measureIfNeeded(g *epochGroup, mb *epochMember) *Measurement {
 	if m.now < g.soft.measureMs || len(warmupsIn(g.target[mb.id])) == 0 {
 		return nil

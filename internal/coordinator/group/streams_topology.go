@@ -60,7 +60,7 @@ func canonical(t records.StreamsTopology) []byte {
 	return records.Encode(&t).Value
 }
 
-// Subtopologies returns the topology of a request in the form that is stored.
+// Subtopologies converts the topology in a heartbeat to its form in __consumer_offsets.
 func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subtopology {
 	internal := func(t kmsg.TopicInfo) records.InternalTopic {
 		configs := convert(t.Configs, func(c kmsg.TopicInfoConfig) records.KeyValue { return records.KeyValue{Key: c.Key, Value: c.Value} })
@@ -92,7 +92,9 @@ func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 		return g.soft.plan
 	}
 	plan, err := topology.Resolve(g.topology.Subtopologies, m.cluster.partitions)
-	if err != nil { // the topology could not be fully checked while its source topics were missing
+	// An accepted topology can still turn out to be invalid, if its source topics did not exist
+	// when it was checked.
+	if err != nil {
 		plan = &topology.Plan{Problem: &topology.Status{Code: topology.IncorrectlyPartitioned, Detail: err.Error()}}
 	}
 	g.soft.plan = plan

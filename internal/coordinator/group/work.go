@@ -22,7 +22,9 @@ type Work struct {
 	// Reset is true if the partitions in Initialize get new start offsets even if they already have
 	// some.
 	Reset bool
-	Check []SharePartition // partitions whose state must be verified; never combined with other work
+	// Check lists the partitions for which the broker verifies that their share state still exists.
+	// It is never combined with other work.
+	Check []SharePartition
 	// checker is the group whose partitions are listed in the Check field. The pointer is only
 	// compared, to detect that the group has been deleted and created again.
 	checker *epochGroup
@@ -36,8 +38,8 @@ type Work struct {
 
 	// The broker sets the remaining fields before it calls Service.Finished.
 	Error      string           // why a part of the work has failed, or ""
-	FoundEpoch int32            // the latest state epoch that a share coordinator had
-	Missing    []SharePartition // the partitions of Check that have no state
+	FoundEpoch int32            // the highest state epoch that a share coordinator reported
+	Missing    []SharePartition // the partitions in Work.Check that have no share state
 }
 
 // SharePartition is a partition that a share group has state for.

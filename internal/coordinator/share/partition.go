@@ -19,16 +19,20 @@ type partition struct {
 	m       *Manager
 	key     sharestate.Key
 	replica *replica.Partition
-	term    int             // the replica's Leadership.Term when the partition was created
+	term    int             // the replica's Leadership.Term when this struct was created
 	ctx     context.Context // ends when the partition is dropped
 	drop    context.CancelCauseFunc
 	work    waker
 	stored  storedState // used only by the partition's goroutine
 
-	deniedSince time.Time // when ACLs began to deny dead letters; used only by sendDeadLetters
+	// deniedSince is when ACLs began to deny writes to the dead-letter topic. Only sendDeadLetters
+	// uses it.
+	deniedSince time.Time
 
-	mu          sync.Mutex
-	leaderEpoch int32          // the epoch that the coordinator knows; written only by the goroutine
+	mu sync.Mutex
+	// leaderEpoch is the leader epoch that the share coordinator knows. Only the partition's
+	// goroutine writes it.
+	leaderEpoch int32
 	window      *flight.Window // nil until the state is loaded
 	// begun and ended count the iterations of partition.run that have begun and ended.
 	begun, ended int64
@@ -45,7 +49,7 @@ type partition struct {
 	// alarmMs is when the timer next wakes the partition's goroutine, by the monotonic clock.
 	alarmMs     int64
 	used        time.Time
-	polls       map[replica.Waiter]*replica.Watch // the long polls and idle session entries to wake after a change
+	polls       map[replica.Waiter]*replica.Watch // the waiting fetches and share sessions to wake after a change
 	stopPending func() bool                       // cancels the notification that wakeAfter has registered; may be nil
 
 	remoteBytesUsed int // how much of the last remote read was used; see minRemoteBytes
@@ -94,9 +98,9 @@ func (p *partition) run() error {
 		if err != nil {
 			return err
 		}
-		// If storing the changes at the share coordinator fails, return, which drops the partition
-		// from memory. Another iteration would not send them again, because beginRound has already
-		// marked them as saved.
+		// If the share coordinator fails to store the changes, drop the partition from memory by
+		// returning. Continuing would not resend them, because beginRound has already marked them
+		// as saved.
 		if err := p.store(r); err != nil {
 			return err
 		}
@@ -118,7 +122,7 @@ type round struct {
 	changes     sharestate.State
 	changed     bool
 	compare     bool
-	leaderEpoch int32 // the leader epoch that applies after the round
+	leaderEpoch int32 // the leader epoch that the share coordinator knows once this round is stored
 }
 
 // beginRound releases expired record locks, and collects the changes that must be stored at the
@@ -131,7 +135,9 @@ func (p *partition) beginRound() (round, error) {
 	p.refresh()
 	leadership := p.replica.Leadership()
 	if leadership.Term != p.term || p.isIdle() {
-		p.drop(errStale) // while mu is held, so that nobody acquires a record of an idle partition
+		// Drop the partition while p.mu is held, so that no consumer can acquire a record between
+		// the check and the drop.
+		p.drop(errStale)
 	}
 	if p.ctx.Err() != nil {
 		return round{}, errStale

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// extent is a range of bytes in a slice of the log.
+// extent is a range of bytes within the result of a log read.
 type extent struct{ at, size int64 }
 
 // headerChunk is how much is read at once to find the headers of batches.
@@ -30,7 +30,7 @@ func (p *partition) readOptions(offset int64, maxBytes int, atLeastOne bool) rep
 	}
 }
 
-// available estimates how many bytes could be acquired.
+// available estimates how many bytes of records a share consumer could acquire now.
 func (p *partition) available() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,8 +64,8 @@ func (p *partition) read(g *flight.Grant, maxBytes int, atLeastOne bool) ([]byte
 	return batches, nil
 }
 
-// acquire reads the log from the first available record on, until it has acquired something or
-// makes no progress.
+// acquire acquires records for a share consumer. It reads the log from the first available offset,
+// and stops after the first read that yields acquired records, or when a read makes no progress.
 func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log.Slice, []extent, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,7 +92,8 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if errors.Is(err, replica.ErrFencedEpoch) { // the leader epoch has changed; the replica will wake the fetch
 			err = nil
 		}
-		// The log start has just moved, or the group was reset beyond the log end.
+		// Treat an offset out of range as an empty read. Either the log start offset has just
+		// moved, or the group's offset was reset beyond the log end.
 		if errors.Is(err, log.ErrOffsetOutOfRange) {
 			err = nil
 		}
@@ -106,7 +107,8 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if res.Remote {
 			p.remoteBytesUsed = bytesUsed(res.Slice, extents)
 		}
-		// after a storage error, reading the acquired batches would fail too
+		// Return the acquired batches even if the scan has failed partway. The exception is a
+		// storage error, because reading them would fail too.
 		if extents != nil && !errors.Is(err, replica.ErrStorage) {
 			return res.Slice, extents, nil
 		}

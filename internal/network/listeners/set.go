@@ -22,7 +22,7 @@ import (
 type Options struct {
 	Live *config.Live
 	Disk vfs.FS      // the file system of the node's directories
-	Dial peer.Dialer // connects without TLS and login; nil: TCP
+	Dial peer.Dialer // opens the raw connection, before TLS and SASL; nil means plain TCP
 	// Listen opens a TCP port.
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
 	// Intercept wraps each listener after TLS was added, so it sees unencrypted bytes.
@@ -61,8 +61,8 @@ type Set struct {
 	brokerAddrs []config.Listener // advertised addresses of the broker listeners
 }
 
-// New validates the listener and SASL settings, and loads the keys for connections to other nodes.
-// It opens no port.
+// New validates the listener and SASL settings, and loads the TLS keys for connections to other
+// nodes. It opens no port.
 func New(o Options) (*Set, error) {
 	v := o.Live.Load()
 	configured, err := v.Listeners()

@@ -10,7 +10,7 @@ import (
 // direct writes to a socket without ever blocking.
 type direct struct {
 	raw  syscall.RawConn
-	step func(fd uintptr) bool // the method write, stored once to avoid allocations
+	step func(fd uintptr) bool // the method value d.write, cached to avoid an allocation per call
 	b    []byte
 	n    int
 }

@@ -17,8 +17,8 @@ import (
 type Session struct {
 	net.Conn
 	Lifetime time.Duration // 0 if the session never expires
-	// Login re-authenticates. It uses ask to send a request, in the version that is set on the
-	// request, and to wait for the response.
+	// Login re-authenticates on the open connection. The callback sends one request, without
+	// changing its API version, and waits for the response.
 	Login func(ctx context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (lifetime time.Duration, err error)
 }
 

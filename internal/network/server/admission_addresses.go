@@ -32,7 +32,8 @@ func (s *Server) SetIPQuotas(limits map[string]int) {
 	}
 }
 
-// hostQuotas is the health.Problem subject for a quota whose host name cannot be resolved.
+// hostQuotas is the subject of the health problem that is raised if a connection quota names an
+// unresolvable host.
 const hostQuotas = "connection_creation_rate"
 
 // addHostQuotas resolves host names and adds their quotas. It drops them if SetIPQuotas was called

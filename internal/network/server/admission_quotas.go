@@ -12,7 +12,7 @@ type connLimits struct {
 	all            listenerLimits // max.connections, max.connection.creation.rate
 	perIP          int            // max.connections.per.ip
 	perIPOverrides map[string]int // max.connections.per.ip.overrides, by address
-	interBroker    string         // listener of other brokers, which is exempt from the limits of the whole broker
+	interBroker    string         // the inter-broker listener, which is exempt from the broker-wide limits
 	window         quota.Window   // quota.window.num, quota.window.size.seconds
 	of             func(listener string) listenerLimits
 }
@@ -184,8 +184,8 @@ func (q *connQuotas) countAddress(listener, ip string, now time.Time) time.Durat
 	return wait
 }
 
-// add counts an accepted connection. ok is false if its address has too many connections. The
-// caller must pass l to remove when the connection ends.
+// add counts an accepted connection. ok is false if its IP address has too many connections.
+// Otherwise the caller must call q.remove with l when the connection ends.
 func (q *connQuotas) add(listener, ip string) (l *listenerQuota, ok bool) {
 	maximum, ok := q.limits.perIPOverrides[ip]
 	if !ok {
@@ -210,11 +210,12 @@ func (q *connQuotas) remove(l *listenerQuota, ip string) {
 	}
 }
 
-// excess returns how many connections must be closed. There can be too many because brokers are
-// exempt from the limit, or because the limit was lowered.
+// excess returns how many connections are open beyond max.connections. That can happen because
+// other brokers are exempt from the limit, or because the limit was lowered.
 func (q *connQuotas) excess() int { return q.total - q.limits.all.connections }
 
-// removeExpired removes the rates of addresses that have not connected within the window.
+// removeExpired forgets the connection rate of each address that has not connected within the quota
+// window.
 func (q *connQuotas) removeExpired(now time.Time) {
 	for ip, r := range q.ipRates {
 		if r.IsExpired(now) {

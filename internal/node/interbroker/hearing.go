@@ -14,16 +14,16 @@ import (
 // unresponsive coordinator cannot hold up the responses of the others.
 const hearingTimeout = txn.InquiryTimeout + time.Second
 
-// hearing contains the merged responses of all transaction coordinators about a list of open
-// transactions that may have missed their markers.
+// hearing holds the merged responses of all transaction coordinators to one inquiry. A partition
+// leader inquires about an open transaction if it may have missed the commit or abort marker.
 type hearing struct {
 	txn.Answer
-	anyOlder bool // a coordinator runs Apache Kafka or an older release, and was not asked
+	anyOlder bool // a coordinator was not asked, because it runs Apache Kafka or an older gregor
 }
 
-// hear asks all coordinators about open transactions that may have missed their markers. It waits
-// until the state of each transaction is known, all coordinators have responded, or hearingTimeout
-// has passed. ask must not block.
+// hear asks all transaction coordinators about open transactions whose markers a partition may have
+// missed. It waits until the state of each transaction is known, all coordinators have responded,
+// or hearingTimeout has passed. The callback sends one inquiry, and must not block.
 func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
 	shards, anyOlder := coordinatorsIn(image)
 	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyOlder}
@@ -46,18 +46,20 @@ func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry
 	return h
 }
 
-// rulingOn decides the outcome of the transaction at index. It returns txn.RuledNothing if a later
-// response could still change the outcome. isOverdue is true if the transaction has been in doubt
-// for longer than transaction.max.timeout.ms.
+// rulingOn decides what to do with the open transaction d, given the transaction coordinators'
+// responses so far. index is the position of d in h.Rulings. isOverdue is true if the outcome has
+// been unknown for longer than transaction.max.timeout.ms.
+//
+// It returns txn.RuledNothing if a later response could still change the decision.
 func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	switch {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
 	case h.anyOlder && !d.MayBeSkipped:
-		// Some coordinators run an older release, and cannot be asked about open transactions.
-		// Assume that the transaction is still running. This is safe: a coordinator skips a marker
-		// only while the partition is missing from the metadata, which has not happened during this
-		// transaction.
+		// Some coordinators run an older release, and cannot be asked about open transactions. It
+		// is safe to assume that the transaction is still running, because its marker cannot have
+		// been missed. A coordinator omits a marker only if the partition is absent from the
+		// metadata, and this partition was present throughout the transaction.
 		//
 		// Do not wait for the remaining coordinators. They may be restarting for an upgrade, and
 		// the wait would block the producer.
@@ -75,13 +77,15 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	case isOverdue:
 		return txn.RuledAbort
 	}
-	// No coordinator knows the transaction, but do not abort it yet. The operator may still restore
-	// the coordinator's state by running gregor recover again with more sources.
+	// No coordinator knows the transaction, but do not abort it before it is overdue. The operator
+	// may still restore the coordinator's state by running `gregor recover` again with more log
+	// directories.
 	return txn.RuledNothing
 }
 
 // coordinatorsIn returns the partitions of __transaction_state, grouped by leader. It omits leaders
-// that run Apache Kafka or an older release, and reports in anyOlder whether there are any.
+// that run Apache Kafka or an older gregor, which cannot be asked about open transactions. anyOlder
+// is true if it has omitted any.
 func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder bool) {
 	topic := image.Topic(ident.TransactionsTopic)
 	if topic == nil {
@@ -89,8 +93,8 @@ func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder b
 	}
 	shards = map[int32][]int32{}
 	for i, p := range topic.Partitions {
-		// Only newer brokers can be asked about open transactions. Recognize them by their support
-		// for the trash for deleted topics, because the same release added both.
+		// HasTrash serves as a version check. The release that can restore deleted topics is also
+		// the first that can be asked about open transactions.
 		if b := image.Broker(p.Leader); b != nil && !metadata.HasTrash(b.Features) {
 			anyOlder = true
 		} else {
@@ -100,8 +104,8 @@ func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder b
 	return shards, anyOlder
 }
 
-// inquire asks the coordinator on a broker in the background. It sends exactly one value to
-// answers, which is empty after a failure.
+// inquire sends q to the transaction coordinator on a broker, in the background. The channel
+// receives exactly one value: the response, or the zero Answer if the request fails.
 func (t *Transactions) inquire(broker int32, q txn.Inquiry, answers chan<- txn.Answer) {
 	if !t.goCall(func() { answers <- t.awaitAnswer(broker, q) }) {
 		answers <- txn.Answer{}

@@ -43,9 +43,9 @@ func (s *situation) registration() *metadata.Broker {
 // there is none, or if this process listens at that address itself.
 func (s *situation) registeredAddress() (registered Peer, ok bool) {
 	b := s.registration()
-	// The caller uses the address to detect a second running process of this node. A single-node
-	// cluster does not need that check. There, the second process would also be a controller, and
-	// otherProcessAtOwnAddress would detect it.
+	// The caller probes this address to detect a second process with this node's id. A single-node
+	// cluster can skip that, because otherProcessAtOwnAddress would find the second process in its
+	// role as a controller.
 	if b == nil || s.Settings.Alone && s.onlyVoter() {
 		return registered, false
 	}
@@ -134,9 +134,9 @@ func (disks Disks) epochOfOtherProgram() (epoch int64) {
 	return epoch
 }
 
-// onlyVoterHasOlderMetadata is a startup check. It reports a problem if this node is the only
-// voter, and its metadata log is older than metadata that the node has seen before. No other node
-// can supply newer metadata, so there is no point in waiting.
+// onlyVoterHasOlderMetadata is a startup check. It fails if this node is the only voter, and its
+// metadata log lacks changes that the node has seen before. No other node can supply these changes,
+// so there is no point in waiting for them.
 func onlyVoterHasOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || !s.onlyVoter() {
 		return nil
@@ -239,7 +239,7 @@ func olderCopyOfOnlyReplica(s *situation) *Finding {
 	return nil
 }
 
-// onlyReplicasIn returns the partitions whose only replica may be in d.
+// onlyReplicasIn returns the partitions with replication factor 1 whose log may be in directory d.
 func (s *situation) onlyReplicasIn(d Directory) (names []string) {
 	for t := range s.Metadata.Topics() {
 		for i, p := range t.Partitions {

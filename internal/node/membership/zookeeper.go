@@ -12,10 +12,11 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// JoinZooKeeper connects to ZooKeeper, and waits for it if necessary. It creates no znode unless
-// Decide allows the start. It obtains the cluster id from ZooKeeper, and also the node id if
-// neither the configuration nor a directory has one. The caller must close a non-nil client, even
-// if there is an error.
+// JoinZooKeeper connects to ZooKeeper, waiting until it is reachable. It creates no znode unless
+// the startup checks pass (see [Decide]). It obtains the cluster id from ZooKeeper, and also the
+// node id if neither the configuration nor a log directory has one.
+//
+// The caller must close a non-nil client, even if there is an error.
 func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, error) {
 	o.BeginAnew = m.BeginAnew()
 	o.Check = func(found zk.Cluster) error {

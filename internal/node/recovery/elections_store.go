@@ -27,7 +27,8 @@ import (
 type storeState int
 
 const (
-	// The topic is not tiered, or the broker is too old to compare its log with the store.
+	// noStore means that the topic is not tiered, or that the broker's release cannot compare its
+	// log with the remote store.
 	noStore      storeState = iota
 	storeUnknown            // __remote_log_metadata is not available
 	storeKnown
@@ -41,7 +42,8 @@ type storeCopy struct {
 }
 
 const (
-	// storeTimeout is how long the command waits for the elected brokers to serve.
+	// storeTimeout is how long the command waits for the new leaders to start serving their
+	// partitions.
 	storeTimeout = 20 * time.Second
 	storePoll    = 200 * time.Millisecond
 
@@ -103,10 +105,10 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 	return true
 }
 
-// warnOfCutTransactions warns that an unclean election may leave transactions incomplete. If the
-// new leader continues after the last remote segment, a transaction that is open at that point
-// loses its remaining records. The warning cannot name the transactions, because only the elected
-// broker reads the segment.
+// warnOfCutTransactions warns that an unclean election may leave transactions incomplete. The new
+// leader's log may end where the last remote segment ends. A transaction that is open at that
+// offset then loses its remaining records. The warning cannot name these transactions, because this
+// command does not read the segment.
 func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.store().state == storeUnknown || p.winner().isBehindStore() }) {
 		add(&plan.Losses,

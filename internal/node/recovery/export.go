@@ -32,7 +32,7 @@ const maxExportedMarks = 100_000
 // maxExportBytes limits the size of an export file. It is enough for millions of partitions.
 const maxExportBytes = 1 << 30
 
-// export is the JSON between exportHead and the checksum.
+// export is the JSON body of an export file. It follows the header line, and precedes the checksum.
 type export struct {
 	NodeID        int32                            `json:"nodeId"`
 	Directories   []*rebuild.Directory             `json:"directories"`
@@ -119,7 +119,7 @@ func ExportTo(o Options, path string, w io.Writer) error {
 	return nil
 }
 
-// readFile reads an argument of --from that is a file.
+// readFile reads a file named by --from, which is either an export or a metadata snapshot.
 func (s *sources) readFile(path string) error {
 	s.read[path] = true
 	f, err := s.fs.Open(path)
@@ -149,9 +149,9 @@ func (s *sources) readFile(path string) error {
 	return s.readExport(path, data)
 }
 
-// isInMetadataLog reports whether a file is named like a snapshot in a metadata log directory.
-// Recovery cannot use that kind of snapshot without its directory, because the snapshot's header
-// does not record its offset.
+// isInMetadataLog reports whether a file is named like a KRaft snapshot, OFFSET-EPOCH.checkpoint.
+// Such a snapshot has no offset in its header, so recovery needs the whole metadata log directory
+// instead of the single file.
 func isInMetadataLog(path string) bool {
 	var end, epoch int64
 	n, _ := fmt.Sscanf(filepath.Base(path), "%020d-%010d.checkpoint", &end, &epoch)

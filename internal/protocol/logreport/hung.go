@@ -10,8 +10,8 @@ import (
 // hang. A controller that acts on the field echoes it in the response; other controllers ignore it.
 const hungTag = 26495
 
-// fullTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks
-// stay full.
+// fullTag is the tagged field of BrokerHeartbeat that lists the ids of persistently full log
+// directories.
 const fullTag = 26496
 
 // exhaustedTag is the tagged field with the ids of the full directories that have also used up

@@ -17,7 +17,8 @@ import (
 // charged.
 const bytesPerStep = 8
 
-// nameBytesPerStep is like bytesPerStep, but for looking up and comparing names.
+// nameBytesPerStep is how many bytes of a name can be looked up or compared for one step of a
+// schema.Budget.
 const nameBytesPerStep = 32
 
 // unquoteNumber converts a quoted default of a float or double field, such as "1.5", to a number.

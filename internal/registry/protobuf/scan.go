@@ -92,8 +92,8 @@ func (s *scanner) expect(c byte) {
 	}
 }
 
-// between consumes the opening bracket, and calls item until the closing bracket. All recursion of
-// the parser passes through here, so this enforces the depth limit.
+// between parses a bracketed list, calling item() for each element. It also enforces the depth
+// limit, because all recursion of the parser passes through here.
 func (s *scanner) between(opening, closing byte, item func()) {
 	s.expect(opening)
 	s.descend(1)

@@ -96,7 +96,8 @@ func (c *call) parseVersion() error {
 
 func (c *call) flag(name string) bool { return strings.EqualFold(c.query.Get(name), "true") }
 
-// filter returns the versions that the query parameter "deleted" selects.
+// filter returns the request's filter for schema versions. It includes soft-deleted versions only
+// with ?deleted=true.
 func (c *call) filter() subjects.Filter {
 	if c.flag("deleted") {
 		return subjects.All
@@ -139,10 +140,11 @@ func (c *call) currentWithin(timeout time.Duration) (decide.Decider, error) {
 	return c.decider(state), err
 }
 
-// currentOrLastKnown waits for the registry's up-to-date state. After fallbackDelay it considers
-// the last known state, so that running applications survive an outage. It returns the last known
-// state if the suffices callback accepts it, and otherwise keeps waiting. The callback must accept
-// a state only if no later write can have changed the answer to the request.
+// currentOrLastKnown waits for the registry's up-to-date state. If that takes longer than
+// fallbackDelay, it returns the last known state instead, provided that suffices(state) is true.
+// This keeps running applications working during an outage. Otherwise it waits until readTimeout.
+//
+// The callback must return true only if no later write can have changed the answer to the request.
 func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.Decider, error) {
 	if d, err := c.currentWithin(fallbackDelay); err == nil {
 		return d, nil

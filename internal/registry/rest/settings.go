@@ -154,7 +154,7 @@ func putMode(c *call) (any, error) {
 	if body.Mode == nil {
 		c.note("mode", "null")
 		return body, c.write(func(d decide.Decider) (subjects.Decision, error) {
-			// DeleteMode fails only if no mode is set, which is not an error here.
+			// Ignore the error: it only means that there was no mode to delete.
 			_, decision, _ := d.DeleteMode(c.scope, false)
 			return decision, nil
 		})

@@ -25,9 +25,8 @@ func (l *Log) syncInPieces(ctx context.Context, upTo int64) error {
 	return nil
 }
 
-// syncInPieces writes the file from the page cache to the disk in pieces of vfs.PieceBytes, and
-// leaves the last piece to the next flush. It stops early if wanted returns false or the segment is
-// deleted.
+// syncInPieces syncs the segment file in pieces of vfs.PieceBytes, and leaves the last piece to the
+// next flush. It stops early if the callback returns false or the segment is deleted.
 func (s *segment) syncInPieces(wanted func() bool) error {
 	for position := int64(0); position+vfs.PieceBytes < s.size.Load() && wanted(); position += vfs.PieceBytes {
 		if more, err := s.syncPiece(position); !more {
@@ -57,9 +56,9 @@ func (s *segment) syncPiece(position int64) (more bool, err error) {
 	return err == nil, err
 }
 
-// removeInPieces removes the files of a deleted segment by shrinking them in steps. It first waits
-// for any running syncPiece call, which has the segment file open. An open file cannot be shrunk in
-// steps, so all its space would be freed at once.
+// removeInPieces removes the files of a deleted segment, and frees their disk space gradually. It
+// first waits for a running syncPiece call to close the segment file, because vfs frees space
+// gradually only if nobody else has the file open.
 func (s *segment) removeInPieces(paths []string) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()

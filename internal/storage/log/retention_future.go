@@ -55,7 +55,8 @@ func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 		return cfg.MinCompactionLagMs, cfg.CleanupCompact && cfg.MinCompactionLagMs > 0
 	}
 	limits := l.retentionOf(cfg)
-	// Local retention ignores future timestamps, so only retention.ms can be blocked.
+	// In a tiered topic, a future timestamp does not delay local.retention.ms. It delays only
+	// retention.ms.
 	if limits.local {
 		return cfg.RetentionMs, cfg.CleanupDelete && cfg.RetentionMs >= 0
 	}

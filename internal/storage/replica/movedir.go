@@ -181,11 +181,12 @@ func (ms *moves) run() {
 	}
 }
 
-// idleMove is the pause after a step that neither copied records nor could finish the move.
+// idleMove is how long a move between log directories pauses when it has nothing to copy, but
+// cannot finish yet.
 const idleMove = 20 * time.Millisecond
 
-// step copies a part of each log in turn. It returns how long to wait before the next step, and
-// whether a move is still running.
+// step copies one chunk of each log that is moving to another directory. It returns how long to
+// wait before the next call, and whether any move is still running.
 func (ms *moves) step() (wait time.Duration, more bool) {
 	ms.stepping.Lock()
 	defer ms.stepping.Unlock()
@@ -246,11 +247,11 @@ func (ms *moves) end(mv *move) {
 	}
 }
 
-// moveBytes is how much is copied at a time.
+// moveBytes is how many bytes a move between log directories copies at a time.
 const moveBytes = 1 << 20
 
-// errHole delays the move of a log from which segments were removed. The copy would not know that
-// records are missing, and would pass for a complete log.
+// errHole postpones the move of a log that has lost segment files. The copy would show no sign of
+// the loss, and would be mistaken for a complete log.
 var errHole = errors.New("segments of the log were removed; the move waits until the partition has a leader")
 
 // advanceUnlessHung is like advanceMove, but returns errDiskHung if the source or the target disk

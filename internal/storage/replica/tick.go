@@ -139,8 +139,8 @@ func (m *Manager) watch(ld *leader) {
 	m.watched.leaders[ld] = struct{}{}
 }
 
-// watchAgain makes Tick review a partition again, if this broker leads it and some follower is
-// outside the ISR.
+// watchAgain makes Tick resume checking whether p's followers can rejoin the ISR. It does nothing
+// if this broker does not lead p, or if all replicas are in sync.
 func (m *Manager) watchAgain(p *Partition) {
 	ld := p.role.Load().leader
 	if ld == nil {
@@ -176,7 +176,7 @@ func (m *Manager) reviewWatched() {
 	}
 }
 
-// hasActiveBroker reports whether a change of the metadata allows a broker to join ISRs.
+// hasActiveBroker reports whether any broker changed by delta is now active, and so may join ISRs.
 func hasActiveBroker(delta *metadata.Delta) bool {
 	for _, b := range delta.Brokers() {
 		if b.New.IsActive() {

@@ -8,9 +8,9 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// Verification asks a transaction's coordinator whether partitions belong to the producer's ongoing
-// transaction (KIP-890), with one AddPartitionsToTxn. With Add the coordinator adds missing
-// partitions (transactions version 2).
+// Verification describes one AddPartitionsToTxn request to a transaction coordinator. It asks
+// whether partitions belong to the producer's ongoing transaction (KIP-890). If the field Add is
+// set, the coordinator adds the missing partitions, as transaction version 2 requires.
 type Verification struct {
 	TransactionalID string
 	ProducerID      int64
@@ -94,13 +94,12 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// holdBehind appends a transactional batch, or queues it until the transaction coordinator has
-// verified it. Unlike holdOpening, it keeps a hung disk from blocking other partitions.
+// holdBehind is like holdOpening: it appends a transactional batch, or queues it for verification
+// by the transaction coordinator. In addition, if this partition's disk hangs, it fails the batches
+// in *earlier and sets *earlier to nil.
 //
-// The given queues hold earlier batches of the same Produce request. The caller has them verified
-// only after holdBehind returns. So a hang of this partition's disk would block those batches, and
-// the producer's retries behind them. On a hang, holdBehind therefore fails the earlier batches,
-// and clears the list of queues.
+// Those batches come from the same Produce request, and are verified only after holdBehind returns.
+// One hung disk would otherwise block them, and the producer's retries, in other partitions too.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
 	ended := o.Partition.awaitDisk(func() {
@@ -109,7 +108,8 @@ func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err
 	})
 	if !ended {
 		for _, other := range *earlier {
-			go other.answered(errDiskHung) // Use a goroutine, because other may be on the hung disk.
+			// Use a goroutine, because that queue's partition may be on the hung disk too.
+			go other.answered(errDiskHung)
 		}
 		*earlier = nil
 	}

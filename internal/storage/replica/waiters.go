@@ -21,12 +21,12 @@ type Watch struct {
 	partition *Partition // partition is nil while the Watch is not registered.
 	waiter    Waiter
 	next      *Watch
-	from      **Watch // from is the list head or next field that points to this Watch.
+	from      **Watch // the link that points to this Watch: the list head, or the previous Watch.next
 }
 
 // waiters holds the linked lists of Waiters that are registered with one partition.
 type waiters struct {
-	mu      sync.Mutex // also guards the links of the watches
+	mu      sync.Mutex // also guards Watch.next and Watch.from
 	count   int
 	clients *Watch
 	// followers are also woken by appends that are not committed yet.
@@ -57,7 +57,8 @@ func (w *Watch) start(p *Partition, list **Watch, waiter Waiter) {
 	p.waiters.count++
 }
 
-// Stop ends the registration, if there is one. A Wake that is under way may still come.
+// Stop unregisters the Waiter, if it is registered. A concurrent change of the partition may still
+// call Wake after Stop has returned.
 func (w *Watch) Stop() {
 	p := w.partition
 	if p == nil {

@@ -15,13 +15,14 @@ import (
 // still write.
 var ErrIgnored = errors.New("record ignored")
 
-// maxDeletedEpochs limits the number of leader epochs for which a partition remembers how far its
-// remote segments were deleted. The lowest epochs are forgotten first. That is safe, because it can
-// only make [View.DeletedEnd] report fewer records as deleted.
+// maxDeletedEpochs bounds a partition's record of deleted remote segments, which has one offset per
+// leader epoch. The lowest epochs are dropped first. That is safe, because it can only make
+// [View.DeletedEnd] report fewer records as deleted.
 const maxDeletedEpochs = 64
 
-// State is the result of applying a sequence of records. The zero value is empty. No method is safe
-// for concurrent use, not even View.
+// State is the set of remote segments that results from applying the records of
+// __remote_log_metadata. The zero value is empty. No method is safe for concurrent use, not even
+// [State.View].
 type State struct {
 	partitions map[tiered.Partition]*partitionState // keyed by Partition.Unnamed
 	segments   int
@@ -29,7 +30,9 @@ type State struct {
 
 type partitionState struct {
 	View
-	generation uint64 // tree nodes of this generation are not yet shared with a view
+	// generation implements copy-on-write for the tree of segments. No View shares the nodes of the
+	// current generation, so they can be modified in place.
+	generation uint64
 	ids        idIndex
 }
 
@@ -208,7 +211,8 @@ func (p *partitionState) isReplaced(e *entry) bool {
 	return end > e.last
 }
 
-// noteDeletion adds the end offset of each leader epoch in the deleted segment e to deletedEnds.
+// noteDeletion records in p.deletedEnds that segment e was deleted. For each leader epoch in e, it
+// stores the offset at which that epoch's deleted records end.
 func (p *partitionState) noteDeletion(e *entry) {
 	ends := slices.Clone(p.deletedEnds)
 	var room [1]logfile.EpochStart

@@ -75,8 +75,8 @@ func (f *Feed) announce(changed []tiered.Partition) {
 	}
 }
 
-// assign starts one fetcher for each leader, and replaces the fetchers whose partitions or leader
-// epochs have changed.
+// assign starts one fetcher for each broker that leads partitions of __remote_log_metadata. It
+// restarts a fetcher if its partitions or their leader epochs have changed.
 func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
 	byLeader := map[int32][]leadership{}
 	for i, p := range topic.Partitions {
@@ -100,8 +100,7 @@ func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
 	})
 }
 
-// stopFetchers stops each fetcher whose partitions and leader epochs differ from its entry in
-// wanted.
+// stopFetchers stops each fetcher whose partitions or leader epochs differ from wanted[broker].
 func stopFetchers(fetchers map[int32]*fetcher, wanted map[int32][]leadership) {
 	for broker, running := range fetchers {
 		if !slices.Equal(running.led, wanted[broker]) {
@@ -138,8 +137,8 @@ func (f *Feed) create() {
 	}
 }
 
-// requestCreation sends one request to create the topic. It overrides every setting whose cluster
-// default could lose or reject a record.
+// requestCreation sends one request to create __remote_log_metadata. It sets retention and the
+// other configs explicitly, because the cluster's defaults could lose or reject records.
 func (f *Feed) requestCreation() error {
 	topic := request.NewTopic(ident.RemoteLogTopic, f.o.Partitions, f.o.ReplicationFactor, map[string]string{
 		"cleanup.policy":                 "delete",

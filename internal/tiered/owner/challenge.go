@@ -12,7 +12,7 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// Answer is how the brokers that write to the remote store have reacted to a [Challenge].
+// Answer is the outcome of a [Challenge].
 type Answer int
 
 // These are the ways in which the brokers that own a remote store can react to a [Challenge].

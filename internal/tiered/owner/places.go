@@ -46,8 +46,9 @@ func ThisMachine() Machine {
 // host is the broker's advertised host. dirs maps the absolute path of each log directory to its
 // file system identity.
 func (m Machine) PlacesOf(host string, dirs map[string]vfs.Origin) Places {
-	// Include an advertised DNS name in the checksum, because pods in two namespaces may differ in
-	// nothing else. Ignore an IP address, because it may change.
+	// Include the advertised host in the checksum only if it is a DNS name. It may be the only
+	// difference between Kubernetes pods in two namespaces. An IP address is left out because it
+	// may change.
 	if net.ParseIP(host) != nil || host == "localhost" {
 		host = ""
 	}

@@ -58,7 +58,7 @@ func mayHaveGivenIDs(c *backup.Cluster) bool {
 	return len(c.Files) == 0 || len(c.Unreadable) > 0 || slices.ContainsFunc(c.Files, func(f *backup.File) bool { return !f.NoRegistry })
 }
 
-// formerClusters returns the other clusters that have used the prefix.
+// formerClusters returns the other clusters that have used this key prefix of the remote store.
 func (r *restorer) formerClusters() (former []*backup.Cluster) {
 	for _, c := range r.clusters {
 		if c.MetadataTopic != r.catalog.Cluster.MetadataTopic {

@@ -68,7 +68,7 @@ func (a *attempt) continueAfterNewest(ctx context.Context, c copies) (givenUp, e
 	return givenUp, a.keepLog(ctx, c)
 }
 
-// winnersAmong returns the segments whose history should replace the local log, best first.
+// winnersAmong returns the remote segments that take precedence over the local log, best first.
 func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) ([]tiered.Segment, error) {
 	last, found := newestOf(segments)
 	// If the partition has only one replica, no other leader can have written a conflicting
@@ -80,12 +80,10 @@ func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) (
 	if err != nil && !layout.IsLost(err) {
 		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
 	}
-	// The remote segment contradicts the local log. The call above has returned the leader epochs
-	// that followed the segment in the uploading broker's log. They decide whether the segment
-	// replaces the local log.
+	// The remote segment and the local log have diverged, and isOverruled decides which one wins.
 	//
-	// Keep the local log if one of these epochs is at or above the current leader epoch. That means
-	// that the cluster metadata was restored from an older backup.
+	// But always keep the local log if the uploading broker had already reached the current leader
+	// epoch. That means that the cluster metadata was restored from an older backup.
 	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
 		return []tiered.Segment{last}, nil
 	}
@@ -121,7 +119,7 @@ func (a *attempt) hasNeverCopied() bool {
 	return hasElection && image.Topic(ident.RemoteLogTopic) == nil && !a.Log.HasRemotePart()
 }
 
-// isLost reports whether the log is the empty replacement of a lost log.
+// isLost reports whether the partition's local log was lost, and has been recreated empty.
 func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
 
 // findCopies returns the remote segments of the partition. If the remote log metadata in view may
@@ -145,21 +143,22 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// needsListing reports whether the leader must list the objects in the remote store, instead of
-// relying on __remote_log_metadata. An unreachable store is an error only if the local log has
-// certainly lost records. The leader then keeps waiting for the store.
+// needsListing reports whether a new leader must list the objects in the remote store, because
+// __remote_log_metadata may not know all segments. An unreachable store is an error only if the
+// local log has certainly lost records. The leader then keeps waiting for the store.
 //
-// For a partition with one replica, signs of a power failure are no reason to list the store. They
-// have two possible causes:
-//   - The power really failed. A listing is unnecessary, because each record of
+// A partition with one replica does not list the store merely because the disks look as if the
+// power had failed:
+//   - After a real power failure a listing is unnecessary, because each record of
 //     __remote_log_metadata is synced.
-//   - The disks were restored from an older backup. A listing would do harm, because the store has
-//     different records under the same leader epochs.
+//   - Disks restored from an older backup look the same. A listing would then do harm, because the
+//     store has different records under the same leader epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
-	// __remote_log_metadata may itself have been deleted and recreated. So if it lists no segments
-	// for the partition, believe that only if it also records the deletion of earlier segments.
+	// If __remote_log_metadata lists no segments for the partition, that topic may have been
+	// deleted and recreated. Trust the empty list only if the topic also shows that earlier
+	// segments were deleted.
 	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
@@ -190,7 +189,8 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 	if err != nil {
 		return err
 	}
-	// The leader epochs stored with a segment begin at the log start at the time of the upload.
+	// The leader epoch history stored with the segment gives a lower bound for the log start
+	// offset: its first entry begins where the log started when the segment was uploaded.
 	history := catalog.Lineage{Epochs: state.Epochs, End: state.End}
 	saved, err := a.savedStart(ctx, history)
 	if err != nil {
@@ -213,15 +213,15 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 	if s := c.unreadableBelow(state.Start); s != nil {
 		state.Start = max(s.First, history.Start)
 	}
-	// Replacing the log drops its local records. Find the first record that cannot be shown to be
-	// in the remote store. That record and all later records are kept on disk instead of being
-	// deleted.
+	// Replacing the log must not destroy the only copy of a record. Find the first local record
+	// that is not known to be in the remote store. replaceLog keeps that record and all later ones
+	// on disk.
 	isStored := func(s tiered.Segment) bool { return a.isStored(ctx, s) }
 	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(history.Start, a.Log.LocalStartOffset()), isStored))
 }
 
-// beginAt replaces the log with an empty log at start. All earlier records must have been deleted
-// on purpose.
+// beginAt replaces the local log with an empty log that begins at offset start. Call it only if all
+// earlier records were deleted on purpose, not lost.
 func (a *attempt) beginAt(start int64) error {
 	return a.replaceLog(log.RemoteState{Start: start, End: start}, start)
 }
@@ -250,7 +250,9 @@ func (a *attempt) askForLaterEpoch(ctx context.Context, remote int32) error {
 	return fmt.Errorf("the controller has yet to raise the leader epoch from %d to above %d", a.Epoch, remote)
 }
 
-// keepLog lets the leader serve when the store has no newer record than the log.
+// keepLog lets a new leader serve clients from its local log, when the remote store has no newer
+// records. If all local records lie below the partition's log start offset, it starts an empty log
+// there instead.
 func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	start, err := a.startAfterDeletions(ctx, c)
 	if err != nil {
@@ -259,7 +261,8 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	if start > a.local.End {
 		return a.beginAt(start)
 	}
-	// The log may still have lost the markers of transactions whose records were copied.
+	// The local log has all uploaded records, but may have lost the commit or abort markers that
+	// followed them. If so, get the outcome of those transactions from the remote store.
 	var how log.Resumption
 	if last, found := Newest(c.view); found && a.local.Has(last) && len(a.Log.OpenTransactionsBelow(last.Last+1)) > 0 {
 		state, err := a.stateAt(ctx, last, last.Last)

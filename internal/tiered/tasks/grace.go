@@ -46,17 +46,17 @@ type LateDeletions struct {
 type grace struct {
 	mu     sync.Mutex // no other lock is acquired while mu is held
 	wasOff bool       // this process has seen tiering disabled
-	// lastOld is when one of the partition's brokers was last seen running Apache Kafka or an older
-	// release (LateDeletions.OldReplica). The time matters because that broker's records that
-	// delete remote segments can be delayed, and arrive even after its upgrade.
+	// lastOld is when a replica's broker was last seen running Apache Kafka or an older gregor
+	// (LateDeletions.OldReplica). That broker's deletion records can still reach
+	// __remote_log_metadata for a while after its upgrade.
 	lastOld time.Time
-	dueEnd  int64     // the segments below this offset are in their grace period
+	dueEnd  int64     // local segments below this offset are in their grace period before deletion
 	since   time.Time // start of the grace period
-	began   time.Time // when this process first compared the log with the catalog
+	began   time.Time // when this process first compared the log with __remote_log_metadata
 	// hadCopies is true if the partition had remote segments when this process first checked.
 	hadCopies bool
 
-	mayBePending atomic.Bool // the catalog may have an uncommitted deletion of remote segments
+	mayBePending atomic.Bool // __remote_log_metadata may have an uncommitted segment deletion
 }
 
 func (g *grace) noteOff() {
@@ -97,8 +97,8 @@ func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	return g.dueEnd
 }
 
-// dueEnd returns the offset below which local segments are due for deletion. Before one is deleted,
-// its remote copy must still be checked for readability.
+// dueEnd returns the offset below which local segments are due for deletion. Before deleting a
+// segment, the caller must still check that its remote copy can be read.
 func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	var late LateDeletions
 	if t.o.LateDeletions != nil {
@@ -107,10 +107,9 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
-// commitLateDeletions waits until all records about p that have been appended to
-// __remote_log_metadata are committed and visible here. Some of them might delete remote segments.
-// If the leader runs Apache Kafka or an older release, nothing else warns this broker of those
-// deletions.
+// commitLateDeletions waits until p's pending records in __remote_log_metadata are committed and
+// visible to this broker. They may say that remote segments were deleted. If p's leader runs Apache
+// Kafka or an older gregor, this broker has no other way to learn of those deletions.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

@@ -45,9 +45,9 @@ type Balancer struct {
 	policy  *policy.Policy // policy is nil while automatic balancing is off.
 	running bool           // running is set while the work goroutine runs.
 
-	// marked is the newest metadata image, but only while both of these hold. Otherwise it is nil.
-	//   - Automatic balancing is off.
-	//   - The image has dynamic settings in which a balancing run has stored its state.
+	// marked is the newest metadata image, kept for cleaning up after an interrupted balancing run.
+	// It is nil if no run has left its state in the dynamic settings, or if automatic balancing is
+	// on.
 	marked   *metadata.Image
 	watching bool // watching is set while the awaitAbandoned goroutine runs.
 }
@@ -135,11 +135,11 @@ type worker struct {
 	// broker epoch at the time of the check.
 	checked map[int32]int64
 
-	// leftovers is a result of the last check of the cluster. It lists the cluster settings that
-	// earlier balancing runs have not removed, followed by the ids of the running brokers.
+	// leftovers lists the dynamic settings that earlier balancing runs have left behind, followed
+	// by the ids of the running brokers. It is updated at each check of the cluster.
 	leftovers []string
-	// cleanedUp is a copy of the leftovers field, taken when the settings of earlier balancing runs
-	// were last removed successfully. The removal is not repeated until that field changes.
+	// cleanedUp is the value of worker.leftovers at the last successful cleanup. The cleanup runs
+	// again only if that value changes.
 	cleanedUp []string
 
 	lastWait    string
@@ -200,9 +200,9 @@ func (w *worker) step() {
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
-		// The action may have replaced the replicas of a dead broker, and the balancer counts these
-		// replacements per broker. Store the counts at once. If the dead broker comes back, it may
-		// take over automatic balancing, and this broker would get no further chance to store them.
+		// Save the count of replicas that were moved off each dead broker, which the action may
+		// have changed. This cannot wait: a broker that comes back may take over automatic
+		// balancing, and this broker could then no longer save the counts.
 		w.storeReplacements()
 		w.surveyed = time.Time{}
 		return

@@ -25,12 +25,14 @@ type runner struct {
 	planner *planner
 	result  Result
 
-	queue       []*move          // queue holds the moves not yet started, in plan order.
-	running     []*move          // running holds the moves in progress, including those of earlier runs.
-	ended       []*move          // ended holds finished moves that may still have throttle entries.
-	unthrottled []*move          // unthrottled holds finished moves whose throttle entries were removed.
-	awaited     []*move          // awaited holds other tools' moves that the goal depends on.
-	marked      map[string]*move // marked holds the moves recorded in cluster-wide settings, by setting name.
+	queue       []*move // queue holds the moves not yet started, in plan order.
+	running     []*move // running holds the moves in progress, including those of earlier runs.
+	ended       []*move // ended holds finished moves that may still have throttle entries.
+	unthrottled []*move // unthrottled holds finished moves whose throttle entries were removed.
+	awaited     []*move // awaited holds other tools' moves that the goal depends on.
+	// marked holds the moves that are recorded in the cluster-wide dynamic configuration. It is
+	// keyed by the name of the config entry.
+	marked map[string]*move
 
 	up        map[int32]bool
 	downSince map[int32]time.Time // downSince tracks brokers that went down after the last plan.
@@ -40,7 +42,8 @@ type runner struct {
 	// stop, once set, prevents new moves. The run returns this error after its running moves have
 	// ended.
 	stop error
-	// unfinished is the error to return after the rest of the plan has been executed.
+	// unfinished says why a part of the plan has failed. The run executes the rest of the plan, and
+	// then returns this error.
 	unfinished error
 	// movesAtStall detects a rebalancing that makes no progress. Each time stalled reassignments
 	// are cancelled, it is set to the number of completed reassignments. If none has completed by
@@ -193,7 +196,8 @@ func (r *runner) work(ctx context.Context) error {
 	}
 }
 
-// step looks at the running moves, and starts more. It can be repeated after an error at any point.
+// step checks the progress of the running reassignments, and starts new ones. It is safe to call
+// again after any error.
 func (r *runner) step(ctx context.Context) (done bool, err error) {
 	found, err := r.marker.hold(ctx)
 	if err != nil {

@@ -40,7 +40,8 @@ type Client struct {
 	trends  map[string]trend
 }
 
-// New returns a client of the broker at addr. It connects with the first request. login may be nil.
+// New returns a client of the broker at addr. It does not connect until the first request. A nil
+// login means no SASL.
 func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(addr), kgo.ClientID("gregor-console"), kgo.DisableClientMetrics(),

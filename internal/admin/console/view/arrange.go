@@ -23,7 +23,8 @@ func (f filter) matches(text string) bool {
 	return !slices.ContainsFunc(f, func(word string) bool { return !strings.Contains(text, word) })
 }
 
-// Filtered returns the items that have all words of the query's filter.
+// Filtered returns the items that match the page's search box: words(item) must contain every
+// search word in the URL query.
 func Filtered[T any](query url.Values, items []T, words func(T) string) []T {
 	f := filterOf(query)
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return len(f) > 0 && !f.matches(words(item)) })

@@ -20,8 +20,8 @@ const (
 	// maxStalledQueue limits the queue of a stalled voter. Further messages are dropped, and Raft
 	// resends them.
 	maxStalledQueue = 1000
-	// probeInterval is the time between disk probes, and therefore also the time that one probe may
-	// take.
+	// probeInterval is the time between checks that the disk still responds. Each check must finish
+	// before the next one is due.
 	probeInterval = 5 * time.Second
 )
 
@@ -47,8 +47,8 @@ type stallWatch struct {
 	stalled bool
 }
 
-// run calls work, and reports a stall if it takes longer than the period. A nil stallWatch only
-// calls work.
+// run calls work(), and reports a stall if that takes longer than w.period. If w is nil, the call
+// is not timed.
 func (w *stallWatch) run(work func() error) error {
 	if w == nil {
 		return work()

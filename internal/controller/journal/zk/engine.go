@@ -34,8 +34,8 @@ type EngineOptions struct {
 	Now     func() time.Time
 }
 
-// Engine is a journal.Journal in ZooKeeper. One goroutine talks to ZooKeeper and calls the handler.
-// All methods queue their requests for it.
+// Engine is a journal.Journal that stores the metadata log in ZooKeeper. A single goroutine talks
+// to ZooKeeper and calls the journal.Handler. The methods queue their work for that goroutine.
 type Engine struct {
 	c   *Client
 	o   EngineOptions
@@ -163,8 +163,8 @@ func (e *Engine) Campaign() {
 	e.signal()
 }
 
-// Activate lets a passive node take part in elections. directory replaces EngineOptions.Directory.
-// Start must have been called.
+// Activate lets a node that was opened with [EngineOptions.Passive] take part in controller
+// elections. The argument replaces [EngineOptions.Directory]. Call it only after Start.
 func (e *Engine) Activate(directory string) {
 	e.enqueue(func(context.Context) {
 		e.o.Directory, e.passive = directory, false

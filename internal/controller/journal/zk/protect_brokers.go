@@ -17,9 +17,9 @@ import (
 // are nil for a broker without zookeeper.set.acl=true.
 type runningBrokers map[int32][]gozk.ACL
 
-// readBrokers returns the running brokers, with the identities in the ACLs of their registrations.
-// It skips znodes below /brokers/ids that are unreadable, persistent, or not named after a broker
-// id.
+// readBrokers returns the running brokers and their ZooKeeper identities, which it reads from the
+// ACLs of the znodes in /brokers/ids. It skips znodes that are unreadable, not ephemeral, or not
+// named after a broker id.
 func (s *session) readBrokers(ctx context.Context) (runningBrokers, error) {
 	names, err := s.list(ctx, brokerIDsPath)
 	if err != nil {
@@ -48,9 +48,8 @@ func (r runningBrokers) withSetting(set bool) []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(id int32) bool { return (r[id] != nil) != set })
 }
 
-// obstacle checks whether this process can restrict the znodes with ACLs without locking out a
-// running broker. It returns "" if so, and otherwise the reason. The argument lists this process's
-// ZooKeeper identities.
+// obstacle returns the reason why setting ACLs on the znodes would lock out a running broker, or ""
+// if it is safe. The argument lists this process's ZooKeeper identities.
 //
 // Any broker may be the next to set the ACLs, so all brokers must have one identity in common.
 func (r runningBrokers) obstacle(own []gozk.ACL) string {

@@ -27,9 +27,10 @@ type session struct {
 	connected bool
 	// began is true once ZooKeeper has assigned a session id.
 	began bool
-	// fresh is true once refresh has synced the server with its ensemble.
+	// fresh is true once the connected ZooKeeper server has caught up with its ensemble; see
+	// refresh.
 	fresh  bool
-	since  time.Time // last change of connected
+	since  time.Time // when the session last connected or disconnected
 	isOver bool
 	// outdated is a message for the operator if the servers were found to have lost transactions;
 	// see Client.examine. It is "" while the session is connected.
@@ -52,7 +53,9 @@ func (c *Client) run() {
 		expired := s.ended()
 		s.end(nil)
 		if expired {
-			s.dialer.Close() // the session has expired, so do not wait for a clean end
+			// The session has expired, so drop the connection without waiting for ZooKeeper to
+			// confirm the close.
+			s.dialer.Close()
 			c.wg.Go(s.conn.Close)
 			continue
 		}
@@ -167,8 +170,8 @@ const (
 	nextReminders = time.Minute
 )
 
-// watch returns when a session has ended. While ZooKeeper is unreachable it looks for the cause,
-// and warns from time to time.
+// watch blocks until the session has ended. Whenever ZooKeeper is unreachable, it looks for the
+// cause and logs periodic warnings.
 func (c *Client) watch(s *session) {
 	var reminded, warnedOfAge time.Time
 	for c.awaitOutage(s) {
@@ -198,8 +201,8 @@ func (c *Client) watch(s *session) {
 	}
 }
 
-// awaitOutage waits until the session is disconnected, and then sleeps for examineEvery. It returns
-// false if the session has ended.
+// awaitOutage returns true once the session has been disconnected for examineEvery. It returns
+// false if the session ends first.
 func (c *Client) awaitOutage(s *session) bool {
 	for {
 		c.mu.Lock()
@@ -221,11 +224,11 @@ func (c *Client) awaitOutage(s *session) bool {
 	}
 }
 
-// live waits for a ZooKeeper session that is established and not known to have ended, and returns
-// it. The session may be disconnected.
+// live waits until there is a ZooKeeper session that has not ended, and returns it. The session may
+// be temporarily disconnected.
 //
-// On a new session, live first sends a sync request. The session therefore never reads older data
-// than any client had read before the session began.
+// On a new session, live first sends a sync request, because the server may lag behind its
+// ensemble. The session then sees every write that any client saw before it began.
 func (c *Client) live(ctx context.Context) (*session, error) {
 	for {
 		s, err := c.begun(ctx)

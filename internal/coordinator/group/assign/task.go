@@ -38,7 +38,7 @@ func (t Task) compare(u Task) int {
 	return cmp.Compare(t.Partition, u.Partition)
 }
 
-// Tasks is a list of tasks. Has and Sets need it sorted.
+// Tasks is a list of tasks. [Tasks.Has] and [Tasks.Sets] require it to be sorted.
 type Tasks []Task
 
 // Add appends one task with the given role for each of the partitions. The set argument names their

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/coordinator/sharestate"
 )
 
-// Refusal is an error for the consumer, with Kafka's text.
+// Refusal is an error code for a share consumer, with the message that Kafka sends.
 type Refusal struct {
 	Err  *kerr.Error
 	Text string
@@ -17,8 +17,8 @@ type Refusal struct {
 func (r Refusal) Error() string { return r.Text }
 func (r Refusal) Unwrap() error { return r.Err }
 
-// Valid reports whether acks are in ascending order without overlaps, and use only the types from
-// Gap to highest.
+// Valid reports whether the acknowledgements are well formed. Their offset ranges must ascend
+// without overlap, and each type t must satisfy Gap <= t <= highest.
 func Valid(acks []Ack, highest int8) bool {
 	previous := int64(-1)
 	for _, a := range acks {
@@ -34,9 +34,9 @@ func Valid(acks []Ack, highest int8) bool {
 
 var errNotAcquired = Refusal{kerr.InvalidRecordState, "The batch cannot be acknowledged. The batch is not in the acquired state."}
 
-// check validates the acknowledgements of the share group member named owner. Each acknowledged
-// record must either be acquired by this member, or already be finished. At least one record must
-// be acquired.
+// check validates the acknowledgements that a share group member has sent. The member must hold the
+// acquisition lock of every record, except for records whose delivery has already ended. It must
+// hold the lock of at least one.
 func (w *Window) check(owner string, acks []Ack) error {
 	holdsAny := false
 	for _, a := range acks {
@@ -58,7 +58,7 @@ func (w *Window) check(owner string, acks []Ack) error {
 			switch {
 			case s.state == sharestate.Available:
 				return errNotAcquired
-			case s.state != sharestate.Acquired: // the records are finished, and are ignored
+			case s.state != sharestate.Acquired: // ignore records whose delivery has already ended
 			case s.owner != owner:
 				return Refusal{kerr.InvalidRecordState, "Member is not the owner of batch record"}
 			default:

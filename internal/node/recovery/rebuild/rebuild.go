@@ -46,14 +46,15 @@ type InternalTopic struct {
 type Result struct {
 	Image  *metadata.Image
 	Chosen *Copy // the surviving metadata that the recovery started from, or nil
-	// Differs is false if the existing metadata is intact, and no source adds anything to it.
+	// Differs is true if the recovery has something to change. It is false if the existing metadata
+	// is intact and complete.
 	Differs bool
-	Unseen  []int32 // the brokers that have no directory among the sources
+	Unseen  []int32 // the brokers for which the recovery was given no log directory
 
 	Found, Changes, Losses []string
 }
 
-// builder has the state of one call of Metadata.
+// builder holds the state of one call to the function [Metadata].
 type builder struct {
 	Evidence
 	Settings
@@ -62,8 +63,7 @@ type builder struct {
 	// base is the metadata that the recovery starts from. It comes from the surviving copy of the
 	// metadata that was chosen. Without such a copy, it is the initial metadata of a new cluster.
 	base *metadata.Image
-	// lent contains the surviving copies of the cluster metadata that have contributed a topic,
-	// although the recovery started from another copy.
+	// lent contains the metadata copies, other than the chosen one, from which a topic was taken.
 	lent   map[*Copy]bool
 	topics map[string]*topic
 	// seen contains the nodes for which the recovery was given at least one directory to read.
@@ -141,7 +141,8 @@ func (b *builder) findUnseen() {
 	for _, d := range b.Directories {
 		b.seen[d.NodeID] = true
 	}
-	delete(b.seen, -1) // a broker on ZooKeeper with an empty disk may have no id
+	// The id -1 is not a broker. In ZooKeeper mode, an empty log directory may have no broker id.
+	delete(b.seen, -1)
 	for _, id := range b.Empty {
 		b.seen[id] = true
 	}
@@ -234,7 +235,7 @@ func (b *builder) nodesWith(c *Copy, r relation) (ids []int32) {
 	return slices.Compact(ids)
 }
 
-// makeImage builds the new image, with raised offsets, epochs and producer ids.
+// makeImage builds the recovered metadata image.
 func (b *builder) makeImage() error {
 	// Choose offsets, epochs and producer ids above all that were found anywhere, not only above
 	// those in the metadata that the recovery starts from. There are three reasons:
@@ -283,8 +284,9 @@ func (b *builder) makeImage() error {
 	return nil
 }
 
-// keptRecords returns the records that are carried over unchanged into the recovered metadata. It
-// drops the registrations, because brokers and controllers register again.
+// keptRecords returns the records that are copied unchanged into the recovered metadata. It omits
+// topics and producer ids, which are rebuilt separately. It also omits the registrations of brokers
+// and controllers, which register again when they start.
 func (b *builder) keptRecords() (records []metadata.Record) {
 	for v := range b.base.Records() {
 		switch r := v.Record.(type) {
@@ -321,10 +323,9 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 	for i, p := range t.partitions {
 		if p.IsComingBack() {
 			p = withEndsLost(p)
-			// The partition was being restored from the trash. Discard the stored lists of its open
-			// transactions, because they may be out of date. In the part of the metadata log that
-			// is lost, the partition may have got a leader, and that leader may have ended the
-			// transactions.
+			// The partition belongs to a deleted topic that was being restored. Discard its saved
+			// lists of open transactions, which may be out of date. The lost metadata records may
+			// have elected a leader, and that leader may have ended the transactions.
 			p.Comeback.TxnLists = nil
 			p.Comeback.Unlisted = p.Replicas
 		}

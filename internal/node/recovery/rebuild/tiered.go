@@ -26,7 +26,9 @@ func (b *builder) keepRemoteParts() {
 		}
 		b.Differs = true
 		if t.settingsLost && b.topics[ident.RemoteLogTopic] != nil {
-			t.config[tieredKey] = "true" // Safe, because a topic with lost settings has unlimited retention.
+			// Enabling tiered storage deletes no records here, because a topic whose settings were
+			// lost gets unlimited retention.
+			t.config[tieredKey] = "true"
 			b.change("Set %s=true for topic %s, because its logs have had tiered storage.", tieredKey, name)
 			continue
 		}
@@ -42,9 +44,9 @@ func (b *builder) keepRemoteParts() {
 //   - The log's files suggest that it has used tiered storage.
 //   - The metadata from which the recovery starts may be older than the log.
 func (b *builder) isTieredUnknown(l located) bool {
-	// Apache Kafka does not record in a log's directory that the log is tiered. The only sign is a
-	// leader epoch that starts before the first local segment. That is no proof, because a crash
-	// can leave any log in this state.
+	// A log from Apache Kafka has no marker that says it is tiered. The only sign is a leader epoch
+	// that starts before the first local segment. A crash can cause that in any log, so also
+	// require that __remote_log_metadata exists.
 	ofKafka := l.dir.Seen.IsZero() && l.StartsEarlier && b.topics[ident.RemoteLogTopic] != nil
 	isKnown := b.base.TopicByID(l.TopicID) != nil && b.Chosen.relationTo(l.dir) == confirmed
 	return (l.Tiered || ofKafka) && !isKnown

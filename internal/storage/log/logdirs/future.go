@@ -44,9 +44,9 @@ func (d *Dirs) Futures() []*log.Log {
 	return list
 }
 
-// CreateFuture creates an empty future log for a partition in the directory with the id dir.
-// Errors: ErrNotFound if the partition has no log to copy; ErrExists if it has a future log, or if
-// its log is already in that directory; those of Create.
+// CreateFuture creates an empty future log for a partition in the log directory with the given id.
+// It returns ErrNotFound if the partition has no log to copy. It returns ErrExists if the partition
+// already has a future log, or is already in that directory. It can also fail like [Dirs.Create].
 func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*log.Log, error) {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	defer d.moving.lock(key)()
@@ -142,11 +142,12 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 	return d.retire(f.dir, []removedLog{l})
 }
 
-// Promote replaces a partition's log with its future log. The caller must ensure that both contain
-// the same records, and that nobody writes to either; Promote refuses a future log with a different
-// end offset. The new log inherits the high watermark and the old log's state in memory. Readers of
-// the old log get ErrClosed. After an error, Get may return nil for the partition until the node
-// restarts.
+// Promote replaces a partition's log with its future log, which inherits the high watermark and
+// other in-memory state. Readers of the old log get ErrClosed.
+//
+// The caller must ensure that both logs contain the same records, and that nobody writes to either.
+// Promote fails if their end offsets differ. If it fails partway, the partition may have no log
+// until the node restarts.
 func (d *Dirs) Promote(topic string, partition int32) (*log.Log, error) {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	defer d.moving.lock(key)()
@@ -268,7 +269,9 @@ func (d *Dirs) finishMoves() (places map[ident.TopicPartition]int, err error) {
 			return nil, logio.AsRetriable(err)
 		}
 		if err != nil {
-			d.fail(dir, err) // Without the listing, a second copy of a log would go unnoticed.
+			// Take the directory offline. It may contain a second copy of a log, which would
+			// otherwise go unnoticed.
+			d.fail(dir, err)
 			continue
 		}
 		for _, e := range names {

@@ -23,8 +23,8 @@ import (
 // a line "NAME TIME ID" for each log that was never flushed. The last line for a name wins.
 
 const (
-	// .gregor_new_ids is pruned when it exceeds 2 * (its size after the last pruning) +
-	// newIDsSlack.
+	// newIDsSlack avoids frequent pruning of a small .gregor_new_ids. The file is pruned when it
+	// has doubled since the last pruning, and grown by this many bytes more.
 	newIDsSlack = 64 << 10
 	// The topic id of a new log is normally written to .gregor_new_ids just before the log's first
 	// append. If more than maxPendingIDs ids are waiting, prune writes them earlier.
@@ -93,7 +93,8 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	}
 	var text []byte
 	for _, line := range lines {
-		line.writtenNs = -1 // A failed Stat of one log must not block the other logs.
+		// If Stat fails, record -1 and go on, so that the other logs still get their lines.
+		line.writtenNs = -1
 		if info, err := fsys.Stat(filepath.Join(dir, line.name, logfile.PartitionMetadataFile)); err == nil {
 			line.writtenNs = info.ModTime().UnixNano()
 		}
@@ -161,9 +162,8 @@ func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 			lines = line.appendTo(lines)
 		}
 	}
-	// The lines omit the topic ids of logs whose directories have been deleted. Make the deletions
-	// durable, so that a power failure cannot bring back a log whose topic id is no longer
-	// recorded.
+	// The caller is about to drop the lines of deleted logs from the file. Make those deletions
+	// durable first. Otherwise a power failure could bring back a log without its topic id.
 	return lines, fsys.SyncDir(dir)
 }
 
@@ -204,7 +204,7 @@ func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
 		}
 		id, idErr := logfile.ParseID(fields[2])
 		writtenNs, timeErr := strconv.ParseInt(fields[1], 10, 64)
-		// A torn line never passes this check, because it ends with an incomplete id.
+		// Skip a partly written line. The id is the last field, so such a line has no valid id.
 		if idErr == nil && timeErr == nil {
 			ids[fields[0]] = idLine{fields[0], id, writtenNs}
 		}

@@ -45,9 +45,9 @@ type Options struct {
 	// Endpoint is a URL without a path. It defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or
 	// Amazon's endpoint, in that order.
 	Endpoint string
-	// Region is the bucket's region. If it is empty, the store starts with the endpoint's region,
-	// AWS_REGION, AWS_DEFAULT_REGION or us-east-1, and switches when a response names another
-	// region.
+	// Region is the bucket's region. It defaults to the region in the endpoint's name, AWS_REGION,
+	// AWS_DEFAULT_REGION or us-east-1, in that order. A default is replaced if S3 responds that the
+	// bucket is in another region.
 	Region     string
 	Addressing Addressing
 
@@ -61,8 +61,8 @@ type Options struct {
 	CAFile string
 	// Handshake, if not nil, performs the TLS handshakes when no CA file is configured.
 	Handshake proxy.Handshake
-	// SkipCertificateCheck accepts any certificate from the store. The certificate of the token
-	// service is still verified.
+	// SkipCertificateCheck accepts any TLS certificate from the S3 server. The certificate of the
+	// service that issues credentials (STS) is still verified.
 	SkipCertificateCheck bool
 	Proxy                *proxy.Routes // If Proxy is nil, all connections are direct.
 

@@ -109,14 +109,14 @@ func (m *Memory) Count(ops ...Op) int {
 	return sum
 }
 
-// BytesRead returns how many bytes have been read from bodies.
+// BytesRead returns how many bytes of object data have been downloaded.
 func (m *Memory) BytesRead() int64 {
 	m.bucket.mu.Lock()
 	defer m.bucket.mu.Unlock()
 	return m.bucket.read
 }
 
-// Unfinished returns the number of uploads that were cut, and that nobody has aborted.
+// Unfinished returns the number of uploads that [Fault.Cut] has interrupted and nobody has aborted.
 func (m *Memory) Unfinished() int {
 	m.bucket.mu.Lock()
 	defer m.bucket.mu.Unlock()
@@ -174,8 +174,8 @@ func (f Fault) apply(effect func() error) error {
 	return ErrAnswerLost
 }
 
-// damage returns the bytes of a body that the caller receives under this fault, and the error that
-// ends them.
+// damage applies the fault to a download. It returns the bytes that the reader gets, and the error
+// that follows them: ErrCut or io.EOF.
 func (f Fault) damage(content []byte) ([]byte, error) {
 	if f.Corrupt && len(content) > 0 {
 		content = bytes.Clone(content)

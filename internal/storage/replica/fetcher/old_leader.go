@@ -33,7 +33,8 @@ func (m *Machine) leaderSubject() string {
 	return fmt.Sprint("partitions that are led by broker ", m.broker)
 }
 
-// distrustsStart reports whether a partition must not raise its log start to the leader's.
+// distrustsStart reports whether the follower of a tiered partition must ignore the leader's higher
+// log start offset, because the leader runs a version of gregor without tiered storage.
 func (m *Machine) distrustsStart(fp *followedPartition, leaderStart int64) bool {
 	return m.leaderLacksTiering && leaderStart > fp.Start && fp.f.IsTiered()
 }

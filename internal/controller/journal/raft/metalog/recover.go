@@ -150,7 +150,8 @@ func (l *Log) syncLastWrite() error {
 	return vfs.Rewrite(last.log, l.lastWrite(), last.size)
 }
 
-// lastWrite returns a position in the last segment at or before the start of the last write.
+// lastWrite returns the earliest position in the active segment at which the most recent write can
+// have started.
 func (l *Log) lastWrite() int64 {
 	batch := int64(journal.MaxBatchBytes + record.HeaderSize)
 	if n := len(l.entries); n > 0 {

@@ -97,8 +97,8 @@ func (h *Hosts) Connected() {
 // in the new session.
 type Dialer struct {
 	dial func(ctx context.Context, addr string) (net.Conn, error)
-	// limit caps every read timeout. Without it, the ZooKeeper client library would wait ten times
-	// as long for the response to its handshake.
+	// limit caps every read timeout. The ZooKeeper client library would otherwise wait ten times
+	// its normal read timeout for the response to its handshake.
 	limit time.Duration
 
 	lastZxid atomic.Int64
@@ -148,8 +148,8 @@ func (d *Dialer) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
 // LastZxid returns the newest zxid that the session has seen, or 0.
 func (d *Dialer) LastZxid() int64 { return d.lastZxid.Load() }
 
-// heard records the result of the first read on a connection. That result includes any failure of
-// the login.
+// heard records the result of the first read on a new ZooKeeper connection. A failed login also
+// shows up as an error of that read.
 func (d *Dialer) heard(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
