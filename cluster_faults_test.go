@@ -259,7 +259,8 @@ func TestClientsOfAWaitingNodeAreServedLater(t *testing.T) {
 	dial := func() *kit.Conn {
 		var conn net.Conn
 		kit.Eventually(t, func() (err error) {
-			// Dial returns once the starting node accepts connections for `gregor doctor`.
+			// The node cannot finish starting yet, but soon accepts connections so that `gregor
+			// doctor` can query it.
 			conn, err = tls.Dial("tcp", c.Node(1).Addr(), c.TLSConfig())
 			return err
 		})

@@ -22,7 +22,7 @@ import (
 
 const (
 	replicas          = 3
-	recordsPerRequest = 10_000 // the limit of a controller
+	recordsPerRequest = 10_000 // the most metadata records that a controller writes for one request
 )
 
 func (c *cluster) registerAll() {
@@ -143,7 +143,7 @@ func (c *cluster) roundOfHeartbeats() {
 	c.measure("a heartbeat of each broker", func() { c.must(inParallel(c.all, (*broker).beat)) })
 }
 
-// applyOneChange measures what each broker does for a record: it decodes it, and makes the next
+// applyOneChange measures how long a broker takes to decode one metadata record and build the next
 // image.
 func (c *cluster) applyOneChange() {
 	const rounds = 200
@@ -161,7 +161,7 @@ func (c *cluster) applyOneChange() {
 	c.t.Logf("%-42s %7d us", "a broker's image after one change", time.Since(began).Microseconds()/rounds)
 }
 
-// startFetching lets all brokers follow the metadata log from its end on.
+// startFetching makes all brokers fetch the metadata log continuously, starting at its current end.
 func (c *cluster) startFetching() (stop func()) {
 	from := c.observer.Image().Offset() + 1
 	stop = c.inBackground(func(ctx context.Context) error {
@@ -187,7 +187,8 @@ func (c *cluster) awaitFetches() {
 	})
 }
 
-// measureFetched measures a step until all brokers have fetched its records.
+// measureFetched measures the time to run step() and for all brokers to fetch the resulting
+// metadata records.
 func (c *cluster) measureFetched(name string, step func()) {
 	c.checkGoal(c.measure(name, func() {
 		step()

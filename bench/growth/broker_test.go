@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The topics that every broker has.
+// These are the topics of the broker under test.
 const (
 	wide    = "wide"    // the topic with many partitions
 	long    = "long"    // the topic with many segments
@@ -35,7 +35,8 @@ const (
 	timeoutMs = int32(kit.Patience / time.Millisecond)
 )
 
-// broker is a node with one client, which is no super user.
+// broker is the node under test, together with one client connection. The client is not a super
+// user.
 type broker struct {
 	t        *testing.T
 	node     *node.Node
@@ -154,7 +155,7 @@ func (b *broker) askOn(c *kit.Conn, req kmsg.Request) (resp kmsg.Response) {
 		case kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable,
 			kerr.NotCoordinator, kerr.ConcurrentTransactions, kerr.NotLeaderForPartition:
 			return fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
-		case nil, kerr.ElectionNotNeeded: // the only broker leads everything
+		case nil, kerr.ElectionNotNeeded: // the only broker already leads every partition
 		default:
 			b.t.Fatalf("%s: %v", kmsg.NameForKey(req.Key()), err)
 		}
@@ -182,7 +183,7 @@ func firstErrorCode(v reflect.Value) (code int16) {
 	return code
 }
 
-// newName returns a name that nothing has yet. All are equally long.
+// newName returns a unique name of fixed length.
 func (b *broker) newName() string {
 	b.names++
 	return fmt.Sprintf("n%07d", b.names)

@@ -14,7 +14,7 @@ type cost struct {
 	answerBytes                float64
 }
 
-// measure returns the average cost of some calls.
+// measure runs the function the given number of times, and returns the average cost of a call.
 func (b *broker) measure(calls int, call func()) cost {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

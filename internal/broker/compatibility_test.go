@@ -17,8 +17,7 @@ var update = flag.Bool("update", false, "write docs/compatibility.md")
 
 const compatibilityPage = "../../docs/compatibility.md"
 
-// kafkaVersions are the APIs of a broker listener of Apache Kafka 4.4.0: key, lowest and highest
-// stable version.
+// kafkaVersions lists the stable API versions of an Apache Kafka 4.4.0 broker, as KEY:MIN-MAX.
 var kafkaVersions = strings.Fields(`
 	0:3-13 1:4-18 2:1-11 3:0-13 8:2-10 9:1-10 10:0-6 11:0-9 12:0-4 13:0-5 14:0-5 15:0-6 16:0-5 17:0-1 18:0-5 19:2-7 20:1-6
 	21:0-2 22:0-5 23:2-4 24:0-5 25:0-4 26:0-5 27:1-2 28:0-6 29:1-3 30:1-3 31:1-3 32:1-4 33:0-2 34:1-2 35:1-5 36:0-2 37:0-3

@@ -87,7 +87,8 @@ func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 			t.Errorf("version %d: supported %+v, want %d", v, r.SupportedFeatures, want)
 		}
 	}
-	// An unknown version gets a response of version 0 with the supported versions of ApiVersions.
+	// An ApiVersions request with an unknown version must get a version 0 response, which lists the
+	// supported versions of that API.
 	req := apiVersions(4)
 	b := c.Encode(req)
 	binary.BigEndian.PutUint16(b[6:], 77)
@@ -105,8 +106,8 @@ func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 	}
 }
 
-// A request that waits does not delay the handling of the next ones, and the responses keep the
-// order of the requests.
+// A long poll must not delay the handling of later requests on the same connection. The responses
+// must still come in the order of the requests.
 func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)

@@ -17,7 +17,8 @@ import (
 // ofClone matches files that exist in a source checkout, but not next to a standalone binary.
 var ofClone = regexp.MustCompile("(kafka|zookeeper)-[a-z-]+\\.sh($|[^:])|(^|[ \"`(=])(bin|config|docs)/|\\w\\.md\\b")
 
-// The test binary has no scripts or sample files next to it, like a standalone installation.
+// In a standalone installation, help texts must not mention scripts or sample files, because there
+// are none. The test binary counts as such an installation.
 func TestHelpNamesOnlyInstalledFiles(t *testing.T) {
 	t.Setenv("PATH", "")
 	example := regexp.MustCompile(`(?m)^ +(kafka|zookeeper)-.*`)
@@ -83,8 +84,8 @@ func namesFileOfClone(text string) bool {
 	return mayMatch && ofClone.MatchString(text)
 }
 
-// fits reports whether the strings in n pass through tool.Advice, or are help texts, which another
-// test checks.
+// fits reports whether the strings in n may name scripts and sample files. They may if tool.Advice
+// adapts them to the installation, or if they are help texts, which another test checks.
 func fits(n ast.Node) bool {
 	var named ast.Expr
 	switch n := n.(type) {

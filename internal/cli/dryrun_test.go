@@ -22,8 +22,7 @@ import (
 
 func allCommands() []tool.Command { return append(cli.ServerCommands(nil), cli.Commands()...) }
 
-// withoutAction returns a command that reads its arguments like c, and only reports whether it
-// would run for real.
+// withoutAction returns a copy of c that does nothing but set *runsForReal, unless it is a dry run.
 func withoutAction(c tool.Command, runsForReal *bool) tool.Command {
 	if c.Build == nil {
 		c.Run = func(context.Context, []string, tool.IO) int {

@@ -132,7 +132,7 @@ func TestTheTutorialsFilesDescribeOneCluster(t *testing.T) {
 	}
 }
 
-// stock has the settings of the server.properties of Apache Kafka 3.9.
+// stock contains the settings in the server.properties that ships with Apache Kafka 3.9.
 var stock = map[string]string{
 	"broker.id": "0", "num.network.threads": "3", "num.io.threads": "8", "socket.send.buffer.bytes": "102400",
 	"socket.receive.buffer.bytes": "102400", "socket.request.max.bytes": "104857600", "log.dirs": "/tmp/kafka-logs",

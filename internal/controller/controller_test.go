@@ -74,7 +74,8 @@ func registerOne(t *testing.T, c *Controller) int64 {
 	return registered.BrokerEpoch
 }
 
-// A topic is in the image when its creator gets the reply, and it survives a restart.
+// A new topic must be in the metadata image by the time CreateTopics responds, and must survive a
+// restart.
 func TestCreateTopicSurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
 	c := openAt(t, dir)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// grownCluster has n more brokers, and a topic with n partitions.
+// grownCluster returns a benchmark cluster with n extra brokers and a topic with n partitions.
 func grownCluster(t *testing.T, n int32) *benchCluster {
 	c := newBenchCluster(t, 20)
 	large := metadata.UUID{1}
@@ -39,7 +39,8 @@ func TestDecisionsAllocateNoMoreInALargerCluster(t *testing.T) {
 		count := func(c *benchCluster) float64 {
 			return testing.AllocsPerRun(10, func() { c.m.request(c.e, Caller{}, req) })
 		}
-		const pooled = 4 // the race detector drops items of pools
+		// Allow a few extra allocations, because sync.Pool drops items under the race detector.
+		const pooled = 4
 		if got, want := count(large), count(small)+pooled; got > want {
 			t.Errorf("%s takes %.0f allocations in the large cluster, want at most %.0f", kmsg.NameForKey(req.Key()), got, want)
 		}

@@ -51,7 +51,7 @@ func (l *memoryLog) Append(epoch int32, batch []byte) (int64, error) {
 	return last, nil
 }
 
-// lastProducer is the only producer id that memoryLog accepts.
+// lastProducer is the highest producer id that memoryLog accepts.
 const lastProducer = 99
 
 func (l *memoryLog) AppendTransactional(epoch int32, batch []byte, guard uint64) (int64, error) {
@@ -148,7 +148,7 @@ func (l *memoryLog) appendCount() int {
 // total are kept only in memory.
 type sum struct {
 	total     int
-	committed int   // the total of the committed numbers
+	committed int   // the sum of the numbers in committed records
 	history   []int // total after each position
 	waiting   map[Token]int
 	timer     int64
@@ -163,7 +163,7 @@ type ask struct {
 	wait      int // answer when the total has reached this value
 	after     int64
 	many      int   // write this many records with the value 1, atomically
-	divisible bool  // the records that the many field writes may span several batches
+	divisible bool  // the records of ask.many may span several batches
 	txn       int64 // the id of the producer in whose transaction the number is added
 	guard     uint64
 	send      int // a number that the state machine emits as an outgoing message

@@ -25,7 +25,7 @@ type cluster struct {
 	ports   []int // the port of each node's controller listener
 	clients []int
 	extra   []string
-	own     map[int][]string // settings of single nodes
+	own     map[int][]string // additional settings for individual nodes
 	hooks   Hooks
 	nodes   []*Node
 }
@@ -163,8 +163,8 @@ func TestThreeEmptyNodesFormACluster(t *testing.T) {
 	}
 }
 
-// TestDedicatedBrokersSurviveTheStopOfEachController has three controllers and three brokers, which
-// know only some of the controllers' addresses.
+// Three brokers find three dedicated controllers through controller.quorum.bootstrap.servers. The
+// cluster must keep working while each controller is stopped in turn.
 func TestDedicatedBrokersSurviveTheStopOfEachController(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)

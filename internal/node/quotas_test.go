@@ -12,15 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// throttled has the longest throttle time that a client was told.
+// throttled is a client hook that records the longest throttle time in any response.
 type throttled struct{ atomic.Int64 }
 
 func (t *throttled) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
 	t.Store(max(t.Load(), int64(d)))
 }
 
-// The quota of a user who logs in holds as soon as it is set, for all clients of the user, and for
-// nobody else.
+// A user's quota must apply as soon as it is set, to all clients of that user and to no others.
 func TestUserQuotaThrottlesOnlyThatUser(t *testing.T) {
 	t.Parallel()
 	for name, props := range map[string][]string{

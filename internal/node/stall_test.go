@@ -55,7 +55,8 @@ func (d *sickDisks) fill(_ *testing.T, prefix string) (heal func()) {
 	return func() { d.hook.Store(nil) }
 }
 
-// startOnSickDisks starts combined nodes, and after them brokers without the role controller.
+// startOnSickDisks starts a cluster whose disks can be made to fail. The voters are both broker and
+// controller, and the observers are only brokers.
 func startOnSickDisks(t *testing.T, voters, observers int) (*cluster, *sickDisks) {
 	c, disks := newCluster(t, voters, "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=200"), &sickDisks{}
 	c.hooks.Disk = disks.wrap
@@ -91,7 +92,8 @@ func metadataLogOf(n *Node) string {
 	return filepath.Join(n.Config().MetadataDir(), "__cluster_metadata-0")
 }
 
-// requestTopic asks for a topic with one partition on some nodes, and does not wait.
+// requestTopic sends CreateTopics for a topic with one partition, whose replicas are on the given
+// nodes. It does not wait for the response.
 func requestTopic(t *testing.T, via *Node, name string, on ...*Node) {
 	var replicas []int32
 	for _, n := range on {

@@ -73,7 +73,8 @@ func TestSystemPropertiesConfigureTheServer(t *testing.T) {
 	}
 }
 
-// With ssl.crl or ssl.ocsp, a peer whose certificate cannot be checked stays out, on either side.
+// With ssl.crl or ssl.ocsp, both the server and the client must reject a certificate whose
+// revocation status is unknown.
 func TestUnknownRevocationStatusIsRefused(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	keys := ca.Issue("app", tomorrow())
@@ -141,7 +142,7 @@ func TestClientPropertiesConfigureTLS(t *testing.T) {
 	}
 }
 
-// The server closes the connections above its limit.
+// The server must close a new connection if it already has MaxCnxns connections.
 func TestMaxCnxnsLimitsConnections(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxCnxns = 1 })
 	if _, err := connect(t, ts.Addr(), &secure.Dialer{}); err != nil {

@@ -52,7 +52,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestMentions: each page that code, scripts or configuration files mention exists.
+// Every documentation page that is mentioned in code, scripts or configuration files must exist.
 func TestMentions(t *testing.T) {
 	each(t, []string{".go", ".sh", ".properties", "Makefile", "run"}, func(path, text string) {
 		for _, page := range mention.FindAllString(text, -1) {
@@ -74,7 +74,7 @@ func TestSources(t *testing.T) {
 		each(t, []string{suffix}, func(path, text string) {
 			for _, name := range source.FindAllString(text, -1) {
 				named++
-				if strings.HasSuffix(name, "NN_name.go") { // stands for all files of the broker's APIs
+				if strings.HasSuffix(name, "NN_name.go") { // a placeholder for the broker's API handler files
 					continue
 				}
 				if !slices.ContainsFunc(files, func(file string) bool { return is(path, file, name) }) {
@@ -161,7 +161,7 @@ func each(t *testing.T, suffixes []string, do func(path, text string)) {
 	}
 }
 
-// anchors are the headings of a page as GitHub writes them behind a #.
+// anchors returns the URL fragments that GitHub generates for the headings of a Markdown page.
 func anchors(page string) map[string]bool {
 	all := map[string]bool{}
 	for _, m := range heading.FindAllStringSubmatch(page, -1) {

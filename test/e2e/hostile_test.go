@@ -56,7 +56,8 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// bystander produces and consumes on connections that must never break.
+// bystander is a well-behaved client that produces and consumes while the test sends bad requests.
+// Its connections must never break.
 type bystander struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
@@ -350,7 +351,7 @@ func recordBytes(key, value string) []byte {
 	body := []byte{0, 0, 0} // attributes, timestamp delta, offset delta
 	body = append(binary.AppendVarint(body, int64(len(key))), key...)
 	body = append(binary.AppendVarint(body, int64(len(value))), value...)
-	body = append(body, 0) // headers
+	body = append(body, 0) // the number of headers
 	return append(binary.AppendVarint(nil, int64(len(body))), body...)
 }
 
@@ -363,7 +364,7 @@ func batch(count int32, attributes int16, records []byte) []byte {
 	binary.BigEndian.PutUint64(b[27:], uint64(time.Now().UnixMilli()))
 	binary.BigEndian.PutUint64(b[35:], uint64(time.Now().UnixMilli()))
 	for i := 43; i < 57; i++ {
-		b[i] = 0xff // no producer
+		b[i] = 0xff // producer id, epoch and sequence are all -1
 	}
 	binary.BigEndian.PutUint32(b[57:], uint32(count))
 	b = append(b, records...)
@@ -402,7 +403,7 @@ func unknownKeys(t *testing.T, s *kit.Server) {
 		c.Write(kit.Frame(header(key, 0, 1, false)...))
 		closed(t, c, fmt.Sprintf("API key %d", key))
 	}
-	for _, version := range []int16{-1, 2, 99} { // Produce began at version 3 in Kafka 4
+	for _, version := range []int16{-1, 2, 99} { // Kafka 4 supports no Produce version below 3
 		c := kit.Dial(t, s.Addr).Net
 		c.Write(kit.Frame(append(header(0, version, 1, true), 0)...))
 		closed(t, c, fmt.Sprintf("Produce in version %d", version))

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestConnectPage runs the manual's examples of Kafka Connect and MirrorMaker 2, with the settings
-// that the page has.
+// TestConnectPage runs the Kafka Connect and MirrorMaker 2 examples in docs/connect.md, with the
+// properties files shown there.
 func TestConnectPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/connect.md")

@@ -25,7 +25,7 @@ const migratedClusterID = "MigratedKafkaCluster0A"
 type machine struct {
 	t        *testing.T
 	kafka    *reference.Kafka
-	id, port int // the controller has the next port
+	id, port int // the controller listens on port+1
 	dir      string
 	program  string // "gregor" or "apache", as in --to
 	process  *kit.Process
@@ -127,8 +127,8 @@ func migrate(t *testing.T, do func(action string, node int) bool, args ...string
 	}
 }
 
-// awaitTool repeats one of our tools until it succeeds with an output that matches, and returns the
-// match and its groups.
+// awaitTool runs a gregor tool repeatedly until it succeeds and its output matches pattern. It
+// returns the result of FindStringSubmatch.
 func awaitTool(t *testing.T, pattern, name string, args ...string) (found []string) {
 	t.Helper()
 	await(t, fmt.Sprintf("%s %v prints %s", name, args, pattern), func(ctx context.Context) error {

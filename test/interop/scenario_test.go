@@ -160,7 +160,7 @@ func (p *pair) run(t *testing.T, name, stdin string, args []string) reference.Re
 	return result
 }
 
-// compare runs one step by both tools and reports how they differ.
+// compare runs one step with gregor's tool and with Kafka's, and reports any differences.
 func (p *pair) compare(t *testing.T, st step) {
 	t.Helper()
 	start := time.Now()

@@ -39,8 +39,8 @@ func TestStreamsGroupsTool(t *testing.T) {
 	runScenario(t, p, "testdata/streams/groups.txt")
 }
 
-// joinWordsGroup joins a streams group that reads "words" into one store. It returns the
-// coordinator when the member has its task.
+// joinWordsGroup joins a streams group whose topology has the source topic "words" and one state
+// store. It waits until the member is assigned its task, and returns the group's coordinator.
 func joinWordsGroup(t *testing.T, c *kgo.Client, group string) (coordinator *kgo.Broker) {
 	t.Helper()
 	ctx := kit.Context(t)
@@ -51,7 +51,7 @@ func joinWordsGroup(t *testing.T, c *kgo.Client, group string) (coordinator *kgo
 		SubtopologyID: "0", SourceTopics: []string{"words"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: group + "-counts-changelog"}},
 	}}}
 	kit.Until(t, "the member of group "+group+" has its task", func() bool {
-		// The first search for a coordinator creates __consumer_offsets.
+		// FindCoordinator fails at first, until __consumer_offsets has been created.
 		found := kadm.NewClient(c).FindGroupCoordinators(ctx, group)[group]
 		if kerr.IsRetriable(found.Err) {
 			return false

@@ -24,7 +24,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// exactlyOnce is a cluster whose acknowledged records survive the death of a broker.
+// exactlyOnce configures the cluster for the exactly-once tests. It rebalances groups and aborts
+// timed-out transactions quickly.
 var exactlyOnce = kit.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")}
 
@@ -41,8 +42,8 @@ func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...st
 	}
 }
 
-// readCommitted reads a topic as read_committed up to the end that it has now. So it waits for the
-// transactions that are open.
+// readCommitted reads a topic with read_committed up to its current high watermarks. It therefore
+// blocks until the transactions that are now open have ended.
 func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record)) {
 	t.Helper()
 	cl := kit.Client(t, addr)
@@ -53,7 +54,8 @@ func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record))
 		return errors.Join(err, ends.Error())
 	})
 	for partition, end := range ends[topic] {
-		// The last record may be a marker.
+		// Read control records too. The last offset may be a transaction marker, and the reader
+		// would otherwise never reach it.
 		for _, r := range kit.ReadPartition(t, addr, topic, partition, end.Offset,
 			kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
 			if !r.Attrs.IsControl() {
@@ -63,7 +65,8 @@ func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record))
 	}
 }
 
-// streams is a process of WordCount. It ends when its standard input does.
+// streams is a process that runs the Kafka Streams application WordCount. It exits when its
+// standard input is closed.
 type streams struct {
 	*kit.Process
 	stdin io.Closer
@@ -85,8 +88,8 @@ func startStreams(t *testing.T, cmd *exec.Cmd) *streams {
 	return s
 }
 
-// await waits for a condition while Streams runs. It has twice the patience, because the session
-// and the transactions of a process that was killed must time out first.
+// await waits for a condition, and fails the test if the Streams application exits first. It waits
+// twice as long as usual, because the session and transactions of a killed process must time out.
 func (s *streams) await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	err := kit.Poll(2*kit.Patience, func() error {
@@ -173,7 +176,7 @@ func wordCount(t *testing.T, protocol string) {
 		count, _ := n.(int)
 		return count
 	}
-	// Words are counted by different tasks, so one word says nothing about the others.
+	// Check every word, because different tasks count them, each at its own pace.
 	allCounted := func() bool {
 		for word, n := range want {
 			if counted(word) < n {

@@ -98,7 +98,7 @@ func (b *apacheBrokers) restart(id int) {
 	awaitInSync(b.t, b.admin)
 }
 
-// controller is the broker that the node /controller names.
+// controller returns the broker id in the znode /controller.
 func (b *apacheBrokers) controller(s *zk.Server) (id int, err error) {
 	c, err := zk.Dial(s.Addr, zk.Hello{TimeoutMs: 5000})
 	if err != nil {

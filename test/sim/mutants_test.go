@@ -16,7 +16,7 @@ var mutantWorlds = flag.Int("sim.mutants", 0, "in how many worlds each mutation 
 // runs with faults that trigger it.
 type mutation struct {
 	name     string
-	file     string // below internal
+	file     string // the source file, relative to internal/
 	old, new string // the text to replace, which must occur exactly once, and its replacement
 	// args holds extra flags for the simulation, separated by "; ". For a bug that random runs
 	// rarely expose, the flags select a specific test.
@@ -89,7 +89,7 @@ func allMutants() (all []mutants.Mutant) {
 	return all
 }
 
-// Each mutation still fits the source.
+// The text that each mutation replaces must still exist in the source code.
 func TestMutationsFit(t *testing.T) {
 	if _, err := mutants.WithSwitches(moduleRoot, allMutants()); err != nil {
 		t.Error(err)

@@ -30,8 +30,8 @@ func run(t *testing.T, seed uint64, o Options) Result {
 	return Run(seed, o)
 }
 
-// TestSeeds simulates worlds, each with other faults. A seed that fails is printed; -sim.seed and
-// -sim.seeds=1 replay it.
+// TestSeeds runs one simulation per seed, each with different faults. To replay a failing seed N,
+// pass -sim.seed=N -sim.seeds=1.
 func TestSeeds(t *testing.T) {
 	n := *seeds
 	if testing.Short() {
@@ -91,7 +91,7 @@ func focus(t *testing.T, o Options) Options {
 	return o
 }
 
-// TestSameSeedSameTrace simulates some worlds twice.
+// Two simulations with the same seed must produce the same events.
 func TestSameSeedSameTrace(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(3, 5)) {
 		o := RandomOptions(seed)

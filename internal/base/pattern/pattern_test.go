@@ -126,9 +126,9 @@ func compare(t *testing.T, text string, names ...string) {
 		}
 		s := m.start
 		for _, r := range name {
-			// The matcher may be at twice as many positions in the compiled pattern as the cost,
-			// because it is in two subexpressions at once where they meet. The end of the pattern
-			// adds one more position.
+			// Count the pattern positions that the matcher tracks at once. The limit is twice the
+			// cost, because two adjacent subexpressions can be active together, plus one for the
+			// end of the pattern.
 			if places := len(m.expand(s, r)); places > 2*e.Cost()+1 {
 				t.Fatalf("%s has the cost %d, but a match of %q is at %d places", text, e.Cost(), name, places)
 			}

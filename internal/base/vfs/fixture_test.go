@@ -12,7 +12,7 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// failer is a test of package testing or of rapid.
+// failer is implemented by both *testing.T and *rapid.T.
 type failer interface {
 	Helper()
 	Fatalf(format string, args ...any)
@@ -52,7 +52,7 @@ func content(fsys vfs.FS, name string) string {
 	return string(must(io.ReadAll(io.NewSectionReader(f, 0, must(f.Size())))))
 }
 
-// tree describes all that is below a directory, as in "d/ d/f=content".
+// tree lists a directory recursively, with the content of each file, as in "d/ d/f=content".
 func tree(fsys vfs.FS, root string) string {
 	var all []string
 	var walk func(dir string)
@@ -71,7 +71,7 @@ func tree(fsys vfs.FS, root string) string {
 	return strings.Join(all, " ")
 }
 
-// onBoth runs a test in an empty directory of the operating system, and in one in memory.
+// onBoth runs a test twice in an empty directory: on the real file system, and in memory.
 func onBoth(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string)) {
 	t.Run("OS", func(t *testing.T) { test(t, vfs.OS{}, t.TempDir()) })
 	t.Run("Mem", func(t *testing.T) { test(t, vfstest.NewMem(nil), "/") })

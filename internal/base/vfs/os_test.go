@@ -9,8 +9,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// TestOpenFileOutlastsItsName checks on every system that a file can be renamed and removed while
-// it is read, as segments are.
+// It must be possible to rename and remove an open file on every operating system, because segments
+// are deleted while they are being read.
 func TestOpenFileOutlastsItsName(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
@@ -45,8 +45,7 @@ func TestMemIsStricter(t *testing.T) {
 	wantEqual(t, "whether a file has a descriptor", ok, false)
 }
 
-// TestTimedReportsEachSync checks that each way to open a file for writing reports its syncs, and
-// passes their errors on.
+// vfs.Timed must report every sync of a file and return its error, however the file was opened.
 func TestTimedReportsEachSync(t *testing.T) {
 	syncs := 0
 	fsys, name := vfs.Timed{Synced: func(time.Duration) { syncs++ }}, filepath.Join(t.TempDir(), "f")

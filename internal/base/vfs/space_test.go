@@ -38,8 +38,8 @@ func TestAFullDiskStoresOnlyWhatFits(t *testing.T) {
 	}
 }
 
-// TestSpaceIsFreed checks that space returns with a truncation, and with a removal once the file is
-// no longer open.
+// Truncating a file must free its space at once. Removing a file must free its space only when the
+// file is closed.
 func TestSpaceIsFreed(t *testing.T) {
 	m, f := memWith("f", "0123456789")
 	m.SetLimit(100)
@@ -72,8 +72,8 @@ func TestSpaceIsFreed(t *testing.T) {
 	wantFree("after the killed process used that file", 100)
 }
 
-// TestMemStampsFiles checks that a file has the time of its last change, by the given clock.
-// Retention by time relies on it.
+// The in-memory file system must take modification times from its injected clock, because retention
+// by time relies on them.
 func TestMemStampsFiles(t *testing.T) {
 	now := int64(1)
 	m := vfstest.NewMem(func() time.Time { return time.Unix(now, 0) })

@@ -47,7 +47,7 @@ func TestIdleWaitDelaysNoChange(t *testing.T) {
 		}
 
 		r = poll()
-		f.send(followerBody(0, finalEpoch, 0, 0)) // a late request with an old position
+		f.send(followerBody(0, finalEpoch, 0, 0)) // a delayed follower fetch with an outdated offset
 		r.expect("", 0)
 
 		r = poll()

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// The address has no port, so a command line that gets as far as connecting fails with another
-// message.
+// Invalid options must be reported before the tool connects. The bootstrap address has no port, so
+// any attempt to connect would fail with "Invalid address" instead.
 func TestBadOptionsAreRefusedBeforeConnecting(t *testing.T) {
 	for line, want := range map[string]string{
 		"balance --execute --cancel":                   "can't be used with",

@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// The first of three nodes becomes ready only after the others have started, so -daemon must return
-// before that.
+// With -daemon, the start command must return even if the server is not ready yet. The first node
+// of a cluster becomes ready only after the operator has started the others.
 func TestStartDaemonReturnsWhileTheServerWaitsForOthers(t *testing.T) {
 	t.Setenv("LOG_DIR", t.TempDir())
 	var errs bytes.Buffer

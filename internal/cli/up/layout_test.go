@@ -19,7 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// tryPrepare does all that a start does before it runs the brokers.
+// tryPrepare parses the arguments of `gregor up` and prepares the data directory, but starts no
+// brokers.
 func tryPrepare(t *testing.T, dir string, args ...string) (*layout, error) {
 	s := &start{options: newOptions(), io: tool.IO{Out: io.Discard, Err: io.Discard}}
 	kit.Must(t, s.parse(append(args, "--port", "0", "--data", dir)))

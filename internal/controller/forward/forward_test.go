@@ -121,7 +121,7 @@ func (r *remote) serve(c net.Conn) {
 			resp = r.request(h, body)
 		}
 		if resp == nil {
-			continue // it hangs
+			continue // send no response, to simulate a hung controller
 		}
 		frame := wire.AppendResponse(nil, h.CorrelationID, resp)
 		r.w.mu.Lock()
@@ -277,7 +277,7 @@ func TestOwnRequestsGoAsTheyAre(t *testing.T) {
 	})
 }
 
-// local is the controller of this node.
+// local is a fake controller in the forwarder's own process.
 type local struct {
 	active atomic.Bool
 	asked  atomic.Int32
@@ -341,7 +341,8 @@ func TestRequestInFlightGoesToTheNextLeader(t *testing.T) {
 	}
 }
 
-// A leader whose host swallows every packet does not keep the next one waiting.
+// The dial to the active controller hangs. When another controller is elected, the request must go
+// there at once.
 func TestHungDialDoesNotDelayTheNextLeader(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -371,7 +372,7 @@ func TestRequestIsRetriedAfterABrokenConnection(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		old.end()
-		time.Sleep(5 * time.Second) // an election
+		time.Sleep(5 * time.Second) // no new controller is elected during this time
 		if w.dials.Load() > 60 {
 			t.Errorf("%d connections in five seconds to a process that has ended", w.dials.Load())
 		}
@@ -427,7 +428,7 @@ func TestUnansweredRequestTimesOut(t *testing.T) {
 	}
 }
 
-// A request that its client has given up does not wait any longer.
+// A forwarded request must stop waiting for a controller when its context ends.
 func TestCancelledRequestStopsWaiting(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)

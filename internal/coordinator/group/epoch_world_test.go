@@ -16,7 +16,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// topicSizes are the topics of a test. The id of a topic is its name.
+// topicSizes maps the topics of a test to their partition counts. A topic's id is its name, padded
+// with zeros.
 type topicSizes map[string]int
 
 func idOf(name string) (id [16]byte) {

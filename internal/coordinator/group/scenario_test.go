@@ -259,7 +259,8 @@ func joinRequest(a args, group string) *kmsg.JoinGroupRequest {
 	return req
 }
 
-// subscription returns the metadata of a consumer, version 0. Topics are separated by '+'.
+// subscription encodes a ConsumerProtocolSubscription of version 0 for a list of topics such as
+// "a+b".
 func subscription(topics string) []byte {
 	m := kmsg.NewConsumerMemberMetadata()
 	if topics != "" {

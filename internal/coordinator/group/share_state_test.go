@@ -47,7 +47,8 @@ func (w *world) finishWork(work Work) {
 	w.decide(Event{Finished: &work})
 }
 
-// sharingWorld returns a world in which the members have all partitions of t.
+// sharingWorld returns a world with a share group whose members are assigned all partitions of the
+// topic "t".
 func sharingWorld(partitions int, members ...string) *world {
 	w := newWorld()
 	w.setTopic("t", partitions)
@@ -59,7 +60,8 @@ func sharingWorld(partitions int, members ...string) *world {
 	return w
 }
 
-// showWork writes a partition that starts at offset 5 as t/0@5.
+// showWork formats the share state requests in w. For example, "reset t/0@5" resets partition 0 of
+// topic t to offset 5.
 func showWork(w Work) string {
 	var parts []string
 	add := func(verb string, list []SharePartition) {

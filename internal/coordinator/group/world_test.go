@@ -21,9 +21,9 @@ type world struct {
 	config  Config
 	m       *Machine
 	now     int64 // by the wall clock
-	aheadMs int64 // lead of the wall clock over the monotonic clock; nonzero to expose mix-ups
+	aheadMs int64 // monotonic time minus wall time; nonzero to expose mix-ups
 	log     []coordinator.Record
-	markers map[int]coordinator.Marker // transaction markers, at the position of an empty record in the log
+	markers map[int]coordinator.Marker // transaction markers, by the index of their placeholder in w.log
 
 	hold      bool // appended records are not committed
 	committed int  // number of committed records
@@ -54,7 +54,7 @@ func newWorld() *world {
 
 func (w *world) time() clock.Time { return clock.Time{WallMs: w.now, MonotonicMs: w.now + w.aheadMs} }
 
-// stepClock sets the wall clock, while no time passes.
+// stepClock moves the wall clock by ms, without moving the monotonic clock.
 func (w *world) stepClock(ms int64) {
 	w.now += ms
 	w.aheadMs -= ms
@@ -128,7 +128,7 @@ func (w *world) runJob(index int) {
 	w.carryOut(&out)
 }
 
-// releaseJobs runs all waiting jobs. Later ones run at once.
+// releaseJobs runs all held background jobs, and stops holding new ones.
 func (w *world) releaseJobs() {
 	w.holdJobs = false
 	for len(w.jobs) > 0 {
@@ -178,7 +178,7 @@ func (w *world) answer(r coordinator.Reply[kmsg.Response]) {
 	}
 }
 
-// pass advances the time, one timer after the other.
+// pass advances the clock by ms, and fires the timers that become due, in order.
 func (w *world) pass(ms int64) {
 	end := w.now + ms
 	for {
@@ -274,7 +274,8 @@ func text(s *string) string {
 	return *s
 }
 
-// topicsOf formats a subscription. Other metadata stays as it is.
+// topicsOf formats the topics in a member's subscription as "a+b". If the bytes are not a
+// subscription, it quotes them.
 func topicsOf(metadata []byte) string {
 	topics := map[string]struct{}{}
 	if !readSubscription(metadata, topics) {

@@ -33,7 +33,7 @@ func (stateLog) AppendMarker(int32, coordinator.Marker) (int64, error) {
 	return 0, errors.ErrUnsupported
 }
 
-// coordinateHere makes this broker the share coordinator, with a real log. It has no state yet.
+// coordinateHere makes this broker the share coordinator, backed by a real, empty log.
 func (f *fixture) coordinateHere() {
 	f.elect(ident.ShareStateTopic, here)
 	p := f.replica(ident.TopicIDPartition{TopicID: topicID(ident.ShareStateTopic), Partition: 0})
@@ -67,8 +67,7 @@ func TestAcknowledgementWaitsForTheCommit(t *testing.T) {
 	})
 }
 
-// TestCoordinateAnswersEachPartition checks that each partition in a request of another broker gets
-// its own result.
+// A ReadShareGroupState request for several partitions must get a separate result for each.
 func TestCoordinateAnswersEachPartition(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		req := &kmsg.ReadShareGroupStateRequest{GroupID: group, Topics: []kmsg.ReadShareGroupStateRequestTopic{{
@@ -86,8 +85,7 @@ func TestCoordinateAnswersEachPartition(t *testing.T) {
 	})
 }
 
-// TestStateRepeatsLostRequests checks that a request is sent again after an error of the
-// connection, and after no answer.
+// A request to the share coordinator must be retried after a connection error, and after a timeout.
 func TestStateRepeatsLostRequests(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		var requests atomic.Int32
@@ -105,8 +103,8 @@ func TestStateRepeatsLostRequests(t *testing.T) {
 	})
 }
 
-// TestStateCreatesItsTopicAndEndsWithItsContext checks that a missing state topic is created, and
-// that the attempts end with the context.
+// A request for share state must fail when its context ends, if __share_group_state has no leader.
+// If that topic does not exist, the request must create it.
 func TestStateCreatesItsTopicAndEndsWithItsContext(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.electWithISR(ident.ShareStateTopic, metadata.NoLeader, elsewhere)
@@ -117,8 +115,8 @@ func TestStateCreatesItsTopicAndEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// TestStateOfAnUnknownPartitionIsNotRetried checks that the coordinator's error is final if this
-// broker does not know the partition either.
+// If the share coordinator answers UNKNOWN_TOPIC_OR_PARTITION, and this broker does not know the
+// partition either, the request must not be retried.
 func TestStateOfAnUnknownPartitionIsNotRetried(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.refuse(sharestate.Read, kerr.UnknownTopicOrPartition)
@@ -133,8 +131,7 @@ func TestStateOfAnUnknownPartitionIsNotRetried(t *testing.T) {
 	})
 }
 
-// TestEndOffsetComesFromTheLeader checks that the high watermark comes from the leader, here or on
-// another broker.
+// EndOffset must return the leader's high watermark, whether this broker or another one leads.
 func TestEndOffsetComesFromTheLeader(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 3)

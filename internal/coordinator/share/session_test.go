@@ -18,8 +18,8 @@ func (f *fixture) wantSession(member string, epoch int32, want *kerr.Error) {
 	}
 }
 
-// TestEachRequestNeedsTheNextSessionEpoch checks that each request needs the next epoch, and that a
-// refused one does not use it up.
+// Each request in a share session must carry the next session epoch. A refused request must not
+// advance the epoch.
 func TestEachRequestNeedsTheNextSessionEpoch(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.wantSession("a", 1, kerr.ShareSessionNotFound)
@@ -45,8 +45,8 @@ func TestEachRequestNeedsTheNextSessionEpoch(t *testing.T) {
 	})
 }
 
-// TestSessionLimitRefusesOnlyNewMembers checks that only a new member is refused at the limit, and
-// that a lost connection makes room.
+// At the limit of share sessions, a new member is refused, but an existing member may reopen its
+// session. A member that disconnects frees its place.
 func TestSessionLimitRefusesOnlyNewMembers(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.manager.o.MaxSessions = 2
@@ -115,8 +115,8 @@ func TestRecordsAcquiredAfterTheSessionEndsAreReleased(t *testing.T) {
 	})
 }
 
-// TestSessionFetchesEachOfItsPartitionsOnce checks that a session fetches from the partitions that
-// were added and not forgotten, and from each once.
+// A share session must fetch from exactly the partitions that the client has added and not removed.
+// A partition that was added twice is fetched only once.
 func TestSessionFetchesEachOfItsPartitionsOnce(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")

@@ -13,8 +13,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A client that was admitted under the static settings must not bypass the dynamic settings in the
-// metadata.
+// A client connects while the node is starting, under the TLS settings of the properties file. It
+// must be disconnected if the dynamic TLS settings in the metadata differ, so that it cannot bypass
+// them.
 func TestEarlyConnectionsEndWithTheirTLSSettings(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	v, _, err := config.ParseBroker(map[string]string{

@@ -40,7 +40,7 @@ const (
 
 var ordersID = metadata.UUID{0: 1}
 
-// disk has the directories of stopped nodes.
+// disk is an in-memory file system with the log directories of stopped nodes.
 type disk struct {
 	*vfstest.Mem
 	t *testing.T
@@ -78,8 +78,8 @@ func (d disk) files(dir string) map[string]string {
 	return all
 }
 
-// metadataLog writes a log with the first records of a cluster, and a batch for each further
-// record.
+// metadataLog writes a metadata log with a new cluster's bootstrap records, followed by the given
+// records. Each record gets its own batch.
 func (d disk) metadataLog(dir string, records ...metadata.Record) {
 	var segment []byte
 	all := controller.BootstrapRecords()
@@ -112,7 +112,7 @@ func (d disk) partition(dir string) {
 	d.write(dir+"/partition.metadata", []byte("version: 0\ntopic_id: "+ordersID.String()))
 }
 
-// node writes the directory of a node that has the topic orders.
+// node creates a node's log directory, with a metadata log and a replica of the topic "orders".
 func (d disk) node(dir, clusterID string, id int32) {
 	kit.Must(d.t, logfile.Format(d, dir, clusterID, id))
 	d.write(dir+"/.lock", []byte("1\n\n"))
@@ -568,9 +568,9 @@ func TestThePlanNamesASourceThatWouldLeadBesideThisNode(t *testing.T) {
 	expectText(t, textOf(p), "node 2 is the only voter of /2/"+metalog.TopicDir)
 }
 
-// The controller was reformatted, and the brokers run an old release that stores no facts about the
-// previous metadata. Their disks have a topic that the metadata lacks, so ACLs may be missing too.
-// The recovery plan must warn that the cluster is open to every client.
+// The controller was reformatted, and the only sign of that is a topic that is on a broker's disk
+// but not in the metadata. ACLs may be missing too. With allow.everyone.if.no.acl.found=true, the
+// recovery plan must warn that the cluster is open to every client.
 func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
 	d := newDisk(t)
 	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// withClusterDefaults returns the next image, in which the cluster has these settings: name, value,
-// name, value, ...
+// withClusterDefaults applies cluster-wide broker settings to image, and returns the delta and the
+// new image. The settings are pairs of name and value.
 func withClusterDefaults(t *testing.T, image *metadata.Image, settings ...string) (*metadata.Delta, *metadata.Image) {
 	t.Helper()
 	delta := metadata.NewDelta(image)

@@ -22,8 +22,8 @@ func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 	return delta.Image(100, 1)
 }
 
-// TestDefaultVotersSpanRacksAndHaveReplicas: by default the voters are in different racks, and none
-// is a broker that has been emptied.
+// By default, the voters are chosen from different racks, and only among brokers that have
+// replicas.
 func TestDefaultVotersSpanRacksAndHaveReplicas(t *testing.T) {
 	topic := ident.NewUUID()
 	var records []metadata.Record

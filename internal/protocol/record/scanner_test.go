@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-// naiveScanner is a Scanner over a file that lies in memory as a whole.
+// naiveScanner is a simple reference implementation of Scanner that holds the whole file in memory.
 type naiveScanner []byte
 
 func (n naiveScanner) batch(pos int64) (Batch, error) {
@@ -38,7 +38,7 @@ func (n naiveScanner) check(pos int64) (Batch, error) {
 func (n naiveScanner) find(from int64, fits func(Batch) bool) (int64, bool) {
 	for pos := from; pos+magicAt < int64(len(n)); pos++ {
 		if n[pos+magicAt] != Magic {
-			continue // saves most of the time
+			continue // skip the expensive check below
 		}
 		if b, err := n.check(pos); err == nil && fits(b) {
 			return pos, true
@@ -206,8 +206,8 @@ func TestTheScannerUsesBoundedMemory(t *testing.T) {
 	}
 }
 
-// TestAReadErrorIsNotABadBatch: an error of the disk is neither the end of the file nor a bad
-// batch.
+// The Scanner must return an I/O error as such, and not mistake it for the end of the file or a
+// corrupt batch.
 func TestAReadErrorIsNotABadBatch(t *testing.T) {
 	s := NewScanner(brokenDisk{}, 4096)
 	defer s.Close()

@@ -12,7 +12,7 @@ import (
 // absent marks a missing result in testdata/java.tsv.
 const absent = "-"
 
-// javaCase is a row of testdata/java.tsv, whose head explains the columns.
+// javaCase is a row of testdata/java.tsv. The file's header explains the columns.
 type javaCase struct {
 	text, printed, resolved string
 	writer, verdict         string

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// numbered repeats a text, in which @ is the number of the copy.
+// numbered repeats text count times, replacing @ with 1, 2, 3 and so on.
 func numbered(count int, text string) string {
 	var out strings.Builder
 	for i := range count {

@@ -123,8 +123,8 @@ func TestLongSubjectsAreDeletedInParts(t *testing.T) {
 	}
 }
 
-// FuzzHandler checks that no request causes a server error, writes a record that is skipped, or
-// gets a response other than JSON.
+// FuzzHandler checks that no request causes a server error or a response other than JSON. No
+// request may write a record that the registry would skip when reading the schemas topic.
 func FuzzHandler(f *testing.F) {
 	f.Add("POST", "/subjects/:.c:b/versions?normalize=true&format=resolved", `{"schema":"[\"F1\"]"`+referringTo(":.:a")+`}`)
 	f.Add("POST", "/subjects/a/versions",
@@ -150,7 +150,8 @@ func FuzzHandler(f *testing.F) {
 	})
 }
 
-// BenchmarkGetByID compares the API with a handler that only writes the same body.
+// BenchmarkGetByID measures GET /schemas/ids/N. The baseline is an HTTP handler that only writes a
+// prepared copy of the same response.
 func BenchmarkGetByID(b *testing.B) {
 	for _, size := range []int{500, 10_000} {
 		store := crowded(b, 10_000)
@@ -184,7 +185,7 @@ func benchmarkGet(b *testing.B, handler http.Handler, path string) {
 	}
 }
 
-// BenchmarkRegister adds versions to a subject that has 10,000.
+// BenchmarkRegister registers new schemas under a subject that already has 10,000 versions.
 func BenchmarkRegister(b *testing.B) {
 	id := 10_000
 	api := rest.New(rest.Options{Store: crowded(b, id), DefaultLevel: "NONE"})

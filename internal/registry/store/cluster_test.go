@@ -96,7 +96,7 @@ func (c *cluster) serve(topic string) {
 	c.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, Features: []metadata.RecordFeature{serves}})
 }
 
-// elect begins a leader epoch in which the log ends at an offset.
+// elect starts a new leader epoch of the schemas topic, and truncates its log to the given offset.
 func (c *cluster) elect(end int64) {
 	c.epoch++
 	c.end = end

@@ -30,8 +30,8 @@ func sealAndCommit(t *testing.T, l *Log) {
 	l.SetHighWatermark(l.EndOffset())
 }
 
-// When a compaction has ended, each file of the new segment is on disk, also the index of aborted
-// transactions.
+// Once a compaction has finished, the new segment's files must survive a power failure. That
+// includes the index of aborted transactions.
 func TestCompactedSegmentSurvivesPowerFailure(t *testing.T) {
 	f, l := openCompacted(t)
 	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "aborted"}))

@@ -20,7 +20,7 @@ func TestReadersKeepTheirSegment(t *testing.T) {
 		}
 	}
 	l.SetHighWatermark(4)
-	// A reader that has the old segments reads them to the end.
+	// A read that starts before the compaction must still get the data of the old segments.
 	slice, err := l.Read(0, 4, 1<<20, true)
 	if err != nil {
 		t.Fatal(err)

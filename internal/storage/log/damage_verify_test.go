@@ -50,9 +50,8 @@ func TestNoReaderTakesATruncationForDamage(t *testing.T) {
 	}
 }
 
-// truncateDuringRead truncates and refills a log while the read function is running. The access
-// argument says at which file read that happens. The result is false if the function finishes with
-// fewer file reads.
+// truncateDuringRead calls read(log), and truncates and refills the log just before the call's nth
+// file read, where n is the access argument. It returns false if the call makes fewer reads.
 func truncateDuringRead(t *testing.T, read func(*Log) error, access, refill int) bool {
 	x := newTxnLog(t)
 	for range 16 {

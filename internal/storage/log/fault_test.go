@@ -17,7 +17,7 @@ import (
 	"gregor/test/kit"
 )
 
-// faulty puts a hook in front of the fixture's file system.
+// faulty wraps the fixture's file system in a vfs.Fault. The caller sets its Hook to inject errors.
 func (f *fixture) faulty() *vfs.Fault {
 	fault := &vfs.Fault{FS: f.fs, Hook: func(vfs.Op, string) error { return nil }}
 	f.fs, f.opts.FS = fault, fault

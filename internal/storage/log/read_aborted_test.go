@@ -80,8 +80,8 @@ func (x *txnLog) restart(clean bool, lost ...string) {
 	clear(x.reads)
 }
 
-// expectAborted reads one batch, which must belong to an aborted transaction, with a limited number
-// of reads from segments.
+// expectAborted checks that ReadCommitted reports the batch at offset as aborted, and that the .log
+// files have been read at most maxReads times.
 func (x *txnLog) expectAborted(offset int64, maxReads int) {
 	x.t.Helper()
 	slice, txns, err := x.l.ReadCommitted(offset, x.l.LastStableOffset(), 1, true)
@@ -261,7 +261,7 @@ func TestFollowerAppendsTransactionsOfManyProducersAtOnce(t *testing.T) {
 	}
 }
 
-// expectCommitted checks the offsets that a consumer of committed records gets.
+// expectCommitted checks the offsets that a read_committed consumer gets.
 func (x *txnLog) expectCommitted(want ...int64) {
 	x.t.Helper()
 	seen, err := logtest.ReadKeyed(x.l, true, 1)
@@ -286,7 +286,7 @@ func TestEmptySnapshotsOfApacheKafkaHideNoAbort(t *testing.T) {
 	}
 	x.restart(true, logfile.TxnChecksumFile)
 	x.expectCommitted()
-	_, err := x.l.LocalAborted(0, 4) // verifies the indexes
+	_, err := x.l.LocalAborted(0, 4) // triggers the verification of the transaction indexes
 	x.check(err)
 	x.expectCommitted()
 }
@@ -306,7 +306,7 @@ func TestDamagedOffsetOfAMarkerHidesNoAbort(t *testing.T) {
 			logtest.Flip(t, x.fs, path, 0, bit)
 			_, _, err := x.l.ReadCommitted(0, 4, 1, true)
 			logtest.ExpectError(t, err, ErrDamaged)
-			_, err = x.l.LocalAborted(0, 4) // verifies the indexes
+			_, err = x.l.LocalAborted(0, 4) // triggers the verification of the transaction indexes
 			logtest.ExpectError(t, err, ErrDamaged)
 
 			logtest.Flip(t, x.fs, path, 0, bit) // flip the bit back, to simulate a repair

@@ -263,9 +263,8 @@ func TestHoleThatTheRemoteTierCoversIsNotFetched(t *testing.T) {
 	b.wantSetAside(0)
 }
 
-// A follower of a tiered partition loses its first local segment while it is stopped. It can
-// neither truncate its log to the start of that segment nor continue with a gap. After the restart
-// it must end up with all of the leader's records.
+// A follower of a tiered partition loses its first local segment while it is stopped. After the
+// restart it must close the gap, and end up with all of the leader's records.
 func TestFollowerWithoutItsFirstLocalSegmentHasNoGap(t *testing.T) {
 	for _, leaderStart := range []int64{0, 2, 4, 6} {
 		t.Run(fmt.Sprint("the leader starts at ", leaderStart), func(t *testing.T) {

@@ -38,10 +38,10 @@ func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 	})
 }
 
-// A follower with a newly created log reports its log directory to the controller only after a
-// response from the leader. A response with a diverging epoch must be enough. An Apache Kafka
-// leader mentions the partition in the fetch session again only for new records, and producers may
-// be unable to write any until this replica is in the ISR.
+// A follower with a new log reports its log directory to the controller only after its first fetch
+// response. A response that only has a diverging epoch must count, because no other may come. An
+// Apache Kafka leader omits the partition from later responses until it has new records, and
+// producers may be blocked until this replica is in the ISR.
 func TestDivergingEpochIsAnAnswerForANewLog(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		p := place("t", 0, 2, node, 2)

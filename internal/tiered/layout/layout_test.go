@@ -172,7 +172,8 @@ func readRange(o *Opened, from, end int64) ([]byte, error) {
 	return data, err
 }
 
-// expectStored reads a segment in every way, and compares it with its source.
+// expectStored checks that an uploaded segment has the same indexes and bytes as the original. It
+// reads the bytes in many different ranges.
 func expectStored(t *testing.T, b *Bucket, want source) *Opened {
 	t.Helper()
 	o, indexes, err := b.Open(t.Context(), want.segment, allIndexes...)

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A share group acquires a part of each read, and begins the next read after that part.
+// Read-ahead from the remote store must also work if consecutive reads overlap. A share group reads
+// that way: it acquires only the first part of each read, and starts the next read after that part.
 func TestReadsThatOverlapAreReadAheadToo(t *testing.T) {
 	run(t, setup{}, func(w *world) {
 		l := w.newLog("t", 0)

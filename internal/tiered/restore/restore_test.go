@@ -240,9 +240,9 @@ func TestSegmentsOfTheCatalogBeforeAGapStayInTheLog(t *testing.T) {
 	}
 }
 
-// If this cluster has recorded a topic's deletion, wouldDelete must return true even if the backup
-// also lists the topic as deleted. The backup proves nothing, because it also lists topics as
-// deleted that only vanished in a loss of metadata.
+// If this cluster has recorded a topic's deletion, wouldDelete must report that its remote segments
+// would be deleted. It is no excuse that the backup lists the topic as deleted too: a backup also
+// does that for a topic that vanished when metadata was lost.
 func TestTheBackupDoesNotExcuseADeletionOfThisCluster(t *testing.T) {
 	c := &candidate{name: "events", id: metadata.UUID{1: 1}, stored: map[int32][]*inventory.Stored{0: nil}}
 	c.saved = &backup.Saved{Topic: backup.Topic{Deleted: time.Now()}}

@@ -327,7 +327,7 @@ func TestQuotaHoldsForSegmentsLargerThanItsWindow(t *testing.T) {
 		var limit atomic.Int64
 		r := c.addBroker(func(o *Options) { o.CopyBytesPerSecond = limit.Load }).addReplica(orders)
 		produce(1, 5, r)
-		limit.Store(r.segmentBytes() / 70) // a segment in a little over a minute
+		limit.Store(r.segmentBytes() / 70) // the quota allows one segment upload every 70 seconds
 		r.lead(1)
 		pass(100 * time.Second)
 		c.wantSegments("0-9", "10-19")

@@ -115,7 +115,7 @@ func (w *writers) resume() {
 	}
 }
 
-// mayWrite waits until a pause has ended, and returns false if the writers are to end.
+// mayWrite blocks while the writers are paused. It returns false if they must stop.
 func (w *writers) mayWrite(ctx context.Context) bool {
 	w.mu.Lock()
 	paused := w.paused
@@ -164,7 +164,7 @@ func (w *writers) waitFor(t *testing.T, total int) {
 	}
 }
 
-// stop ends the writers when everything they sent is acknowledged.
+// stop stops the writers, and waits until everything that they have sent is acknowledged.
 func (w *writers) stop(t *testing.T) []int {
 	t.Helper()
 	w.cancel()

@@ -94,7 +94,8 @@ var onZooKeeper = []fault{
 	}},
 }
 
-// cutFromZooKeeper takes ZooKeeper away from one broker until its session has expired.
+// cutFromZooKeeper disconnects a broker from ZooKeeper until its session has expired. An id of 0
+// picks any broker.
 func (s *scene) cutFromZooKeeper(id int) {
 	if id == 0 {
 		id = s.any()

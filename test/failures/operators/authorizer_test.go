@@ -11,8 +11,8 @@ import (
 
 const standardAuthorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-// secureControllerListener gives the node an authorizer, and the certificate CN=nodeN for the
-// connections of the controllers.
+// secureControllerListener enables the authorizer, and mutual TLS on the controller listener. Node
+// N gets a certificate for CN=nodeN.
 func (n *node) secureControllerListener(authority *kit.Authority) {
 	n.set(standardAuthorizer, "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:PLAINTEXT", "ssl.client.auth=required",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+authority.Issue(fmt.Sprint("node", n.id), time.Now().Add(time.Hour)),

@@ -42,8 +42,8 @@ func singleWithTwoDisks(t *testing.T) (n *node, first, second string) {
 	return n, first, second
 }
 
-// onZooKeeper starts a ZooKeeper server, and brokers with the ids from 1 on that have their
-// metadata below /kafka in it.
+// onZooKeeper starts a ZooKeeper server, and brokers that use it with the chroot /kafka. The broker
+// ids start at 1.
 func onZooKeeper(t *testing.T, brokers int, extra ...string) (zooKeeper *node, nodes []*node) {
 	t.Helper()
 	nodes = newNodes(t, brokers+1)

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// outliveFollower leaves the second broker as the only one with the last records of a topic, and
-// then kills it too.
+// outliveFollower creates a topic, stops its follower, writes more records, and then kills the
+// leader. Only the leader, brokers[1], has those records.
 func outliveFollower(t *testing.T, brokers []*node) *topic {
 	t.Helper()
 	orders := createTopic(t, brokers[1], "orders", "3:2")
@@ -49,8 +49,9 @@ func TestRestoredLastLeaderWaitsForTheOperator(t *testing.T) {
 	orders.expectWorking(last)
 }
 
-// If the disks of all replicas are missing after a power failure, no empty log takes their place.
-// The records are there when the disks are back.
+// After a power failure, all brokers start with their disks unmounted. The partition must stay
+// offline instead of starting with an empty log. It must have all its records once the disks are
+// mounted again.
 func TestAllDisksUnmountedAfterAPowerFailure(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -190,8 +191,8 @@ func TestMessageSaysHowToBeginAnewWithoutTheLogFolders(t *testing.T) {
 	orders.expectWorking(brokers[0])
 }
 
-// The operator retires one disk of each broker, and moves its partitions by hand. Those without
-// records are served like the others.
+// The operator retires one disk of each broker, and moves the partition directories to another disk
+// by hand. All partitions must work afterwards, including the empty ones.
 func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(...*node){"stop": stop, "crash": crash} {

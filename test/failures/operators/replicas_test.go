@@ -61,7 +61,8 @@ func TestLastStoppedBrokerComesBackWithLess(t *testing.T) {
 	}
 }
 
-// Three nodes are killed at once, and one comes back empty, after the others.
+// All three nodes are killed at once. The partition's leader restarts last, with an empty disk. It
+// must copy the records from the others and rejoin the ISR.
 func TestPowerFailsAndOneDiskIsLost(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -69,7 +70,7 @@ func TestPowerFailsAndOneDiskIsLost(t *testing.T) {
 	crash(nodes...)
 	kit.Must(t, os.RemoveAll(nodes[2].dataDir()))
 	// Listen on the third node's port, so that the controller does not notice that the node is
-	// dead. The node with the empty disk then stays in the ISR the longest.
+	// dead. That keeps the node in the ISR for as long as possible, although its disk is empty.
 	port, err := net.Listen("tcp", nodes[2].addr)
 	kit.Must(t, err)
 	up(nodes[:2]...)

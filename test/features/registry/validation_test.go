@@ -105,7 +105,7 @@ func (c *unequalBrokers) read(resp *http.Response, err error) string {
 
 func (c *unequalBrokers) metrics() string { return c.read(http.Get("http://" + c.web + "/metrics")) }
 
-// produce sends a batch to topic orders, once.
+// produce sends a batch to the topic "orders", without retries.
 func (c *unequalBrokers) produce(to *gregor.Broker, values ...[]byte) error {
 	b := record.NewBuilder(record.BuilderOptions{})
 	for _, value := range values {

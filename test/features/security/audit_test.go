@@ -47,7 +47,7 @@ func (l auditLog) events(parts ...string) (found []string) {
 	return found
 }
 
-// await waits for a line with all the parts.
+// await waits until a line of the audit log contains all the given substrings.
 func (l auditLog) await(t *testing.T, parts ...string) {
 	t.Helper()
 	kit.Eventually(t, func() error {

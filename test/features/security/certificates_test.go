@@ -20,8 +20,8 @@ type identity struct {
 	key  crypto.Signer
 }
 
-// issue makes a certificate for 127.0.0.1, or an authority if by is nil. The changes are applied
-// before it is signed.
+// issue creates a certificate for 127.0.0.1, signed by the given CA. If the CA is nil, it creates a
+// self-signed CA instead. The callbacks may modify the certificate before it is signed.
 func issue(t *testing.T, by *identity, name string, changes ...func(*x509.Certificate)) *identity {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

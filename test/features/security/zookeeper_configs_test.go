@@ -19,7 +19,7 @@ func (z *zooKeeper) configs(user string, args ...string) (string, error) {
 	return z.tool(user, append([]string{"configs", "--zookeeper", z.addr + z.chroot}, args...)...)
 }
 
-// mustConfigs runs kafka-configs --zookeeper, and returns what follows the two lines of its
+// mustConfigs runs kafka-configs --zookeeper, and returns its output without the deprecation
 // warning.
 func (z *zooKeeper) mustConfigs(user string, args ...string) string {
 	z.t.Helper()
@@ -71,7 +71,9 @@ func TestScramUsersInZooKeeper(t *testing.T) {
 	}
 	getsIn(t, "a user from before the start", with256("CN=a b", "first"))
 	staysOut(t, "a deleted credential", with256("node", "first"))
-	z.awaitACLs(true, "/brokers/ids") // although the brokers do not have zookeeper.set.acl
+	// The znodes outside /brokers/ids must be protected, although the brokers do not set
+	// zookeeper.set.acl.
+	z.awaitACLs(true, "/brokers/ids")
 
 	z.mustConfigs("kafka", "--alter", "--user", "late", "--add-config", bothMechanisms("late"))
 	z.mustConfigs("kafka", "--alter", "--user", "CN=a b", "--delete-config", "SCRAM-SHA-256,SCRAM-SHA-512")
@@ -199,8 +201,8 @@ func TestUsersAreDescribedBesideALockedOne(t *testing.T) {
 	}
 }
 
-// TestTwoMechanisms: one command of kafka-configs adds or deletes both credentials of a user, or
-// neither.
+// A kafka-configs command that changes a user's SCRAM-SHA-256 and SCRAM-SHA-512 credentials must
+// change both or neither.
 func TestTwoMechanisms(t *testing.T) {
 	t.Parallel()
 	b := setup{}.start(t)

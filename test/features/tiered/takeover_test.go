@@ -104,9 +104,9 @@ func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 }
 
 // A cluster restores a topic read-only from the remote store, as in a recovery drill, and then
-// deletes the topic. It must not be allowed to take ownership of the store's prefix afterwards. In
-// this test no object in the store names an owning cluster, as with a store written by Apache
-// Kafka.
+// deletes the topic. It must not be allowed to take ownership of the store afterwards, because it
+// would then delete the topic's segments. The store in this test has no recorded owner, as if
+// Apache Kafka had written it.
 func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -118,8 +118,8 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	c := startSingle(t, s)
 	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
 
-	// Damage the object that names the store's owner. The broker then cannot tell whether its
-	// cluster owns the store, so it records the topic's deletion.
+	// Damage owner.json, so that the broker cannot tell whether its cluster owns the remote store.
+	// Then delete the topic, and wait until the broker has recorded the deletion.
 	kit.Must(t, c.broker(1).Stop())
 	claim := putObject(t, filepath.Join(s.dir, owner.ClaimName), 0)
 	c.broker(1).Restart(t)

@@ -42,7 +42,7 @@ var scenes = []scene{
 
 func p[T any](v T) *T { return &v }
 
-// newTopic describes a topic; configs are key, value, key, value.
+// newTopic returns a topic for a CreateTopics request. The configs are pairs of key and value.
 func newTopic(name string, partitions int32, replicas int16, configs ...string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, partitions, replicas

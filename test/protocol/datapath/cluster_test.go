@@ -87,7 +87,7 @@ func playCluster(t *testing.T, addrs [2]string) string {
 	one.leads(two, topic, 5)
 	one.fill(topic, 0, plain(1))
 
-	// Records of the first epochs are gone.
+	// Delete the records of the earlier leader epochs, and then ask where each epoch ends.
 	one.delete(2, topic, 0, 5)
 	for epoch := range int32(4) {
 		one.every(epochFrom, epochTo, fmt.Sprintf("OffsetForLeaderEpoch %d after records were deleted", epoch), func(v int16) string {
@@ -162,7 +162,8 @@ func (s *script) replicated(name string) string {
 	return name
 }
 
-// move has another broker lead: it becomes the first replica, which is the preferred leader.
+// move makes the given broker the topic's leader. It puts the broker first in the replica list, and
+// runs a preferred leader election.
 func (s *script) move(topic string, leader int32) {
 	s.t.Helper()
 	assign := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -186,7 +187,8 @@ func (s *script) move(topic string, leader int32) {
 	})
 }
 
-// leads waits until both brokers know that s leads, and that the records up to end are committed.
+// leads waits until the broker of s is the topic's leader, and both brokers report the given high
+// watermark.
 func (s *script) leads(follower *script, topic string, end int64) {
 	s.t.Helper()
 	kit.Until(s.t, "both know the leader and the committed records", func() bool {

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// commitFive commits offset 5 for the first partitions of a topic, in group g.
+// commitFive commits offset 5 in group "g" for the given number of partitions, starting at
+// partition 0.
 func commitFive(c *kit.Conn, topic string, partitions int32, metadata string) error {
 	committed := kmsg.OffsetCommitRequestTopic{Topic: topic}
 	for p := range partitions {

@@ -111,7 +111,7 @@ func (r *randomHistory) join(a *actor) {
 	}
 	o := joinOptions{member: a.id, instance: a.static, session: neverMs}
 	if r.chance(15) {
-		o.member = "" // a new process
+		o.member = "" // forget the member id, as after a restart of the consumer
 	}
 	o.protocols = [][]string{{"range"}, r.both, r.both}[r.rng.IntN(3)]
 	if r.chance(20) {

@@ -6,7 +6,7 @@ import "gregor/test/source/mutants"
 // simulation must detect it.
 type groupMutation struct {
 	name     string
-	findings []string // the failure has one of these texts
+	findings []string // the simulation's failure message must contain one of these
 	changes  []mutants.Change
 }
 

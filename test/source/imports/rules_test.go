@@ -14,7 +14,7 @@ var order = map[string][]string{
 // subpackages.
 type ban struct {
 	from   []string
-	except []string // except lists the packages below from that the ban does not apply to.
+	except []string // subpackages of ban.from that are exempt
 	never  []string
 	reason string
 }
@@ -58,7 +58,8 @@ var bans = []ban{{
 	reason: "only registry/formats knows all schema formats",
 }}
 
-// keep lists packages, internal or third-party, that may be imported only by the given users.
+// keep restricts who may import certain packages. Each entry lists the allowed importers of one
+// internal or third-party package.
 var keep = []struct {
 	path   string
 	users  []string

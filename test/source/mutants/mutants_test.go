@@ -13,7 +13,7 @@ var play = flag.Bool("mutants", false, "build the program with each mutation, an
 
 const root = "../../.."
 
-// mutation is a mistake that somebody could make, and the test that must notice it.
+// mutation describes a deliberate, plausible bug, and names the test that must detect it.
 type mutation struct {
 	name     string
 	file     string // the source file, relative to internal/
@@ -60,7 +60,8 @@ func hasTest(t *testing.T, pkg, test string) bool {
 	})
 }
 
-// With each mutation the program builds, and the test that the mutation names fails.
+// TestMutants enables one deliberate bug at a time, and checks that the test listed for that bug
+// fails.
 func TestMutants(t *testing.T) {
 	if !*play {
 		t.Skip("needs -mutants")

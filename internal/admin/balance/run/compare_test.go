@@ -86,7 +86,7 @@ func TestRunWithoutAThrottleNeedsNoSettingsOfBrokers(t *testing.T) {
 	})
 }
 
-// withoutSettings is a broker that answers DescribeConfigs with nothing.
+// withoutSettings wraps a broker, and returns an empty response to DescribeConfigs.
 type withoutSettings struct{ kmsg.Requestor }
 
 func (b withoutSettings) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// scene is a quorum whose voters an operator stops, restores and formats. It runs on the test's
-// goroutine.
+// scene is a simulated Raft quorum, in which a test can stop, restore and reformat voters. It runs
+// on the test's goroutine.
 type scene struct {
 	t      *testing.T
 	nowMs  int64
@@ -33,7 +33,7 @@ type scene struct {
 	//   - "reports" removes the Report, which describes the sender's log.
 	//   - "offsets" removes the whole Offsets field, which contains the Report.
 	older string
-	drop  func(r *MessageRequest, m *pb.Message) bool // nil: nothing is lost
+	drop  func(r *MessageRequest, m *pb.Message) bool // selects the messages to lose; may be nil
 }
 
 type sceneVoter struct {
@@ -46,8 +46,8 @@ type sceneVoter struct {
 	*keeper
 }
 
-// versions lists the simulated releases by what their Raft messages lack. The empty string is the
-// current release.
+// versions lists the values of scene.older to test: the current release, and two older ones whose
+// Raft messages have fewer fields.
 var versions = []string{"", "reports", "offsets"}
 
 func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
@@ -462,7 +462,8 @@ func TestVoterSetsItsLogAsideForARecoveredOne(t *testing.T) {
 	a.expectCopies(1)
 }
 
-// writeRecovered writes a log as gregor recover leaves it.
+// writeRecovered writes a metadata log like the one that `gregor recover` creates: a single
+// snapshot with a high offset and epoch.
 func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters metalog.VoterSet, values ...string) {
 	t.Helper()
 	dir += "/" + metalog.TopicDir
@@ -474,8 +475,8 @@ func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters metalog.VoterS
 	}
 }
 
-// If two of three voters have lost their logs, all three soon say that no leader can be elected,
-// and what to do.
+// If two of three voters have lost their logs, all three must log that no leader can be elected,
+// and advise running `gregor recover`.
 func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -628,8 +629,8 @@ func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 	s.awaitState(a, "first")
 }
 
-// A follower reports the leader's own high watermark or none, never one that is limited to what the
-// follower has.
+// A lagging follower must report the leader's real high watermark, or -1 if it does not know it. It
+// must not cap the value at its own log end.
 func TestFollowerReportsTheLeadersHighWatermark(t *testing.T) {
 	for _, older := range versions {
 		t.Run("without "+older, func(t *testing.T) {

@@ -51,8 +51,8 @@ func entryOf(index uint64, offset int64, epoch int32) *pb.Entry {
 	return e
 }
 
-// Whatever another voter sends, decoding it ends with a request or an error, and handling it leaves
-// the process alive. A request that was decoded is the same when it is encoded again.
+// Decoding and handling arbitrary bytes from another voter must not panic. A decoded request must
+// survive a round trip unchanged.
 func FuzzMessageRequest(f *testing.F) {
 	add := func(messages ...*pb.Message) { f.Add(encoded(f, 0, 1, messages...).AppendTo(nil)) }
 	add()

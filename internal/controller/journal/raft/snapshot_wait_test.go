@@ -19,7 +19,7 @@ func TestSnapshotWaitsForObservers(t *testing.T) {
 		name      string
 		silentFor time.Duration
 		catchesUp bool
-		waits     time.Duration // of simulated time
+		waits     time.Duration // the expected delay of the snapshot, in simulated time
 	}{
 		{"running", 0, true, observerWaitInterval},
 		{"stuck", 0, false, maxObserverWait},

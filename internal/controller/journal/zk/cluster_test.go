@@ -17,7 +17,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// The error has the address, the setting, and the error of the operating system.
+// If ZooKeeper is unreachable, the error must name its address, zookeeper.connection.timeout.ms,
+// and the operating system's error.
 func TestConnectErrorNamesAddressAndSetting(t *testing.T) {
 	addr := fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	_, err := Connect(t.Context(), Options{Connect: addr + "/x", ConnectionTimeout: time.Second})
@@ -73,7 +74,7 @@ func TestConcurrentStartsAgreeOnTheClusterID(t *testing.T) {
 	}
 }
 
-// No cluster is created in a path that belongs to a cluster of Apache Kafka.
+// gregor must refuse to create a cluster in a ZooKeeper chroot that contains Apache Kafka's znodes.
 func TestPathOfApacheKafkaIsRefused(t *testing.T) {
 	for _, p := range []string{"/controller_epoch", "/brokers/topics/t", "/brokers/ids/1"} {
 		w := newWorld(t)
@@ -103,7 +104,8 @@ func listen(t *testing.T) (metadata.Endpoint, func()) {
 	return metadata.Endpoint{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(l.Addr().(*net.TCPAddr).Port)}, func() { _ = l.Close() }
 }
 
-// An id that a running process uses is refused. The registration of a dead process is replaced.
+// Registering a broker id in ZooKeeper must fail if a running process has that id. It must succeed
+// if that process is dead.
 func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	w := newWorld(t)
 	there, stop := listen(t)
@@ -152,8 +154,8 @@ func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	}
 }
 
-// If it is unknown whether the other process is running, Register waits for the end of its
-// session.
+// Another process has registered the same broker id, and there is no way to tell whether it is
+// still running. Register must wait until that process's ZooKeeper session ends.
 func TestRegisterWaitsForAnUnknownSession(t *testing.T) {
 	w := newWorld(t)
 	w.session = 4 * time.Second
@@ -182,7 +184,8 @@ func TestRegisterWaitsForAnUnknownSession(t *testing.T) {
 	}
 }
 
-// ZooKeeper is unreachable for longer than a session timeout, and everything continues afterwards.
+// ZooKeeper is unreachable for longer than the session timeout. The metadata log must work again
+// once it is back.
 func TestClusterResumesAfterALongOutage(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)

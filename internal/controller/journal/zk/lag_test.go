@@ -17,7 +17,7 @@ import (
 // one with the current data, and one with an older copy.
 type lagging struct {
 	listener net.Listener
-	now, old string // addresses
+	now, old string // the addresses of the up-to-date server and the stale one
 	mu       sync.Mutex
 	clients  []net.Conn
 	reads    int // reads answered with old data
@@ -67,14 +67,14 @@ func (w *world) lag() *lagging {
 	return l
 }
 
-// The operations that read, and sync.
+// These are ZooKeeper's opcodes for the read requests and for the sync request.
 const (
 	opExists, opGetData, opGetChildren, opGetChildren2 = 3, 4, 8, 12
 	opSync                                             = 9
 )
 
-// serve creates a client's session on the up-to-date server, but answers reads before the first
-// sync from the old one.
+// serve proxies a client's session to the up-to-date server. Until the client sends a sync request,
+// its reads go to the stale server instead.
 func (l *lagging) serve(client net.Conn) {
 	defer client.Close()
 	now, err := net.Dial("tcp", l.now)

@@ -145,7 +145,7 @@ func TestSnapshotReplacesTheStartOfTheLog(t *testing.T) {
 		}
 		m.events.mu.Unlock()
 	}
-	// A snapshot of everything: the log is empty afterwards.
+	// A snapshot at the log end must delete all znodes of the log.
 	if err := l.engine.Save(t.Context(), snapshotAt(l, last, "all")); err != nil {
 		t.Fatal(err)
 	}
@@ -213,8 +213,8 @@ func TestUnfinishedSnapshotIsIgnoredAndDeleted(t *testing.T) {
 	w.check()
 }
 
-// If znodes were deleted or changed by somebody else, the error names the znode. There is never a
-// gap in the log.
+// If a znode of the metadata log is deleted or damaged, reading the log must fail with an error
+// that names a znode. It must not skip the damage.
 func TestDamagedZnodeIsReported(t *testing.T) {
 	for name, damage := range map[string]func(w *world) string{
 		"a znode is gone":     func(w *world) string { p := entryPath(3); _ = w.plain.Delete(w.path(p), -1); return p },
@@ -225,7 +225,8 @@ func TestDamagedZnodeIsReported(t *testing.T) {
 		"a znode is empty": func(w *world) string {
 			p := entryPath(2)
 			_, _ = w.plain.Set(w.path(p), nil, -1)
-			return "000000000000000000" // the gap in the offsets is detected at a later znode
+			// Accept any znode of the log in the error, because the gap shows only at a later one.
+			return "000000000000000000"
 		},
 		"the head is no JSON": func(w *world) string { return w.change(headPath, func(b []byte) { b[0] = 'x' }) },
 		"the head goes on":    func(w *world) string { return w.replace(headPath, `"endOffset":`, `"endOffset":1`) },
@@ -290,7 +291,8 @@ func FuzzHead(f *testing.F) {
 	})
 }
 
-// FuzzEntries reads arbitrary znodes of the log.
+// FuzzEntries decodes arbitrary bytes as two znodes of the metadata log. Any batches that it gets
+// must have consecutive offsets.
 func FuzzEntries(f *testing.F) {
 	b := record.NewBuilder(record.BuilderOptions{})
 	b.Append(1, nil, []byte("one"))

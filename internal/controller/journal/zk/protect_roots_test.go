@@ -215,7 +215,7 @@ func TestNoKeysAreCopiedBelowAReplacedRoot(t *testing.T) {
 func TestOpenedParentOfOrdersIsProtectedAgain(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.ProtectZnodes(t.Context())
-	r.awaitLogged("protected znodes that were open") // ZooKeeper's root
+	r.awaitLogged("protected znodes that were open") // the root znode had an open ACL
 	r.setACL(ownPath, twoOwners)
 	r.setACL(topicsPath, openACL)
 	r.setACL(deleteTopicsPath, openACL)

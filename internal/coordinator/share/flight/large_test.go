@@ -16,8 +16,8 @@ func windowWithBatch(records int64) (*Window, []Range) {
 	return w, g.Ranges
 }
 
-// TestBatchIsAcquiredUpToALimit checks that a batch of any size takes bounded memory, and that its
-// rest is delivered later.
+// A consumer acquires only part of a huge batch, so that the broker's memory stays bounded. The
+// next acquisition must deliver the rest.
 func TestBatchIsAcquiredUpToALimit(t *testing.T) {
 	const records, limit = 150_000, 2000 + maxOverrun
 	w, got := windowWithBatch(records)

@@ -21,7 +21,7 @@ func TestCheckClassifiesEachFault(t *testing.T) {
 	first, second := "/a/orders-3/00000000000000000000", "/a/orders-3/00000000000000000005"
 	for _, c := range []struct {
 		name   string
-		crash  bool // the directory is not closed
+		crash  bool // skip the clean shutdown of the log directory
 		damage func(t *testing.T, fsys vfs.FS)
 		want   []string
 	}{

@@ -247,7 +247,7 @@ func TestCompactionOfADeletedLogStopsHarmlessly(t *testing.T) {
 	}
 }
 
-// Uncleanable lists the logs that the cleaner has given up.
+// Uncleanable lists the logs that the cleaner has failed to compact and will not retry.
 func (d *Dirs) Uncleanable() []ident.TopicPartition {
 	var list []ident.TopicPartition
 	for _, p := range d.current() {

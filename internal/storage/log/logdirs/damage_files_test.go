@@ -20,9 +20,9 @@ import (
 	"gregor/test/kit"
 )
 
-// damagedFiles is a log directory with a log that has something in each of its files: segments with
-// several batches, three leader epochs, a deleted beginning, idempotent producers, transactions
-// that were committed and aborted across segments, and one that is open.
+// damagedFiles is a log directory for tests to damage. Its log puts data into every kind of file.
+// It has several segments, three leader epochs, a raised log start offset and idempotent producers.
+// It also has committed and aborted transactions that span segments, and an open one.
 type damagedFiles struct {
 	*dirsFixture
 	clock *logtest.Clock
@@ -82,10 +82,10 @@ func (f *damagedFiles) fill(l *log.Log) {
 	}
 }
 
-// harms are what can happen to a file.
+// harms lists the ways in which the tests damage a file.
 var harms = []struct {
 	name string
-	do   func(b []byte, rnd *rand.Rand) []byte // nil: the file is gone
+	do   func(b []byte, rnd *rand.Rand) []byte // returns the new content, or nil to delete the file
 }{
 	{"missing", func([]byte, *rand.Rand) []byte { return nil }},
 	{"empty", func([]byte, *rand.Rand) []byte { return []byte{} }},

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// copyAll brings a future log up to its original.
+// copyAll copies batches to a future log until it has caught up with the current log.
 func copyAll(from, to *log.Log) error {
 	for to.EndOffset() < from.EndOffset() {
 		s, err := from.Read(to.EndOffset(), from.EndOffset(), 100, true)
@@ -160,7 +160,7 @@ func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	}
 	for at := 0; ; at++ {
 		disk := prepare()
-		var changes atomic.Int64 // the directories are opened at the same time
+		var changes atomic.Int64 // atomic, because the log directories are opened concurrently
 		fsys := &vfs.Fault{FS: disk, Hook: func(op vfs.Op, name string) error {
 			if !op.Changes() {
 				return nil

@@ -105,7 +105,8 @@ func TestDirectoryOfApacheKafkaCanBeOpened(t *testing.T) {
 	compareGolden(t, dir, "*-checkpoint")
 }
 
-// The test makes indexes and snapshots anew from Kafka's segments. They must be those of Kafka.
+// The test deletes the indexes and producer snapshots of a log that Apache Kafka wrote. Recovery
+// must rebuild the same files from the segments.
 func TestRecoveryRebuildsTheSameFilesAsApacheKafka(t *testing.T) {
 	dir := kafkaDir(t)
 	for _, pattern := range []string{"*-checkpoint", ".kafka_cleanshutdown", "*/*.index", "*/*.timeindex", "*/*.txnindex", "*/*.snapshot"} {
