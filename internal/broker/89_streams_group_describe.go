@@ -36,7 +36,7 @@ func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		// A small request must not get the same large description many times.
+		// Drop duplicate group ids, so that a small request cannot cause a huge response.
 		return &kmsg.StreamsGroupDescribeResponse{Groups: response.AnswerAll(lists.Distinct(req.Groups), describe)}
 	})
 }

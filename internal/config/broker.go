@@ -13,7 +13,8 @@ import (
 // ErrUnknownKey is returned for unknown names where only known ones are allowed.
 var ErrUnknownKey = errors.New("unknown configuration key")
 
-// ErrNotYet is wrapped for a configuration that Kafka supports and this version does not.
+// ErrNotYet means that a configuration is valid in Kafka, but not supported by this version of
+// gregor.
 var ErrNotYet = errors.New("is not supported in this version")
 
 // ParseBroker parses the properties of a broker and fills in values from config.providers. The
@@ -144,10 +145,10 @@ func (v *Values) CordonedLogDirs() []string {
 // (KIP-1066).
 const CordonKey = "cordoned.log.dirs"
 
-// CordonMarkPrefix is the name prefix of a dynamic broker setting. The setting records that a log
-// directory was cordoned by gregor decommission, and not by the operator. It is set and deleted in
-// the request that changes cordoned.log.dirs. The directory is identified in the setting's name,
-// because brokers hide the values of unknown settings.
+// CordonMarkPrefix starts the names of the dynamic broker settings that mark a log directory as
+// cordoned by `gregor decommission`, and not by the operator. A mark changes in the same request as
+// cordoned.log.dirs. The rest of the name identifies the directory; the value cannot, because
+// DescribeConfigs hides the values of unknown settings.
 const CordonMarkPrefix = "decommission.cordon."
 
 // CheckCordoned checks cordoned.log.dirs, with the changes in props, against the log directories of

@@ -84,7 +84,8 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 func checkMechanisms(props map[string]string, uses Uses) error {
 	const key = "jdk.sasl.disabledMechanisms"
 	if uses&^(UsesTLS|UsesServer) == UsesSASL {
-		uses |= usesDigest // SASL without a Kafka mechanism means that this is a ZooKeeper server.
+		// Only a ZooKeeper server uses SASL without any of Kafka's mechanisms. It uses DIGEST-MD5.
+		uses |= usesDigest
 	}
 	for _, mechanism := range splitList(strings.ToUpper(props[key])) {
 		if mechanismUses[mechanism]&uses != 0 {
@@ -131,8 +132,8 @@ func (c *javaCheck) option(o jvm.Option) error {
 func (c *javaCheck) property(k *JavaKey, o jvm.Option) error {
 	switch {
 	case k.Status == Used || k.Subject&c.uses == 0 || k.harmless(o.Value):
-	// Names that end in .debug get only a warning. Tutorials recommend many such names that even
-	// Java does not know.
+	// An unsupported property is refused, unless its name ends in .debug. Tutorials recommend many
+	// debug switches, so those get only a warning.
 	case k.Status == Refused && !strings.HasSuffix(o.Name, ".debug"):
 		return refuseJava(o, "is not supported: "+k.Why)
 	default:
@@ -153,8 +154,8 @@ func (k *JavaKey) harmless(value string) bool {
 	})
 }
 
-// conflict refuses a property that is given two different values, because it is not generally
-// possible to tell which value is safer.
+// conflict returns an error if a Java property is set to different values in two places. Picking
+// one of them could weaken security.
 func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 	inForce, set := c.props[o.Name]
 	if !set || !IsJava(o.Name) || k.Status != Used || k.Subject&c.uses == 0 ||
@@ -178,9 +179,8 @@ func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 	return verbatimError(o.Name, "%s has one value in %s and another in %s; remove one of them", o.Name, o.Source, other)
 }
 
-// unreadable handles JVM options that could not be read from an environment variable or a file. It
-// returns an error if such options could affect this process, and otherwise warns. Java also
-// refuses to start if an argument file is missing.
+// unreadable handles a file or environment variable of JVM options that could not be read. It
+// returns an error if the options could affect this process, and otherwise warns.
 func (c *javaCheck) unreadable(o jvm.Option) error {
 	matters := usesSecurity
 	if o.Name != jvm.SecurityFile {
@@ -247,8 +247,8 @@ func (c *javaCheck) misplaced(o jvm.Option) error {
 	return nil
 }
 
-// isMisspelled reports whether name differs from a long known name only in case and in at most two
-// letters.
+// isMisspelled reports whether name is close to a known name. It ignores case, and allows one typo
+// per ten characters, up to two.
 func isMisspelled(name, known string) bool {
 	name, known = strings.ToLower(name), strings.ToLower(known)
 	allowed := min(len(known)/10, 2)

@@ -13,7 +13,7 @@ import (
 type Listener struct {
 	Name     string // Name is in upper case.
 	Host     string // An empty Host means all interfaces.
-	Port     int    // In the setting listeners, port 0 means any free port.
+	Port     int    // Listening on port 0 picks any free port.
 	Protocol string // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
 }
 
@@ -33,8 +33,8 @@ type Listeners struct {
 	Advertised []Listener
 	// InterBroker names the listener for other brokers. It is empty if this node is not a broker.
 	InterBroker string
-	// ControlPlane is the listener where the active controller answers other brokers, if the
-	// metadata is in ZooKeeper. Usually it is InterBroker.
+	// ControlPlane names the listener on which brokers reach the active controller in ZooKeeper
+	// mode. Usually it is InterBroker.
 	ControlPlane string
 
 	// AdvertisedController contains the advertised addresses of the controller listeners, in the
@@ -43,8 +43,8 @@ type Listeners struct {
 	// ControllerIsGiven is set if advertised.listeners contains the first controller listener.
 	// Otherwise its address is derived from other settings.
 	ControllerIsGiven bool
-	// Unused is for a node that is only a controller. It lists the broker listeners in
-	// advertised.listeners, which such a node ignores.
+	// Unused lists the broker listeners in advertised.listeners if this node is only a controller,
+	// and therefore ignores them.
 	Unused string
 }
 
@@ -269,7 +269,7 @@ func (v *Values) advertised(ls *Listeners, protocols map[string]string, isContro
 	for _, l := range ls.Controller {
 		if !slices.ContainsFunc(forControllers, func(o Listener) bool { return o.Name == l.Name }) {
 			if l.Host == "0.0.0.0" || l.Host == "::" {
-				l.Host = "" // other nodes find a voter through the quorum settings, so this is not an error
+				l.Host = "" // a wildcard cannot be advertised, so treat the host as unset
 			}
 			if l.Host == "" && rank(l) == 0 {
 				l.Host = v.ownVoterHost()
@@ -373,14 +373,15 @@ func names(ls []Listener) string {
 	return strings.Join(s, ", ")
 }
 
-// bothFamilies reports whether one listener is for IPv4 and the other for IPv6. These may share a
-// name or a port (KIP-797).
+// bothFamilies reports whether a and b use the same port, one on IPv4 and the other on IPv6
+// (KIP-797). Such listeners may share a name.
 func bothFamilies(a, b Listener) bool {
 	x, y := net.ParseIP(a.Host), net.ParseIP(b.Host)
 	return a.Port == b.Port && x != nil && y != nil && (x.To4() == nil) != (y.To4() == nil)
 }
 
-// overlap reports whether two listeners on the same port conflict.
+// overlap reports whether two listeners with the hosts a and b cannot share a port. They can only
+// if one host is an IPv4 address and the other an IPv6 address.
 func overlap(a, b string) bool {
 	if a == b || a == "" || b == "" {
 		return true

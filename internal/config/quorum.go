@@ -257,7 +257,7 @@ func (v *Values) checkControllerListeners(ls *Listeners) error {
 				ls.Broker[0].Name),
 		}
 	case v.IsAlone() && roles.Broker:
-		return nil // no other node has to reach a single node
+		return nil // a single node needs no controller listener
 	case roles.Controller && len(v.List(key)) == 0:
 		return &Error{
 			Key:    key,

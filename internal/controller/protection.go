@@ -95,9 +95,11 @@ func (s pendingSettings) inheritedWith(broker int32, file map[string]string) con
 	return config.InheritedCleanup(s.of(metadata.BrokerConfig, strconv.Itoa(int(broker))), s.of(metadata.BrokerConfig, ""), file)
 }
 
-// acceptUnlessProtected adds a valid config change to s, unless deletion.protection forbids it. The
-// last argument lists the keys in the request. A request cannot both lift the protection and make a
-// forbidden change, because the protection is read from the state before the request.
+// acceptUnlessProtected adds a valid config change to s, unless deletion.protection forbids it.
+// named holds the config keys in the request.
+//
+// The protection is read from the state before the request. So one request cannot both lift the
+// protection and make a forbidden change.
 func (m *machine) acceptUnlessProtected(
 	s pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string,
 ) *apiError {

@@ -16,8 +16,8 @@ import (
 // topic there.
 func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRecord, *apiError) {
 	r := &metadata.RemoveTopicRecord{TopicID: topic.ID}
-	// Deleting a topic during its restore from tiered storage only cancels the restore, and skips
-	// the trash.
+	// A topic that is still being restored from tiered storage does not go to the trash. Deleting
+	// it just cancels the restore.
 	_, isRestoring := d.hard.image.Restoring(topic.Name)
 	if d.trash.retentionMs == 0 || isRestoring || metadata.SkipsTrash(topic.Name) {
 		return r, nil
@@ -42,10 +42,9 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	return r, nil
 }
 
-// brokerWithoutTrash returns a running broker that cannot keep deleted topics for a later restore
-// (the trash), or nil. Such a broker treats every deletion as final. It does harm even if it hosts
-// no replica of the topic, because it removes the topic's remote segments and committed group
-// offsets.
+// brokerWithoutTrash returns a running broker that does not support restoring deleted topics, or
+// nil. Brokers without replicas of the topic count too, because they would remove its remote
+// segments and committed offsets.
 func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	for b := range m.hard.image.Brokers() {
 		if !b.Fenced && !metadata.HasTrash(b.Features) {
@@ -55,12 +54,12 @@ func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	return nil
 }
 
-// fencedBrokerWithoutTrash returns a fenced broker that makes it unsafe to move the topic to the
-// trash, or nil. If a broker's release does not support the trash, the broker deletes the topic's
-// records permanently when it comes back.
+// fencedBrokerWithoutTrash returns a fenced broker that could destroy the last copy of a topic in
+// the trash, or nil. A broker without trash support deletes the topic's records for good when it
+// comes back.
 //
-// Only a broker that could destroy the last copy of the records is returned. Otherwise a dead
-// broker that stays registered would block the deletion of every topic.
+// Brokers that cannot affect the last copy are ignored. Otherwise one dead broker would block the
+// deletion of every topic.
 func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) *metadata.Broker {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
 	for b := range m.hard.image.Brokers() {
@@ -76,13 +75,13 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 	return deletedMs + min(retentionMs, math.MaxInt64-max(deletedMs, 0))
 }
 
-// trashRules says how long deleted topics are kept for a restore. It is derived from the
+// trashRules says how long a deleted topic can still be restored. It is derived from the
 // registrations and settings of all nodes.
 type trashRules struct {
 	retentionMs int64
-	// absentMs is the longest trash retention that an unregistered node might have in its settings.
-	// If retentionMs is lowered, the expiry of a topic in the trash is brought forward, but to no
-	// less than absentMs after its deletion.
+	// absentMs is the longest trash retention that a currently unregistered node may be configured
+	// with. Lowering retentionMs never shortens the stay of an already deleted topic to less than
+	// this.
 	absentMs int64
 }
 
@@ -128,9 +127,9 @@ func changesTrashRules(record metadata.Record) bool {
 	return false
 }
 
-// purge permanently removes a deleted topic from the trash. It writes the metadata record even if
-// this controller does not know the topic. The controller may have loaded a snapshot that omits the
-// trash, and the brokers may still have the topic's logs.
+// purge permanently removes a deleted topic from the trash. It writes the metadata record even for
+// an unknown id, because brokers may still have the logs of a deleted topic that is missing from
+// the controller's snapshot.
 func (d *topicDeletion) purge(id metadata.UUID) {
 	if topic := d.hard.image.TopicByID(id); topic != nil {
 		d.answer(nil, id, refuse(kerr.TopicAlreadyExists, "Topic '%s' is not in the trash. Somebody may have restored it.", topic.Name))

@@ -1,10 +1,10 @@
 package metadata
 
-// A partition may have missed the marker of a transaction if it was absent from the metadata for a
-// time, or after an unclean election (docs/decisions/0044).
+// A partition may miss the marker of a transaction while its topic is in the trash, when `gregor
+// recover` rebuilds the metadata, or in an unclean election (docs/decisions/0044).
 
-// PresentSince returns the leader epoch since which the partition has been in the metadata without
-// a break: it has not been in the trash, and has not been rebuilt by gregor recover.
+// PresentSince returns the leader epoch at which the partition was last restored from the trash or
+// rebuilt by `gregor recover`. It returns 0 if neither has happened.
 func (p *Partition) PresentSince() int32 {
 	if p.Comeback == nil {
 		return p.RecoveredEpoch

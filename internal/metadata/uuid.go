@@ -25,14 +25,16 @@ var (
 	dirLostInFormat1 = UUID{15: 1}
 )
 
-// lastLevelOfFormat1 is the highest metadata.version that old gregor releases (format version 1)
-// can run with. These releases use a different directory id for a lost replica: dirLostInFormat1.
+// lastLevelOfFormat1 is the highest metadata.version that gregor releases with format version 1
+// support. Up to this level, a lost replica is marked with dirLostInFormat1, the only id that those
+// releases understand.
 const lastLevelOfFormat1 = 30
 
 // IsLostDir reports whether a directory id marks a replica as lost. A lost replica must not lead or
-// join the ISR until its broker has reported a real directory. Kafka's id UNASSIGNED, which a new
-// replica has for a moment, also counts as lost. For a replica on another broker, use
-// [Broker.HasLost].
+// join the ISR until its broker has reported a real directory.
+//
+// One of these ids means only UNASSIGNED in Apache Kafka. So for a replica on another broker, which
+// may run Kafka, use [Broker.HasLost].
 func IsLostDir(dir UUID) bool { return dir == DirLost || dir == dirLostInFormat1 }
 
 // LostDir returns the directory id with which a broker reports a lost replica. The id depends on

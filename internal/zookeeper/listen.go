@@ -20,10 +20,10 @@ import (
 )
 
 var (
-	// ErrPortInUse is wrapped if another process uses the client port.
+	// ErrPortInUse means that another process uses the client port.
 	ErrPortInUse = errors.New("port in use")
 
-	// ErrDirInUse is wrapped if another server uses the data directory.
+	// ErrDirInUse means that another server uses the data directory.
 	ErrDirInUse = errors.New("directory in use")
 )
 
@@ -104,7 +104,7 @@ func (s *Server) closePorts() (err error) {
 	return err
 }
 
-// addresses returns the addresses of ports for the log. It appends " (TLS)" for a port that
+// addresses formats the ports' addresses for a log message. It appends " (TLS)" for a port that
 // requires TLS.
 func addresses(ports []*port) (list []string) {
 	for _, p := range ports {

@@ -19,7 +19,7 @@ type loader struct {
 	nodes    int
 	tree     *tree.Tree // set after the snapshot was read
 
-	digest     storage.Digest // the snapshot's expected digest of the tree after transaction digest.Zxid
+	digest     storage.Digest // from the snapshot; the tree must match it at digest.Zxid
 	mismatches int64
 }
 

@@ -12,7 +12,8 @@ func openListeners(f *facts) (found findings) {
 	for _, b := range f.Brokers {
 		for _, l := range config.OpenListeners(func(key string) string { return b.settings[key] }) {
 			name := fmt.Sprintf("%s (%s)", b, l)
-			// Brokers hide per-listener settings, so this listener may require client certificates.
+			// If the broker hides the listener's ssl.client.auth, it is unknown whether clients
+			// need a certificate.
 			if l.Protocol == "SSL" && b.settings[l.ClientAuthKey()] == hidden {
 				unsure = append(unsure, name)
 			} else {

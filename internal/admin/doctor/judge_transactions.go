@@ -36,7 +36,8 @@ func judgeTransactions(f *facts) (found findings) {
 func hanging(f *facts) (list affected) {
 	for _, t := range f.Topics {
 		if t.Name == ident.TransactionsTopic && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
-			return affected{} // A coordinator is offline, and may know the transaction.
+			// A coordinator is offline, so its transactions would wrongly appear to hang.
+			return affected{}
 		}
 	}
 	known := map[int64][]ident.TopicPartition{}

@@ -34,7 +34,8 @@ type encryptedData struct {
 	}
 }
 
-// beginsAsPKCS12 looks for a SEQUENCE that begins with the version 3.
+// beginsAsPKCS12 reports whether data starts like a PKCS12 file: with an ASN.1 SEQUENCE whose first
+// element is the version, 3.
 func beginsAsPKCS12(data []byte) bool {
 	tag, _, rest, ok := berHeader(data)
 	return ok && tag == tagSequence && bytes.HasPrefix(rest, []byte{2, 1, 3})

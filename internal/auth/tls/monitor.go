@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// monitorEvery is how often a Monitor checks the stores for changes. Without that, a listener
-	// without new connections would keep reporting a certificate that was renewed long ago.
+	// monitorEvery is how often a Monitor checks key stores and trust stores for changes. Otherwise
+	// only a new connection would reload them, and an idle listener would keep warning about a
+	// certificate that has been renewed.
 	monitorEvery = 5 * time.Second
 	// remindEvery is how often the expiry warning for a certificate is repeated.
 	remindEvery = 24 * time.Hour
@@ -21,7 +22,7 @@ const (
 
 // Endpoint is a Server or a Client.
 type Endpoint interface {
-	// Reload reads the settings and stores again if they have changed.
+	// Reload reloads the settings, key store and trust store if they have changed.
 	Reload()
 	// condition returns the endpoint's current state. It must not wait for a disk.
 	condition() condition
@@ -34,8 +35,8 @@ type condition struct {
 	refused   *health.Problem // the problem of the last reload, or nil if it succeeded
 }
 
-// refusalOf converts a reload error into a health problem, and returns nil if err is nil. If
-// before, the previous problem, is not nil, its Since time is kept.
+// refusalOf converts a reload error into a health problem, and returns nil if err is nil. The
+// problem keeps the Since time of the previous one, if any.
 func refusalOf(err error, before *health.Problem) *health.Problem {
 	if err == nil {
 		return nil
@@ -58,7 +59,8 @@ type Monitor struct {
 	timer     *time.Timer // nil until there is an Endpoint
 	reminded  map[string]time.Time
 
-	reloading sync.Mutex // held while stores are read, so that Stop can wait; taken before mu
+	// reloading is held while certificates are reloaded, so that Stop can wait. Lock it before mu.
+	reloading sync.Mutex
 }
 
 // NewMonitor returns a Monitor that does not look at any file until Start.
@@ -82,8 +84,8 @@ func (m *Monitor) Remove(use string) {
 	delete(m.endpoints, use)
 }
 
-// Start starts reloading changed stores periodically, and warning once a day about each certificate
-// that expires soon.
+// Start starts the periodic reload of key stores and trust stores, and the daily warnings about
+// certificates that expire soon.
 func (m *Monitor) Start() {
 	m.mu.Lock()
 	m.started = true
@@ -125,7 +127,7 @@ func (m *Monitor) reloadAll() {
 	m.remind()
 }
 
-// remind logs the expiry warnings that are due, and schedules the next check of the stores.
+// remind logs the expiry warnings that are due, and schedules the next reload of the certificates.
 func (m *Monitor) remind() {
 	now := time.Now()
 	problems := m.expiring(now)
@@ -233,6 +235,6 @@ func (c *Client) condition() condition {
 	return condition{verifiers: []*verifier{current.verifier}, warnings: current.warnings.texts, refused: c.refused.Load()}
 }
 
-// Reload reads the settings and stores again if they have changed. Each new connection does that
-// too.
+// Reload reloads the settings, key store and trust store if they have changed. The same happens for
+// each new connection.
 func (c *Client) Reload() { c.latest() }

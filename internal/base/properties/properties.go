@@ -95,7 +95,8 @@ func (r *reader) next() (line string, number int, ok bool) {
 		}
 		joined.WriteString(part[:len(part)-1])
 		if r.at == len(r.text) && !strings.HasSuffix(r.text, "\r\n") {
-			// Even if the last line is a lone backslash, Java creates an entry, with an empty key.
+			// The text ends in a continued line. Return it even if it is empty, because Java then
+			// creates an entry with an empty key.
 			return joined.String(), number, true
 		}
 	}

@@ -88,7 +88,7 @@ func (OS) ReadSmall(name string) ([]byte, error) {
 	return nil, ErrNotSmall
 }
 
-// Rename implements FS. Unlike os.Rename it does not look first whether a directory is in the way.
+// Rename implements FS. Unlike os.Rename, it does not first check whether newName is a directory.
 func (OS) Rename(oldName, newName string) error {
 	for {
 		err := unix.Rename(oldName, newName)

@@ -33,8 +33,7 @@ type File interface {
 type Lock interface {
 	io.Closer
 
-	// NoteBoot writes a boot id into the lock file. Taking the lock does not change the stored id,
-	// so the holder decides when to update it.
+	// NoteBoot writes a boot id into the lock file. Until then, the file keeps the previous id.
 	NoteBoot(id string) error
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Rule authorizes a request. To deny all of it, a Rule returns the response as refusal. Otherwise
-// it removes the denied parts from the request. It may then return a function, amend, which adds
-// the errors for those parts to the response.
+// Rule authorizes a request. If the whole request is denied, it returns the error response.
+// Otherwise it removes any denied parts from the request, and may return a function that adds their
+// errors to the response.
 type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response))
 
 // Node gives the authorization checks access to the node that serves a request.

@@ -49,9 +49,9 @@ func writePlan(to io.Writer, p *plan.Plan) error {
 	return w.Flush()
 }
 
-// reassignmentOf converts a move to its JSON form. It names a log directory only if a replica moves
-// into it. For each named directory kafka-reassign-partitions sends a request to the broker, which
-// fails if the broker is down.
+// reassignmentOf converts a move to the JSON of kafka-reassign-partitions. Replicas that do not
+// move get the log directory "any". For an explicit directory, that tool would contact the broker,
+// and fail if it is down.
 func reassignmentOf(m plan.Move) reassignment {
 	r := reassignment{Topic: m.Topic, Partition: m.Partition}
 	for _, place := range m.To {

@@ -34,12 +34,11 @@ var dataKeys = []string{"log.dirs", "log.dir", "metadata.log.dir"}
 // move records the old and the new path of a directory that was copied or renamed.
 type move struct{ from, to string }
 
-// FormerDir returns the directory for which a node's file was written, or "" if the file has not
-// moved.
+// FormerDir returns the directory in which a node's properties file used to be, or "" if the file
+// has not moved.
 func (c *Cluster) FormerDir(n *Node) string {
-	// A candidate is a path from the node's properties file that may reveal where the cluster
-	// directory used to be. It counts only if its last element equals the name field. toDir is the
-	// relative path from its parent to the cluster directory.
+	// A candidate is a path from the properties file that may show where the cluster directory used
+	// to be. If its base name is the expected name, that directory was Join(Dir(path), toDir).
 	type candidate struct{ path, name, toDir string }
 	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), authorityFile, "."}}
 	for _, dir := range n.Dirs() {
@@ -56,7 +55,8 @@ func (c *Cluster) FormerDir(n *Node) string {
 		case tool.SameFile(former, c.Dir):
 			return ""
 		case tool.MayExist(seen.path) && !tool.MayExist(filepath.Join(former, n.Name+fileSuffix)):
-			// The operator moved only this path, not the cluster.
+			// The path is valid, and does not lead to another cluster directory. So the operator
+			// chose it on purpose, and it is no sign of a move.
 		default:
 			return former
 		}
@@ -82,13 +82,12 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 	return former
 }
 
-// movesOfData checks whether a data directory has moved along with the nodes' properties files,
-// because a common parent directory was copied or renamed. If so, it returns the path replacements
-// to apply, and otherwise nil.
+// movesOfData is called after the nodes' properties files have moved. If a data directory has moved
+// with them, because a common parent was copied or renamed, it returns the path replacements to
+// apply. Otherwise it returns nil.
 //
-// Files and directories that exist only in the old parent keep their old paths. If the data
-// directory has not been created yet, it counts as moved, provided that it is on this machine and
-// in a default location.
+// Files that exist only in the old parent keep their old paths. A data directory that does not
+// exist yet counts as moved if its path is a default one on this machine.
 func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	whole := files
 	for !isBelow(data, whole.from) {
@@ -103,7 +102,8 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	if !comesAlong || isOfAnotherCluster(data, files, whole) {
 		return nil
 	}
-	entries, _ := os.ReadDir(whole.from) // After a rename the old directory is gone.
+	// The old directory no longer exists if it was renamed, so ignore the error.
+	entries, _ := os.ReadDir(whole.from)
 	for _, entry := range entries {
 		path := filepath.Join(whole.from, entry.Name())
 		if !tool.MayExist(movePath(path, whole)) {
@@ -116,9 +116,9 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	return append(moves, whole)
 }
 
-// isOfAnotherCluster is called when a node's data seems to have moved. It reports whether the
-// supposed new location in fact holds another cluster's data. That happens if only the properties
-// files were moved, and now lie next to that other cluster's data.
+// isOfAnotherCluster reports whether the directory to which a node's data seems to have moved
+// belongs to another cluster. That happens if only the properties files were moved, and now lie
+// next to that cluster's data.
 func isOfAnotherCluster(data string, files, whole move) bool {
 	if whole == files {
 		return false
@@ -127,10 +127,9 @@ func isOfAnotherCluster(data string, files, whole move) bool {
 		return true
 	}
 	old, found := clusterID(data), clusterID(movePath(data, whole))
-	// Different cluster ids at the old and the new location normally mean that the new location
-	// holds another cluster's data. The exception is that our cluster has moved, and another one
-	// was then created at the old location. In that case the old location has a different CA
-	// certificate.
+	// If the cluster ids differ, one of the two locations holds another cluster. It is the new
+	// location, unless the old one has a different CA certificate. In that case another cluster was
+	// created there after ours moved away.
 	return old != "" && found != "" && old != found && !hasOtherAuthority(files.from, files.to)
 }
 

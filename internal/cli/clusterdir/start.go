@@ -39,9 +39,8 @@ func Follow(file string, overrides []string, say io.Writer) error {
 	case err == nil:
 		fmt.Fprintln(say, n.RelocationText(former))
 	case before.isOfEarlierRelease() && (tool.MayExist(former) || slices.ContainsFunc(before.Dirs(), tool.MayExist)):
-		// The cluster's directory was copied here, but the node's properties file still names the
-		// old paths. Only warn: the file is from an earlier release and the old paths still exist,
-		// so the node may have been using them ever since the copy.
+		// The paths could not be corrected, but the old ones still exist. Only warn: an earlier
+		// release wrote this file, and the node may have been running with the old paths all along.
 		fmt.Fprintln(say, "Warning: the node keeps using the data that its file names.", err)
 	default:
 		return err
@@ -62,9 +61,8 @@ func (c *Cluster) saveRelocated(n *Node, former string) error {
 	return nil
 }
 
-// openMoved opens a node's configuration file, if gregor generated the file and its whole directory
-// has since been copied or renamed. Otherwise it returns nil. The caller must report an invalid
-// file.
+// openMoved opens a node's properties file if gregor generated it, and its whole directory has
+// since been copied or renamed. It returns nil otherwise, and also if the file cannot be read.
 func openMoved(file string) (*Cluster, *Node) {
 	file, _ = filepath.Abs(file)
 	for _, kind := range []Kind{Secured, Plain} {
@@ -118,8 +116,8 @@ func (c *Cluster) upCommand(data string, options ...string) string {
 	return tool.ProgramPath() + " " + words.Command(append([]string{"up", "--data", tool.FromHere(data)}, options...)...)
 }
 
-// RelocationText returns the message that tells the user that the paths in the node's file were
-// corrected.
+// RelocationText returns the message to print after a node's properties file has moved and its
+// paths have been corrected. former is the old location.
 func (n *Node) RelocationText(former string) string {
 	return fmt.Sprintf("Corrected the paths in %s, which was in %s. The node keeps its data in %s.",
 		tool.FromHere(n.File), former, strings.Join(n.Dirs(), " and "))

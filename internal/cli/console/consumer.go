@@ -22,8 +22,8 @@ import (
 // --timeout-ms.
 type consoleConsumer struct {
 	client *kgo.Client
-	// started is closed once client is set. The client's goroutines may invoke callbacks before
-	// client.New returns.
+	// started is closed once the client field is set. Callbacks wait for it, because they can run
+	// before client.New returns.
 	started    chan struct{}
 	io         tool.IO
 	formatter  formatter
@@ -127,8 +127,8 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 	}
 }
 
-// waitUntil runs a blocking call of the Kafka client with a deadline. The deadline is the time at
-// which the consumer counts as idle. If the call ignores the deadline, waitUntil aborts the client.
+// waitUntil runs a blocking call of the Kafka client, with idle as its deadline. If the call does
+// not return soon after that, waitUntil aborts the client.
 func (c *consoleConsumer) waitUntil(ctx context.Context, idle time.Time, call func(context.Context)) {
 	ctx, cancel := context.WithDeadline(ctx, idle)
 	defer cancel()

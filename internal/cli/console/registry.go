@@ -14,7 +14,7 @@ type Format struct {
 	title      string // the name in help texts
 	word       string // the name in kafka-NAME-console-producer
 	subpackage string // the Java subpackage of Confluent's classes
-	class      string // the format's part of Confluent's class names, such as "JsonSchema"
+	class      string // as in Confluent's class names, such as "JsonSchema"
 	extension  string
 }
 
@@ -36,8 +36,7 @@ const (
 func (f Format) className(pattern string) string { return fmt.Sprintf(pattern, f.subpackage, f.class) }
 
 // typeOfClass returns the schema type that a Confluent Java class handles, such as Avro for
-// KafkaAvroSerializer. The pattern argument is a format string for the names of the expected
-// classes. The result is "" for any other class.
+// KafkaAvroSerializer. It returns "" if the class name does not fit pattern, a format string.
 func typeOfClass(pattern, class string) schema.Type {
 	for _, f := range []Format{Avro, Protobuf, JSONSchema} {
 		if f.className(pattern) == strings.TrimSpace(class) {

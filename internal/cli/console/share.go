@@ -44,7 +44,8 @@ func (f *shareFlags) run(ctx context.Context, io tool.IO) error {
 	return c.run(ctx)
 }
 
-// shareConsumer is a console consumer that acknowledges single records, and commits no offsets.
+// shareConsumer is a console consumer in a share group. It acknowledges each record instead of
+// committing offsets.
 type shareConsumer struct {
 	*consoleConsumer
 	printed kgo.AckStatus
@@ -91,9 +92,8 @@ func (s *shareConsumer) warnOfRefusals(_ *kgo.Client, results kgo.ShareAckResult
 	}
 }
 
-// whyNotAcknowledged explains a failed acknowledgement to the user. INVALID_SHARE_SESSION_EPOCH
-// gets a special text, because it need not come from the broker. franz-go generates that error when
-// it has abandoned a share session.
+// whyNotAcknowledged explains a failed acknowledgement to the user. It rewords
+// INVALID_SHARE_SESSION_EPOCH, which franz-go also returns when it has given up on a share session.
 func whyNotAcknowledged(err error) string {
 	if errors.Is(err, kerr.InvalidShareSessionEpoch) {
 		return "the session with their broker has ended, for example because the broker did not answer in time."

@@ -22,7 +22,8 @@ type partitionState struct {
 	Target   []int32 `json:"target"`
 }
 
-// strays reports whether a partition is not where the plan says, and is not moving there.
+// strays reports whether a partition's replicas differ from the plan, although no reassignment is
+// running.
 func (s partitionState) strays() bool { return s.Done && !slices.Equal(s.Replicas, s.Target) }
 
 func (s partitionState) String() string {

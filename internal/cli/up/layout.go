@@ -45,8 +45,8 @@ var (
 
 const plainComment = "A broker of a cluster that `gregor up` starts."
 
-// rewrittenComment identifies the files of earlier releases, which rewrote the whole file at each
-// start. It is the end of their first line.
+// rewrittenComment ends the first line of the properties files that earlier releases of `gregor up`
+// wrote. Those releases rewrote the whole file at each start.
 const rewrittenComment = "which writes this file anew."
 
 // plainLayout describes a cluster without security. Its brokers listen on consecutive ports,
@@ -169,7 +169,7 @@ func (s *start) prepare(ctx context.Context, l *layout) error {
 // checkStopped returns an error if a broker of this cluster is running. Otherwise a second gregor
 // up with different ports would rewrite that broker's file.
 func (l *layout) checkStopped() error {
-	// An error can be ignored, because a broker refuses log directories that are locked anyway.
+	// This check is best effort. A broker refuses to start on locked log directories anyway.
 	running, _ := process.List()
 	for _, p := range running {
 		if !strings.Contains(strings.Join(p.Args[:min(len(p.Args), 2)], " "), "server-start") {

@@ -16,9 +16,8 @@ import (
 func createPrivateStore(dir string) error {
 	mark := filepath.Join(dir, filepath.FromSlash(owner.AnyDirectoriesName))
 	if _, err := os.Readlink(dir); err == nil {
-		// The store directory is a symbolic link, so a copy of the cluster's data would point to
-		// the same store. Remove the marker file that lets copied clusters use the store. Otherwise
-		// a copy could take over the original's store.
+		// This store is behind a symbolic link, so a copy of the cluster would share it with the
+		// original. Remove the marker, or the copy could take the store over.
 		return os.RemoveAll(mark)
 	}
 	if err := os.MkdirAll(filepath.Dir(mark), 0o755); err != nil {

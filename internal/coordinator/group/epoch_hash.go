@@ -72,8 +72,8 @@ func (p *profile) hash() uint64 {
 	return h.sum()
 }
 
-// hashRegex returns the hash of a resolved expression. It returns 0 if no topic matches, because an
-// assignor treats that case like an unresolved expression.
+// hashRegex returns the hash of a subscription's regular expression and the topics that match it.
+// It returns 0 if no topic matches, because the expression then has no effect on the assignment.
 func hashRegex(regex string, topics []string) uint64 {
 	if len(topics) == 0 {
 		return 0
@@ -81,7 +81,7 @@ func hashRegex(regex string, topics []string) uint64 {
 	return fnvOffset.add("regex", regex).add(topics...).sum()
 }
 
-// topicsSummary describes the existing topics of a group.
+// topicsSummary holds the hash and the totals of the topics that a group uses.
 type topicsSummary struct {
 	hash       uint64
 	topics     int64
@@ -146,7 +146,8 @@ func (m *Machine) updateSummary(g *epochGroup) {
 // do not exist.
 const maxNamesLookedUp = 20_000
 
-// existingTopics yields each existing topic that a group names, in any order.
+// existingTopics yields the topics that a group uses, in any order. It skips topics that do not
+// exist.
 func (m *Machine) existingTopics(g *epochGroup) iter.Seq[*metadata.Topic] {
 	return func(yield func(*metadata.Topic) bool) {
 		if len(g.reads) > maxNamesLookedUp {

@@ -18,9 +18,12 @@ type offset struct {
 	position    int64    // position of the offset's record; the higher position is the newer offset
 }
 
-// slot holds a group's offset for one partition. latest is the last applied offset, which decisions
-// use. visible is the last offset whose record is committed, which OffsetFetch returns. So no
-// client starts at an offset that a failover could revert.
+// slot holds two versions of a group's offset for one partition:
+//   - latest is the newest offset. Its record may not be replicated yet.
+//   - visible is the newest offset whose record is below the high watermark.
+//
+// OffsetFetch returns the visible offset, so no client starts at an offset that a failover could
+// revert.
 type slot struct {
 	latest, visible *offset
 	changes         int // number of records that are applied but not yet committed

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// These record headers store gregor's additions to the state of a transaction. They are not tagged
-// fields, because a value of version 0 has none. Apache Kafka ignores the headers.
+// These record headers store gregor's additions to the state of a transaction. Tagged fields cannot
+// be used, because version 0 of the record's value has none. Apache Kafka ignores the headers.
 const (
 	stintsHeader  = "gregor.stints"
 	abortsHeader  = "gregor.aborts"

@@ -19,8 +19,8 @@ import (
 // UsesSASL reports whether the clients of a listener log in with SASL.
 func UsesSASL(l config.Listener) bool { return strings.HasPrefix(l.Protocol, "SASL_") }
 
-// prepareLogins validates the SASL settings for incoming and outgoing connections, so that a
-// mistake is found before any port opens. It also makes the dialers log in.
+// prepareLogins sets up SASL for connections to other nodes. It also validates the SASL settings of
+// all listeners, so that a mistake is found before any port opens.
 func (s *Set) prepareLogins() error {
 	v := s.o.Live.Load()
 	var brokers config.Listener

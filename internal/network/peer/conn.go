@@ -73,7 +73,7 @@ type Conn struct {
 	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
 	gregor   bool                   // the peer runs gregor: it has sent GregorTag
 	tiering  bool                   // the peer supports tiered storage: it has sent TieringTag
-	offers   []int16                // keys of the gregor-only APIs that the peer has listed with Offer
+	offers   []int16                // keys of the gregor-only APIs that the peer supports
 
 	// direct lets Send write to the socket without waking the writer goroutine. It is nil if the
 	// connection does not support that. Only the goroutine that has set c.writing may use it.
@@ -87,7 +87,7 @@ type Conn struct {
 	err     error // why the connection ended; after that no request is accepted
 	nextID  int32
 	out     [][]byte // encoded requests that the writer has not taken yet
-	outSize int      // bytes of out and of the requests that the writer is writing
+	outSize int      // bytes of requests that are queued or being written
 	writing bool     // a goroutine is writing to the socket: the writer or a caller of Send
 	pending []pending
 	// renewAt is the time from which new requests wait for re-authentication. It is zero if the
@@ -100,7 +100,7 @@ type Conn struct {
 type pending struct {
 	id     int32
 	resp   kmsg.Response // the value to decode the response into
-	pooled bool          // decode without copying; done must release the frame
+	pooled bool          // decode without copying; the callback must release the frame
 	done   func(kmsg.Response, *wire.Frame, error)
 }
 
@@ -195,10 +195,10 @@ func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, err
 
 // Send queues a request and returns without waiting. It does not retain req.
 //
-// done is called exactly once, with the response or an error. It must not block, because later
-// responses wait for it. The connection's reader goroutine calls the callbacks in request order,
-// but Send calls done itself if the request cannot be sent. The connection remains usable after
-// [wire.ErrTooLong].
+// The callback is called exactly once, with the response or an error. Callbacks run in request
+// order on the connection's reader goroutine, so they must not block. If the request cannot be
+// sent, Send runs the callback itself. [wire.ErrTooLong] fails only this request, not the
+// connection.
 func (c *Conn) Send(req kmsg.Request, done func(kmsg.Response, error)) {
 	c.send(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
 }
@@ -249,9 +249,8 @@ func (c *Conn) sendAs(req kmsg.Request, pooled bool, done func(kmsg.Response, *w
 	}
 }
 
-// queue sends an encoded request. If no other goroutine is writing, queue writes to the socket
-// itself, without blocking. It leaves any remaining bytes to the writer goroutine, which costs a
-// thread switch.
+// queue sends an encoded request, or queues it for the writer goroutine. To save a thread switch,
+// it first tries a non-blocking write if the socket is idle.
 func (c *Conn) queue(b []byte, p pending) error {
 	c.mu.Lock()
 	switch {
@@ -267,9 +266,9 @@ func (c *Conn) queue(b []byte, p pending) error {
 		c.mu.Unlock()
 		return nil
 	}
-	// Responses are matched to c.pending by position, so requests must reach the socket in the same
-	// order. Two rules ensure that. A request is added to c.pending and queued for writing without
-	// releasing mu in between. And it bypasses the queue only if no earlier bytes are waiting.
+	// Responses are matched to c.pending in order, so requests must reach the socket in that order.
+	// Therefore mu stays locked until the request is queued, and a request skips the queue only if
+	// nothing else is waiting or being written.
 	c.expect(b, p)
 	if c.direct == nil || c.writing || len(c.out) > 0 {
 		c.out = append(c.out, b)

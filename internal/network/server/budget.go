@@ -82,9 +82,8 @@ func (b *budget) resize(limit int64) {
 }
 
 func (b *budget) grant() {
-	// A partly read request gets its memory even if that exceeds the limit. But nothing more is
-	// granted until usage is within the limit again. So usage exceeds the limit by at most one
-	// grant, apart from the bytes that the charge method adds unconditionally.
+	// A partly read request may push usage over the limit. After that, nothing is granted until
+	// usage is within the limit again. So this function overshoots by at most one grant.
 	for len(b.begun) > 0 && (b.limit <= 0 || b.used <= b.limit) {
 		b.begun = b.grantFirst(b.begun)
 	}
@@ -127,8 +126,8 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	return n, nil
 }
 
-// With queued.max.request.bytes, an incomplete frame holds memory that other connections need. So
-// it must arrive within frameGrace, plus the time that its bytes take at slowestBytesPerSecond.
+// If queued.max.request.bytes is set, a slow sender holds memory that other connections need. So a
+// request must arrive within frameGrace + size/slowestBytesPerSecond.
 const (
 	frameGrace            = 30 * time.Second
 	slowestBytesPerSecond = 64 << 10

@@ -7,10 +7,9 @@ import (
 	"sync/atomic"
 )
 
-// These are the sizes of the buffers through which responses are copied, for example for TLS.
-// Compared with a small buffer, a large one saves a sixth of the CPU time for serving a consumer.
-// The constant largeCopies limits the number of large buffers in use, because a slow client holds
-// on to its buffer.
+// These are the sizes of the write buffers for connections such as TLS. A large buffer saves a
+// sixth of the CPU time for serving a consumer. At most largeCopies of them are in use at once,
+// because slow clients hold on to theirs.
 const (
 	smallCopy = 64 << 10
 	// largeCopy is chosen so that the encrypted buffer fits into four 64 KB packets, the largest
@@ -19,8 +18,8 @@ const (
 	largeCopies = 16
 )
 
-// copyBuffers pools the buffers in which responses are combined for connections that cannot use
-// writev and sendfile, such as TLS.
+// copyBuffers pools write buffers. Connections that cannot use writev and sendfile, such as TLS
+// connections, copy their responses into these buffers.
 type copyBuffers struct {
 	small, large sync.Pool
 	used         atomic.Int32

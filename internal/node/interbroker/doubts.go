@@ -51,11 +51,9 @@ func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 	t.broker().WriteTxnMarkers(req, func(*kmsg.WriteTxnMarkersResponse) {})
 }
 
-// presentStint implements txn.Options.Stint. It returns a value that changes whenever the partition
-// disappears from the metadata and comes back.
-//
-// The coordinator writes no transaction markers to a partition that is missing from the metadata.
-// If the value has not changed, the partition cannot have missed a marker for that reason.
+// presentStint implements txn.Options.Stint. Its result changes whenever the partition leaves the
+// metadata and comes back, as when a deleted topic is restored. The partition gets no transaction
+// markers while it is away, so a change means that it may have missed some.
 func (t *Transactions) presentStint(name ident.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)
@@ -77,10 +75,11 @@ func questionAbout(d *replica.Doubt) txn.Doubt {
 	}
 }
 
-// markerFor builds the marker for a transaction whose original marker never reached the log. The
-// ruling argument is the coordinators' decision to commit or abort. markerFor has two side effects:
-//   - For an abort, it logs a warning.
-//   - For a commit under transaction version 1, it tells the partition leader to accept the marker.
+// markerFor builds a replacement for a transaction marker that never reached the log. ruling says
+// whether to commit or abort.
+//
+// For an abort, markerFor also logs a warning. For a commit under transaction version 1, it tells
+// the partition leader to accept the marker.
 func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestMarker {
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: d.Partition.Topic(), Partitions: []int32{d.Partition.Index()}}
 	txn.MarkTopicID(&topic, d.Partition.TopicID())

@@ -28,7 +28,7 @@ const copyTimePerPartition = 50 * time.Microsecond
 // directory. It runs in the background, on brokers that use ZooKeeper.
 type copier struct {
 	stateWriter *stateWriter
-	changed     chan struct{} // wakes run when the file must be rewritten
+	changed     chan struct{} // signals that the file must be rewritten
 	failing     bool
 	writers     dirWriters
 }
@@ -58,9 +58,9 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	for range delta.ACLs() {
 		return true
 	}
-	// Save the metadata if a broker's registered features have changed. A broker uses them to
-	// announce the retention settings of its properties file. `gregor recover` needs those settings
-	// for topics with deletion protection.
+	// A broker publishes its static retention settings among the features of its registration. Save
+	// the metadata when they change, because `gregor recover` needs them for topics with deletion
+	// protection.
 	for _, b := range delta.Brokers() {
 		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
 			return true
@@ -93,9 +93,8 @@ func (c *copier) run() {
 		c.write()
 		wait = max(writeDelay, copyPauseFactor*time.Since(began))
 		if c.failing {
-			// Retry after a fixed pause. The usual pause is a multiple of the write's duration,
-			// which is very long if one disk hangs. The files on the healthy disks would be stale
-			// for all that time.
+			// Retry after a fixed pause. If one disk hangs, the pause computed above is very long,
+			// and the files on the healthy disks would go stale.
 			wait = warnInterval
 			wake.Up(c.changed)
 		}
@@ -142,8 +141,8 @@ func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
 }
 
-// close writes the MetadataCopyFile one last time, so that it has the latest leader epochs. The run
-// method must have returned.
+// close writes the MetadataCopyFile one last time, so that it has the latest leader epochs. Call it
+// only after [copier.run] has returned.
 func (c *copier) close() {
 	if c != nil {
 		c.write()

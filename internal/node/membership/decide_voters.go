@@ -28,12 +28,12 @@ func (s *situation) configuredVoters() []int32 {
 	return s.Settings.configuredVoters()
 }
 
-// oldVoters returns the sorted ids of the static voters that wrote this node's log, or nil if they
-// are unknown. There are two sources:
-//   - quorum-state has the voters of the node's last election, even if that list was a mistake and
-//     elected no leader.
-//   - gregor-node.json has the last list that had a leader. It takes precedence, unless the log has
-//     records of a later epoch.
+// oldVoters returns the sorted ids that controller.quorum.voters listed when this node's metadata
+// log was written, or nil if they are unknown. Two files record the voters:
+//   - gregor-node.json has the last voters that elected a leader. It is preferred, unless the log
+//     has records of a later epoch.
+//   - quorum-state has the voters of the last election, even if they were misconfigured and elected
+//     no leader.
 func (s *situation) oldVoters() (ids []int32) {
 	held := s.own.MetadataLog
 	switch {
@@ -94,9 +94,9 @@ func (s *situation) oldVotersSetting() string {
 	return "controller.quorum.voters=" + strings.Join(list, ",")
 }
 
-// staticVotersRemoved returns a Finding if this node is a voter of a static quorum, but
-// controller.quorum.voters is no longer set. The node would stop voting. Once most voters had
-// restarted in this way, the quorum would lose its leader.
+// staticVotersRemoved keeps a voter of a static quorum from starting without
+// controller.quorum.voters. The node would no longer vote, and after a rolling restart the quorum
+// would have no leader.
 func staticVotersRemoved(s *situation) *Finding {
 	if !s.Settings.Roles.Controller || s.isStaticVoter() || s.own.MetadataLog.Observer || !slices.Contains(s.oldVoters(), s.nodeID) {
 		return nil
@@ -107,8 +107,8 @@ func staticVotersRemoved(s *situation) *Finding {
 			s.oldVotersSetting())
 }
 
-// votersReplaced returns a Finding if the configured voters have changed in a way that can never
-// become safe. Either the new list lacks a majority of the old voters, or it makes a former
+// votersReplaced keeps the node from starting after a change of controller.quorum.voters that could
+// split the cluster in two: the new list lacks a majority of the old voters, or makes a former
 // observer the only voter.
 func votersReplaced(s *situation) *Finding {
 	if s.onlyVoter() && s.isStaticVoter() && s.own.hasMetadata() && s.own.MetadataLog.Observer {
@@ -126,9 +126,9 @@ func votersReplaced(s *situation) *Finding {
 			s.oldVotersSetting(), recoverCommand)
 }
 
-// votersNotConfirmed returns a Finding until a majority of the old voters run with the new list of
-// voters. From then on, the remaining voters are too few to elect a second leader with the old
-// list.
+// votersNotConfirmed delays startup after controller.quorum.voters has changed, until a majority of
+// the old voters run with the new list. The others are then too few to elect a second leader with
+// the old list.
 func votersNotConfirmed(s *situation) *Finding {
 	if !s.needsConfirmation() {
 		return nil
@@ -151,8 +151,8 @@ func votersNotConfirmed(s *situation) *Finding {
 // the old voters can elect a leader without them.
 //
 // A voter with an empty log normally must not vote, because it may have lost its disk and forgotten
-// an earlier vote. A new voter may vote, but its empty disk does not tell it that it is new. So the
-// voters send each other this list in their Hello responses.
+// an earlier vote. The old voters send this list in their Hello responses, so that a new voter
+// learns that it is new, and may vote.
 func (s *situation) newcomers() []int32 {
 	now := s.configuredVoters()
 	if s.votersChanged() {
@@ -185,9 +185,8 @@ func (s *situation) newcomers() []int32 {
 // its empty disk whether it is new. So if the quorum has a log, B is "joining": it votes again only
 // after a leader has brought it up to date.
 func (s *situation) mustJoin() bool {
-	// Check whether another controller has seen metadata (HasPast), not whether it has a log
-	// (HasLog). The initial voters may include controllers of Apache Kafka, which always appear to
-	// have a log.
+	// HasLog is useless for a dynamic quorum: its initial voters may run Apache Kafka, and then
+	// always appear to have a log. Check instead whether anybody has seen metadata.
 	if s.isDynamicVoter() {
 		return s.past != nil || slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasPast })
 	}
@@ -237,9 +236,9 @@ func (s *situation) wouldFoundTogether() bool {
 	return s.Joined == "" && s.emptyVoter() && s.isStaticVoter() && !s.mustJoin()
 }
 
-// noVoterHasTheLog returns a Finding if the voters are about to create a new cluster, although some
-// node has been part of an earlier cluster. They would begin an empty metadata log, in which all
-// topics are unknown.
+// noVoterHasTheLog delays startup if the voters are about to create a new cluster, although some
+// node has been part of an earlier one. They would start an empty metadata log, and forget all
+// topics.
 func noVoterHasTheLog(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil

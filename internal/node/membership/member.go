@@ -74,7 +74,8 @@ type Member struct {
 	background sync.WaitGroup
 }
 
-// New returns a Member with the identity that [Identify] has found. It asks no other node yet.
+// New returns a Member with the identity that [Identify] has found. It does not contact other
+// nodes.
 func New(id Identity, o Options) *Member {
 	m := &Member{
 		o:             o,
@@ -106,8 +107,7 @@ func New(id Identity, o Options) *Member {
 // ID returns the identity of this node. It is complete after JoinQuorum or JoinZooKeeper.
 func (m *Member) ID() Identity { return m.id }
 
-// Plan returns the instructions that the startup checks ([Decide]) have produced so far for the
-// rest of the startup.
+// Plan returns how the node should start, as far as [Decide] has determined that yet.
 func (m *Member) Plan() Plan { return m.plan }
 
 // Seen returns the newest metadata batch that this node recorded in gregor-node.json during an
@@ -200,8 +200,8 @@ func (m *Member) Imported(incarnation metadata.UUID) {
 	}
 }
 
-// Watch attaches the Member to the metadata log j. It returns a wrapper of h, with which the caller
-// must start j.
+// Watch lets the Member observe the metadata log j. The caller must start j with the returned
+// handler, which wraps h.
 func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
 	m.journal.Store(&j)
 	return m.history.watch(h, m.Seen())
@@ -214,7 +214,7 @@ func (m *Member) StopAsking() {
 	m.LeaveBrokerListeners().Close()
 }
 
-// Close stops answering and asking other nodes.
+// Close stops the Member's background requests and its startup servers.
 func (m *Member) Close() {
 	m.StopAsking()
 	m.CloseStartupServer()

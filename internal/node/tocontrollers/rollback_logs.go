@@ -96,13 +96,13 @@ func (s *survey) metadataDirs(n *node) (dirs []string) {
 	})
 }
 
-// handOver is part of the rollback of `gregor migrate to-controllers`. It prepares the ZooKeeper
-// write which records that this node has rolled back. The last argument is the most recent metadata
-// found so far. If this node's metadata is more recent, the write includes a snapshot of it.
+// handOver returns the ZooKeeper write that marks this node as rolled back from `gregor migrate
+// to-controllers`. If the node's metadata is more recent than the newest copy found so far, the
+// write includes a snapshot of it.
 func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
-	// Only a full voter counts toward the majority. An observer does not vote, and a voter that is
-	// still catching up may have lost changes that it had acknowledged.
+	// An observer (IsCommitted) does not count toward the majority. Nor does a voter that is still
+	// catching up (IsJoining), because it may have lost changes that it had acknowledged.
 	counts := !l.stored.IsCommitted && !l.stored.IsJoining
 	if counts && !slices.Contains(move.Returned, l.node.id) {
 		move.Returned = append(slices.Clone(move.Returned), l.node.id)

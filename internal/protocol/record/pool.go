@@ -15,9 +15,8 @@ type decompressor interface {
 	forget()
 }
 
-// shared pools the codec state and the buffers that are not in use. Sharing them across the process
-// is safe: callers cannot observe the content of a sync.Pool, so two nodes in one process do not
-// affect each other's results.
+// shared pools idle compressors, decompressors and buffers. It is global, but only a cache, so
+// several nodes can run in one process.
 var shared struct {
 	readers [len(codecNames)]sync.Pool // readers pools the decompressors of each codec.
 	scratch sync.Pool                  // scratch pools buffers, as *[]byte.

@@ -9,9 +9,8 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// affectedVersions returns the filter for the schema versions that a deletion can remove. Only a
-// permanent deletion includes versions that are already soft-deleted. Likewise, a reference from a
-// soft-deleted version blocks only a permanent deletion.
+// affectedVersions returns the schema versions that a deletion considers, both for removal and when
+// it looks for references. Only a permanent deletion considers soft-deleted versions.
 func affectedVersions(permanent bool) subjects.Filter {
 	if permanent {
 		return subjects.All
@@ -48,9 +47,9 @@ func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ 
 	return v.Number, batch.Decision(), nil
 }
 
-// DeleteSubject soft-deletes all versions of a subject, or removes them if permanent is set. It
-// returns the numbers of all these versions, even if only some of the removals fit into the batch
-// (see subjects.Decision.Partial).
+// DeleteSubject soft-deletes all versions of a subject, or removes them if permanent is set, and
+// returns their numbers. A removal may be too large for one record batch (see
+// subjects.Decision.Partial). Even then, all numbers are returned.
 func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32, none subjects.Decision, _ error) {
 	if err := d.CheckExists(subject, subjects.All); err != nil {
 		return nil, none, err

@@ -39,9 +39,9 @@ func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f sub
 		Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
 }
 
-// checkFlaws returns an error if s fails strict parsing. A search that finds nothing uses it to
-// answer "invalid schema" instead of "not found". As in Confluent's registry, the answer stays "not
-// found" for invalid Avro, and for references to deleted versions.
+// checkFlaws returns an error if s is not a valid schema. It lets a failed lookup answer "invalid
+// schema" instead of "not found". To match Confluent's registry, it returns nil for all Avro
+// schemas, and for schemas that refer to deleted versions.
 func (d Decider) checkFlaws(subject string, s subjects.Schema) error {
 	if s.Type == schema.Avro || isBlank(s.Text) {
 		return nil
@@ -191,8 +191,9 @@ func (d Decider) form(o opened) (string, error) {
 	}
 	text, err := o.parsed.Formatted("comparable")
 	if err != nil && !isInterruption(err) {
-		// With its referenced types inlined, the schema exceeds the registry's limits. So no client
-		// can have sent an inlined version of it, and comparing the original text is enough.
+		// Avro schemas are compared with their references inlined, but this one would then exceed
+		// the registry's limits. No client can have sent it in that form, so compare the original
+		// text.
 		return o.Text, nil
 	}
 	return text, err
@@ -203,9 +204,8 @@ func sameAttachments(s subjects.Schema, v *subjects.Version) bool {
 	return s.Type == v.Type && sameReferences && reflect.DeepEqual(s.RuleSet, v.RuleSet) && sameMetadata(s.Metadata, v)
 }
 
-// sameMetadata reports whether m matches the metadata of the stored version v. Either of them may
-// lack the property that holds the version number. If only m has that property, its value must be
-// v.Number.
+// sameMetadata reports whether m equals the metadata of v, except that either may lack
+// versionProperty. If only m has that property, it must equal v.Number.
 func sameMetadata(m *subjects.Metadata, v *subjects.Version) bool {
 	asked, isAsked := m.Property(versionProperty)
 	stored, isStored := v.Metadata.Property(versionProperty)

@@ -10,7 +10,7 @@ import (
 // readAggregate decodes a message of descriptor.proto into a text-format value, with the fields in
 // declaration order.
 func (r *wireReader) readAggregate(m *message, parts []datum, depth int) (value, error) {
-	r.meter.Add(1) // charge for the declaration that is built from this message
+	r.meter.Add(1) // count this message towards the memory limit
 	found, err := r.split(m, parts, depth)
 	if err != nil {
 		return value{}, err
@@ -65,9 +65,9 @@ func (r *wireReader) readSingle(f *field, values []datum, depth int) (value, err
 
 func (e *enum) constantOf(d datum) *constant { return e.byNumber[int(int32(d.raw))] }
 
-// aggregateWriter serializes a text-format value; it is the inverse of readAggregate. Its work is
-// limited, because a descriptor can be far larger than its source text. For example, a descriptor
-// repeats full names, and repeats the options of an extensions statement for each range.
+// aggregateWriter encodes a text-format value in the Protobuf wire format; it is the inverse of
+// readAggregate. It limits its work, because a small schema can expand to a huge descriptor, for
+// example through repeated full names.
 type aggregateWriter struct {
 	work int
 }

@@ -9,8 +9,8 @@ import (
 
 // descriptorWriter builds a FileDescriptorProto as Confluent's registry does: the file is named
 // "default", labels and names stay as they were written, and the fields of oneofs come first. It
-// deviates only where a client could not load Confluent's descriptor or read data with it; see the
-// methods typeName and message.
+// differs only where Confluent's result is unusable for clients; see [descriptorWriter.typeName]
+// and [descriptorWriter.message].
 type descriptorWriter struct {
 	file        *file
 	usedBuiltin []string // the paths of the built-in files whose types the schema uses

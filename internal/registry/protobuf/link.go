@@ -62,7 +62,7 @@ type linker struct {
 	*symbols
 	budget   *schema.Budget
 	tooLarge error
-	invalid  error // the first unknown type in the schema itself; imports may use unknown types
+	invalid  error // the first unknown type, not counting imported files
 }
 
 func newLinker(s *symbols) *linker { return &linker{symbols: s, budget: schema.NewBudget()} }

@@ -49,7 +49,8 @@ func WithMargin(highest map[string]int32, margin int64) map[string]int32 {
 	return reached
 }
 
-// SkipIDs returns records that make all future ids of each context higher than used[context].
+// SkipIDs returns records that advance the schema id counters. Afterwards, new schemas in each
+// context get ids above used[context].
 func (s *State) SkipIDs(used map[string]int32) []Record {
 	b := s.NewBatch()
 	for _, context := range slices.Sorted(maps.Keys(used)) {

@@ -111,15 +111,12 @@ func (m *Machine) apply(r Record) error {
 	return nil
 }
 
-// unsettle is called when a record of the schemas topic was skipped as invalid. e is the record's
-// decoded key. In two cases, the skipped record would change the registry's state after a
-// compaction:
-//   - An earlier, valid record has the same key, and compaction drops the valid one.
-//   - The record was skipped because its schema id was taken. It becomes valid if compaction drops
-//     the earlier records with that id.
-//
-// In these cases unsettle notes that the correct state for e must be written to the topic again.
-// Other skipped records are harmless.
+// unsettle is called after an invalid record with key e was skipped in the schemas topic. If
+// compaction could let that record change the registry's state, unsettle notes that the correct
+// value for e must be written again. The main cases are:
+//   - An earlier, valid record has the same key, and compaction would drop it.
+//   - The record's schema id was taken. The record would become valid if compaction dropped the
+//     earlier records with that id.
 func (m *Machine) unsettle(e entry, why error) {
 	if m.state.has(e) || errors.Is(why, errIDInUse) {
 		m.state.unsettled.set(e, true)
@@ -129,10 +126,8 @@ func (m *Machine) unsettle(e entry, why error) {
 	}
 }
 
-// unsettleAbove is called when compaction may drop a subject's DELETE_SUBJECT record from the
-// schemas topic. The versions that the record has soft-deleted would then come back. So
-// unsettleAbove notes that each of them must be written to the topic again, as deleted. It
-// considers only versions above the given number.
+// unsettleAbove is called when compaction may drop a DELETE_SUBJECT record, which would bring the
+// soft-deleted versions back. It marks the versions above number to be written again, as deleted.
 func (m *Machine) unsettleAbove(subject string, number int32) {
 	for v := range m.state.NewestFirst(subject, Deleted) {
 		if v.Number <= number {

@@ -46,8 +46,8 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	return nil
 }
 
-// sectorBytes is a conservative unit of atomic disk writes: a lost write begins and ends at a
-// multiple of it. Real sectors have at least 512 bytes.
+// sectorBytes is the unit in which a disk is assumed to write atomically. It divides all real
+// sector sizes, which are 512 bytes or more.
 const sectorBytes = 64
 
 // lostHead is called for a batch whose checksum is valid, but whose base offset is too low. It

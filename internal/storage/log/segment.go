@@ -32,7 +32,7 @@ type segment struct {
 	interval int // index.interval.bytes, for rebuilding the index
 
 	swapping atomic.Int32 // decides the file names while the cleaner replaces segments; see cleanSwap
-	// named is true once syncFirstName has synced the file's directory entry to disk.
+	// named is true once the file's directory entry has been synced to disk.
 	named atomic.Bool
 
 	size atomic.Int64 // readers may read below this position
@@ -93,7 +93,8 @@ type segment struct {
 	savedSuccessor int64
 }
 
-// segmentFile is an open segment file. The segment and each slice of it hold a reference.
+// segmentFile is a reference-counted open segment file. The segment holds one reference, and so
+// does each reader.
 type segmentFile struct {
 	vfs.File
 	refs  atomic.Int32
@@ -115,7 +116,7 @@ func (f *segmentFile) cut(position int64) {
 
 func (f *segmentFile) release() {
 	if f.refs.Add(-1) == 0 {
-		_ = f.Close() // Only a successful sync makes records count as durable.
+		_ = f.Close() // Durability depends on Sync, so this error does not matter.
 		f.files.closed()
 	}
 }
@@ -188,9 +189,8 @@ func (s *segment) closeFile() {
 	}
 }
 
-// closeIdle closes the segment's file unless a reader still uses it. A truncation notifies only the
-// readers of the segment's current file handle. If the file were closed and reopened, a reader with
-// the old handle would miss later truncations.
+// closeIdle closes the segment's file unless a reader still uses it. That reader would be left with
+// an old handle, and only readers of the current handle are told about truncations.
 func (s *segment) closeIdle() {
 	if s.file != nil && s.file.refs.Load() == 1 {
 		s.closeFile()

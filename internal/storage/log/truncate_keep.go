@@ -171,9 +171,8 @@ func (a asideDir) copyFrom(s *segment, position, base int64) error {
 	if _, err := io.CopyBuffer(to, io.NewSectionReader(from, position, bytes), buffer); err != nil {
 		return err
 	}
-	// Commit syncs the copy. Retrying a failed sync is normally unsafe, but here the caller may
-	// retry if the disk was full. The log is still unchanged, and the next attempt writes a new
-	// copy.
+	// Commit syncs the copy. If that fails because the disk is full, the caller can safely retry:
+	// the log is still unchanged, and the next attempt writes a new copy.
 	return to.Commit()
 }
 
@@ -199,8 +198,8 @@ func (a asideDir) take(list []*segment) error {
 	return a.l.dropSegments(list)
 }
 
-// discard removes the directory. It may be called only while the log still contains all the
-// records.
+// discard deletes the directory with the saved records. Call it only while the log still has all of
+// them.
 func (a asideDir) discard() {
 	// RemoveAll fails if no file descriptor is free, but a rename needs none. So fall back to
 	// giving the directory the suffix -delete, which makes the next start remove it.

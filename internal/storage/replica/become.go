@@ -6,8 +6,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// become makes the replica a leader or a follower, as the metadata says. If the controller needs to
-// know where the replica's log ends, it also queues that report.
+// become makes the replica a leader or a follower, as the metadata says. If the controller is
+// comparing the replicas' logs, it also queues a report of the log end offset.
 func (p *Partition) become(m *Manager, mp *metadata.Partition) {
 	p.inISR.Store(mp.InISR(m.o.NodeID))
 	p.oldReplicaStays.Store(keepsOldReplica(mp))

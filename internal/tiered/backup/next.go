@@ -22,7 +22,8 @@ const (
 type Observation struct {
 	File // omits the parts that the broker failed to read
 
-	// LogLedElsewhere and ShardLedElsewhere report whether another broker is the leader.
+	// LogLedElsewhere reports whether another broker leads a partition. ShardLedElsewhere does the
+	// same for a partition of __consumer_offsets.
 	LogLedElsewhere   func(topic ID, partition int32) bool
 	ShardLedElsewhere func(partition int32) bool
 	// LedSchemas describes the schemas topic if this broker leads it, and is zero otherwise.

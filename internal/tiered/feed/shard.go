@@ -48,8 +48,8 @@ type shard struct {
 // span is the offset range [from, to). The zero value is empty.
 type span struct{ from, to int64 }
 
-// batchMark identifies a batch, so that a different batch at the same offset is detected. The
-// checksum covers the timestamps and the random ids in the records.
+// batchMark identifies a batch by its base offset and checksum, to detect that another batch has
+// taken its place. The records contain timestamps and random ids, so the checksums would differ.
 type batchMark struct {
 	known bool
 	base  int64
@@ -158,11 +158,10 @@ func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipp
 }
 
 // publish is called after this broker has read and verified records from s, a partition of
-// __remote_log_metadata. It wakes the goroutines that wait for the records. It also announces each
-// data partition whose list of remote segments has changed.
+// __remote_log_metadata. It wakes the goroutines that wait for the records, and announces which
+// data partitions have changed.
 //
-// The end argument is a recent log end offset of the leader of s. Once the broker has read that
-// far, s counts as loaded.
+// It marks s as loaded once the broker has read up to end, the leader's log end offset.
 func (f *Feed) publish(s *shard, end int64, changed changes) {
 	becameLoaded := !s.loaded && s.position >= end
 	partitions := slices.Collect(maps.Keys(changed))
@@ -236,17 +235,15 @@ func (f *Feed) settleMissed(s *shard) (again bool) {
 	f.update(func() { s.missed = span{} })
 	switch {
 	case s.trimmed < missed.to:
-		// No broker announced the deletion of the missed records, so they were lost by accident.
-		// Keep what this broker already knows, because those segments still exist in the remote
-		// store.
+		// No broker announced that it would trim the missed records, so they were lost by accident.
+		// Keep the list of segments read so far, because they still exist in the remote store.
 		f.o.Logger.Warn(
 			"records about remote segments were deleted before this broker read them; it does not know the segments that they added",
 			"partition", s.name(), "from", missed.from, "to", missed.to)
 	case missed.from > 0:
-		// The records that this broker missed were deleted on purpose. Some of them may have
-		// announced the deletion of a remote segment, so this broker's list of segments may be
-		// outdated. Discard the list and read the partition again. Its remaining records describe
-		// all existing segments.
+		// This broker missed records that were then trimmed on purpose. They may have removed
+		// remote segments that the broker still lists. Discard the list and read the partition
+		// again; the remaining records describe all existing segments.
 		f.forget(s)
 		return true
 	}

@@ -36,9 +36,9 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		// ErrNotYet means that no cluster owns the bucket prefix yet. Do not report it at first.
-		// Only one particular broker registers the cluster as the owner, and the rolling restart
-		// that enables tiered storage may reach that broker last.
+		// ErrNotYet means that no cluster has claimed the bucket prefix. That is normal for a
+		// while: one designated broker makes the claim, and the rolling restart that enables tiered
+		// storage may reach it last.
 		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimWarningDelay || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")
@@ -84,8 +84,8 @@ func (g *Guard) Check(ctx context.Context) error {
 	return g.probe(ctx)
 }
 
-// probe sends each kind of request that a restore needs, so that missing support is found before a
-// disaster. Each broker always uses the same key, so crashes leave at most one object behind.
+// probe tries each kind of store request that a restore needs, so that missing support is found
+// early. Its test object has a fixed key, so crashes leave at most one per broker behind.
 func (g *Guard) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()

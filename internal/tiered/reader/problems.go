@@ -13,8 +13,8 @@ import (
 )
 
 // These constants set how long a problem is reported after the last failed read. Unreadable records
-// are reported longer, because they stay unreadable when the consumer gives up, whereas a store
-// outage may end unnoticed.
+// are reported longer, because they do not repair themselves. An outage of the store may already be
+// over.
 const (
 	unreadableMemory = 15 * time.Minute
 	failedMemory     = time.Minute
@@ -46,7 +46,7 @@ func (p *problem) isOver(now time.Time) bool {
 }
 
 // withNextReadable adds the next readable offset to an error about missing or damaged records. The
-// operator needs that offset for kafka-delete-records.
+// operator can pass it to kafka-delete-records to drop those records.
 func withNextReadable(err error, readable int64) error {
 	if !isUnreadable(err) || errors.Is(err, layout.ErrNoKey) {
 		return err
@@ -56,8 +56,8 @@ func withNextReadable(err error, readable int64) error {
 
 // noteFailedRead counts and reports the failure of a read or a search at an offset.
 func (r *Reader) noteFailedRead(l tiered.Log, offset int64, err error) {
-	// Retention raises the log start before it deletes a segment. A read that races with such a
-	// deletion is merely out of range.
+	// If retention deleted the segment during the read, there is no problem to report. The offset
+	// is then below the log start, because retention raises the log start first.
 	if errors.Is(err, ErrClosed) || offset < l.StartOffset() {
 		return
 	}

@@ -24,9 +24,8 @@ type partitionSource struct {
 	losses   []*backup.Loss
 	// latest is the partition's entry in the latest backup, regardless of Options.At.
 	latest backup.Log
-	// restoredEpoch is 0 unless the topic has been restored once before. Leader epochs below
-	// restoredEpoch are from before that earlier restore. If the earlier restore left out a segment
-	// of those epochs, this restore leaves it out too.
+	// restoredEpoch is the first leader epoch after the topic's previous restore, or 0 if there was
+	// none. Segments of lower epochs that were left out then are left out again.
 	restoredEpoch int32
 	// isChosen is true if an earlier run of this restore has already created the topic. The choice
 	// of segments can then no longer change.
@@ -38,17 +37,17 @@ func (s partitionSource) isRecorded(segment tiered.Segment) bool {
 	return found
 }
 
-// wasShorterAfter reports whether the cluster lost the end of a segment after uploading it. That is
-// so if a later backup, made under a later leader, shows a log that ends before the segment does.
+// wasShorterAfter reports whether the cluster lost the end of a segment after uploading it. The
+// evidence is a later backup, with a higher leader epoch, in which the log ends before the segment
+// does.
 func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) &&
 		s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
-// replacingIn detects that the log was truncated and written again after the backup. The sign is a
-// newer leader epoch that starts below the backup's log end offset. The result is the number of
-// offsets from the start of that epoch to the end of the restored log, or 0 if there is no such
-// epoch.
+// replacingIn returns the number of offsets at the end of the log that were written after a
+// truncation below the backup's log end offset, or 0 if there was none. Such a truncation shows as
+// a newer leader epoch that starts below that offset.
 func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	for _, e := range lineage.Epochs {
 		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {
@@ -69,8 +68,8 @@ func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	if isDisowned || s.saved == nil || len(segment.Epochs) == 0 {
 		return isDisowned
 	}
-	// Check whether an earlier restore omitted the whole segment. Test its first record, because
-	// the beginning of a segment may belong to the log even if its end does not.
+	// Check whether an earlier restore omitted the whole segment. A restore may keep only the
+	// beginning of a segment, so test the first offset.
 	wasLeftOut := resume.LastEpoch(segment) < s.restoredEpoch && s.saved.HasGoneOnWithout(segment, segment.First)
 	return wasLeftOut || s.saved.HasSkipped(segment.Epochs[0].Epoch)
 }
@@ -108,9 +107,9 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 	return p, notes, nil
 }
 
-// isOverruled reports whether __remote_log_metadata already lists a newer segment than the last one
-// that this restore plans to use. The plan cannot work then, because the leader would continue the
-// log after the newer segment.
+// isOverruled reports whether __remote_log_metadata already lists a segment that is newer than all
+// segments in p. The leader would continue the log after that segment, so p cannot be restored as
+// planned.
 func (p *Partition) isOverruled(source partitionSource) bool {
 	return !source.isChosen && slices.ContainsFunc(source.segments, func(s tiered.Segment) bool {
 		isNewer := len(p.segments) == 0 || resume.CompareNewest(s, p.segments[len(p.segments)-1]) > 0
@@ -165,8 +164,8 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 	return p, notes, nil
 }
 
-// fill sets the segments, offsets and transactions that p restores. e describes the last segment.
-// Its leader epoch history determines which earlier segments belong to the same log.
+// fill chooses the segments, offsets and transactions to restore for p. It starts from the last
+// segment, described by e, and takes the earlier segments that match its leader epoch history.
 func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes []string) {
 	lineage := catalog.Lineage{Epochs: e.epochs, Start: max(p.Start, e.epochs[0].Start), End: e.last.Last + 1}
 	c := chainOf(source.segments, e.last, lineage)

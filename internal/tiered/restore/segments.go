@@ -13,17 +13,16 @@ import (
 type chain struct {
 	segments []tiered.Segment // sorted by offset
 	gaps     []Range          // ranges missing between the segments, sorted by offset
-	// foreign counts the offsets in the remote store that are not restored because their leader
-	// epochs conflict with the restored log's history. Offsets below the log start are not counted.
+	// foreign counts the offsets that an unclean election removed from the log, but that are still
+	// in the remote store. They are not restored. Offsets below the log start are not counted.
 	foreign      int64
 	foreignMs    int64 // latest upload time of the segments counted in foreign
 	foreignEpoch int32 // highest leader epoch of the segments counted in foreign
 }
 
-// chainOf selects a minimal set of remote segments from which to restore a log, ending with the
-// given last segment. The lineage is the log's history of leader epochs, and only offsets that
-// match it are used. A segment may match only in part, and the same offsets may have been uploaded
-// more than once.
+// chainOf selects the fewest remote segments needed to restore a log up to the given last segment.
+// Segments may overlap. Only the part of a segment that matches lineage, the log's leader epoch
+// history, is used.
 func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage) chain {
 	type usable struct {
 		tiered.Segment
@@ -44,9 +43,8 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 	}
 	slices.SortStableFunc(waiting, func(a, b usable) int { return cmp.Compare(b.end, a.end) })
 
-	// Choose segments backward, starting with the last one. The chosen segments cover one
-	// contiguous range of offsets. Each step adds the segment that extends this range furthest down
-	// without leaving a gap.
+	// Work backward from the last segment. Of the segments that adjoin or overlap the range covered
+	// so far, take the one that starts earliest.
 	c.segments = append(c.segments, last)
 	lowest := last
 	for covered := last.First; covered > lineage.Start; {

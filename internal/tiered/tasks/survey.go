@@ -56,9 +56,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		}
 	}
 	if copied == f.highWatermark && copied > f.localStart {
-		// The variable copied says how far the log is uploaded, but it is capped at this replica's
-		// high watermark. It has reached that cap, so the true offset may be higher. Check the
-		// partition again once the last stable offset has passed the capped value.
+		// Everything up to this replica's high watermark is uploaded. The remote store may hold
+		// more, but that was not counted. Check again once the last stable offset has passed this
+		// point.
 		p.awaited.Store(copied + 1)
 	}
 	if !f.role.Leads {
@@ -133,9 +133,9 @@ func nextSegment(l *log.Log, f facts, copied int64) (next log.SealedSegment, due
 	return next, copyIsDue(f, next, newerBytes), nil
 }
 
-// surveyDeletions runs on the leader. It works out which remote segments must be deleted, queues
-// their deletion, and updates the partition's metrics and health problems. That may visit all
-// segments of the partition, so the work is postponed if it was done very recently.
+// surveyDeletions runs on the leader. It queues the remote segments that are due for deletion, and
+// updates the partition's metrics and health problems. This can be slow, so it is left to a later
+// call if it ran very recently.
 func (t *Tasks) surveyDeletions(p *partition, f facts) {
 	began := time.Now()
 	if began.Sub(p.plannedAt) < min(pollInterval, t.o.Interval)/2 {

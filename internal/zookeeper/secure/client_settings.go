@@ -121,7 +121,7 @@ func (d *Dialer) readTLS(p clientProperties, log *slog.Logger) error {
 			ssl["ssl.hostnameVerification"] = "true"
 		case "", `""`, "none", "null", "false":
 			ssl["ssl.hostnameVerification"] = "false"
-		default: // Kafka would silently skip hostname verification
+		default: // Kafka would silently turn verification off; refuse the value instead.
 			return fmt.Errorf("%s=%s: must be HTTPS, or empty to accept a certificate of another host", hostnameKey, algorithm)
 		}
 	}

@@ -33,7 +33,8 @@ func (s *Store) Purge(keep int) (removed []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// A log can be removed if the next one starts at or before the snapshot.
+	// A transaction log can be removed if the next log starts at or before the oldest snapshot that
+	// is kept.
 	for i := 0; i+1 < len(logs) && logs[i+1].zxid <= least; i++ {
 		if removed, err = s.remove(removed, logs[i].path); err != nil {
 			return removed, err

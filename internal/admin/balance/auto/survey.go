@@ -45,12 +45,11 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 	w.surveyed = time.Now()
 }
 
-// leftovers returns the names of the cluster-wide broker settings in which balancing runs have left
-// their bookkeeping, or nil if there are none.
+// leftovers returns the names of the dynamic broker settings that balancing runs have left behind,
+// followed by the ids of the running brokers. It returns nil if there are no such settings.
 //
-// The caller attempts a cleanup whenever the result changes. A cleanup may be incomplete while a
-// broker is down. So the ids of the running brokers are appended to the names, and a returning
-// broker triggers another attempt.
+// The caller attempts a cleanup whenever the result changes. The ids make it try again when a
+// broker returns that was down during the last cleanup.
 func leftovers(image *metadata.Image) (found []string) {
 	for name := range image.Config(metadata.BrokerConfig, "") {
 		if run.IsMark(name) {
@@ -74,7 +73,7 @@ func leftovers(image *metadata.Image) (found []string) {
 var errOtherProgram = errors.New(
 	"it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
 
-// surveyBroker adds the directories of a broker that are nearly full to a survey.
+// surveyBroker asks a broker for its log directories, and adds the nearly full ones to s.
 func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
 	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
 	defer cancel()
@@ -115,7 +114,7 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 	for _, setting := range configs {
 		switch {
 		case setting.Name != EnableKey || setting.Value == nil:
-			// A broker hides the value of a setting that it does not know.
+			// Skip it. A nil value means that the broker does not know the setting.
 		case setting.Source == kmsg.ConfigSourceDefaultConfig:
 			return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
 		default:
@@ -128,9 +127,9 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 var errTurnedOffThere = errors.New("it does not have " + EnableKey +
 	"=true; set that for the whole cluster with kafka-configs --entity-default")
 
-// checkResponsible checks the given broker, whose job it is to run automatic balancing for the
-// cluster. It reports a health problem if that broker has the feature turned off or does not
-// support it. Otherwise enabling it on only some brokers would silently have no effect.
+// checkResponsible reports a health problem if the broker in charge of automatic balancing has that
+// feature turned off, or does not support it. Without the report, enabling it on the other brokers
+// would silently have no effect.
 func (w *worker) checkResponsible(id int32) {
 	if id < 0 {
 		w.setBlocked(nil)

@@ -26,7 +26,8 @@ type Broker struct {
 	Cleanup  map[string]string `json:"cleanup"` // the effective values of brokerKeys
 	Store    *setup.Identity   `json:"store"`
 	Protects bool              `json:"protects"` // Protects is set if the broker honours deletion.protection.
-	// OnlyDefaults is set if only the broker's topic defaults could be read.
+	// OnlyDefaults is set if the user may not describe the broker, so that its defaults were
+	// inferred from the configs of topics.
 	OnlyDefaults bool `json:"-"`
 }
 
@@ -68,9 +69,9 @@ func brokerKeys() []string {
 	return append(config.BrokerCleanupKeys(), config.BrokerOnlyCleanupKeys()...)
 }
 
-// AskBroker returns the DescribeConfigs resource whose result ReadBroker parses. The request must
-// be sent to broker id. If withStore is false, the response is much shorter, but suffices only for
-// topics without tiered storage.
+// AskBroker returns a DescribeConfigs resource for a broker's retention settings. Send it to that
+// broker, and parse the result with ReadBroker. If withStore is set, it asks for all settings, to
+// learn the broker's remote store too.
 func AskBroker(id int32, withStore bool) kmsg.DescribeConfigsRequestResource {
 	r := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}
 	if !withStore {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// observerDelay is how long a voter that was removed may take to fetch the metadata log as an
-// observer.
+// observerDelay is how long a controller may take to start fetching as an observer after its
+// removal from the voters.
 const observerDelay = 10 * time.Second
 
 // unregisterStopped unregisters the nodes that have stopped, and adds the final messages for the
@@ -77,11 +77,11 @@ func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int
 	}
 }
 
-// findRunning returns those of the nodes to be removed whose process is still running. It also
-// returns the state of the cluster's members that it has read last.
+// findRunning returns the decommissioned nodes that are still running, and the latest state of the
+// cluster's members.
 //
-// A broker's registration is not reliable evidence. A broker is fenced while it starts, and Apache
-// Kafka leaves a killed broker unfenced until its session expires. So these rules apply:
+// Fencing alone does not show whether a broker runs: a starting broker is fenced, and Apache Kafka
+// leaves a killed one unfenced until its session expires. So these rules apply:
 //   - A node is running if it responds as a broker, or fetches the metadata log during this call.
 //   - A node is stopped if it is fenced or unregistered, and has not fetched for a while.
 //   - A node whose state is still unclear at the timeout counts as running.
@@ -125,12 +125,10 @@ func (d *decommission) answers(ctx context.Context, id int32) bool {
 	return err == nil
 }
 
-// unregister removes a stopped node from the cluster. The argument p describes the decommission as
-// it was planned at its start.
+// unregister removes a stopped node from the cluster. p is the original plan of the decommission.
 //
-// unregister deletes the dynamic setting with which the decommission has cordoned the node. It
-// keeps the node's other dynamic settings, such as key stores, logins and retention, because the
-// node may still be alive or be restarted.
+// It lifts the cordon that the decommission has set. It keeps the node's other dynamic settings,
+// such as key stores, logins and retention, in case the node comes back.
 func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
 	to := d.client(run.AnyBroker)
 	wasBroker := slices.Contains(p.goal.Empty, id)

@@ -221,8 +221,8 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 			if replica.tie != untied || !m.isBadlySpread(r) {
 				continue
 			}
-			// Take the replica off its disk while searching for a better place. The goal may forbid
-			// moving a replica, but it always allows placing a replica that has no disk.
+			// Unassign the replica during the search, so that the goal's restrictions on moves do
+			// not apply to it.
 			from := m.diskOf(r)
 			crowding := float64(m.othersInRack(r, from.broker.rack))
 			m.shift(r, nil)
@@ -252,10 +252,8 @@ func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	return choice{}
 }
 
-// bestPlaceWith returns the best move of replica r among the moves with a given effect on the rack
-// spread. The spread is measured by counting the pairs of the partition's replicas that share a
-// rack. A move must change that count by exactly rackChange. Only the first few suitable brokers in
-// targets are compared.
+// bestPlaceWith returns the best move of replica r that changes the partition's number of same-rack
+// replica pairs by exactly rackChange. It compares only the first few suitable brokers in targets.
 func (m *model) bestPlaceWith(rackChange int, r int32, targets *ranking, demanded bool) choice {
 	var best choice
 	compared := 0

@@ -18,8 +18,8 @@ func (g *gauge) setCountShare(share float64) {
 }
 
 // setByteShare sets the ideal size of a broker or disk, and the acceptable range around it. If the
-// current size is tolerable, the range is widened to include it, so the size need not improve but
-// must not get worse.
+// current size is within twice the margin, it is not worth a move, so the range is widened to
+// include it.
 func (g *gauge) setByteShare(share float64) {
 	share = math.Round(share)
 	margin := math.Round(byteMargin(share))
@@ -56,7 +56,7 @@ type census struct {
 	// that may receive replicas.
 	total        amount
 	least, most  []amount  // least and most bound the load of each rack.
-	fixed        []amount  // fixed is each disk's load that balancing does not move.
+	fixed        []amount  // fixed is the immovable load on each disk.
 	largestOther []float64 // largestOther is the size of each disk's largest movable replica.
 }
 
@@ -202,10 +202,9 @@ func (m *model) rackBounds(l layout) []bounds {
 	return result
 }
 
-// boundsOf returns the lower and upper bounds for the target replica count and the target size of a
-// broker or disk. The lower bound for the size always leaves room for the largest replica that is
-// stored there. A huge replica cannot be split, so its broker or disk must be allowed more than an
-// equal share of the bytes.
+// boundsOf returns the bounds for the number of replicas and bytes that a broker or disk should
+// hold. The minimum of bytes includes its largest replica, which cannot be split even if it exceeds
+// a fair share.
 func (c *census) boundsOf(b *bin) (count, bytes bounds) {
 	var fixed amount
 	largest := 0.0

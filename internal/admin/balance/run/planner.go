@@ -26,11 +26,10 @@ type planner struct {
 	goal    plan.Goal
 	cluster *plan.Cluster // cluster is the input of the last plan.
 	plans   int           // plans counts the plans that had new moves.
-	// notes are the messages for the user from the last plan that covered the whole goal.
+	// notes are the last full plan's messages for the user.
 	notes []string
-	// withheld tells the user which desired moves were ruled out by broker settings, such as a
-	// shorter retention. It comes from the last complete plan. A follow-up plan that has only
-	// mandatory moves does not change it.
+	// withheld is a message for the user about the moves that the last full plan ruled out because
+	// of broker settings, such as a shorter retention on the target.
 	withheld string
 
 	moved map[ident.TopicPartition][]int32 // moved holds the assignments made by this run.
@@ -40,8 +39,8 @@ type planner struct {
 	// abandoned contains the partitions whose moves could neither complete nor be cancelled. The
 	// values are the reasons.
 	abandoned map[ident.TopicPartition]string
-	// disturbed is set if a move of the last plan was not executed, so that the whole goal must be
-	// planned again.
+	// disturbed is set if a planned move was not executed. The next plan must then start from
+	// scratch.
 	disturbed bool
 	// notBefore is the earliest time for the next plan.
 	notBefore      time.Time
@@ -74,10 +73,10 @@ func (p *planner) fail(m *move, since time.Time, reason string) {
 }
 
 // plan makes the next plan of a rebalancing. If the last plan was executed and nothing else has
-// changed, the new plan has only mandatory moves, such as those that empty a broker.
+// changed, it plans only mandatory moves, such as those that empty a broker.
 //
-// Evening out the load again would always find new moves, because partition sizes keep changing.
-// The rebalancing would then copy more data than the user was told.
+// It does not even out the load again in that case. Partition sizes keep changing, so it would
+// always find new moves, and copy more data than the user was told.
 func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	goal := p.goal
 	whole := true
@@ -147,7 +146,7 @@ func (p *planner) queue(next *plan.Plan, now time.Time, timeout time.Duration) (
 	return moves, isNew, nil
 }
 
-// awaited returns the moves in underWay that must end before the goal can be reached.
+// awaited returns the running moves that affect the goal, and must therefore finish first.
 func (p *planner) awaited(underWay []*move) ([]*move, error) {
 	var moves []*move
 	for _, m := range underWay {

@@ -131,9 +131,9 @@ func (c *conversion) unfinishedWork() {
 	}
 }
 
-// registrations registers the waiting gregor processes (standbys) as active brokers. The first
-// controller treats them as it would after a controller failover: they keep their partitions, and
-// are fenced if they send no heartbeat.
+// registrations adds a broker registration for each standby, a gregor process that waits to replace
+// a Kafka broker. As after a controller failover, these brokers keep their partitions, and are
+// fenced if they send no heartbeat.
 func (c *conversion) registrations() {
 	for _, name := range c.below("/brokers/ids") {
 		if id, err := strconv.ParseUint(name, 10, 31); err == nil {

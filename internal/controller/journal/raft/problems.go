@@ -47,10 +47,9 @@ func (e *eventLoop) tickProblems() {
 	}
 }
 
-// leftOut is the subject of a health problem: the other voters do not count this node as a voter.
-// In that situation the node closes its Raft engine and continues as an observer. The engine's own
-// problems disappear when it closes, so this one is set directly in Options.Problems. It is cleared
-// when the node is a voter again.
+// leftOut names the health problem of a controller that the other voters do not count as a voter.
+// Such a node closes its Raft engine and continues as an observer. The problem must outlive the
+// engine, so it is set directly in Options.Problems. It is cleared when the node is a voter again.
 const leftOut = "this controller is left out"
 
 // noteProblem sets a health problem, or clears it if detail is empty.
@@ -98,8 +97,8 @@ func (e *Observer) noteCheck() {
 	}
 }
 
-// reachedLeader resets the retry state and clears the health problems after a response from an
-// accepted leader.
+// reachedLeader resets the retry state and clears the health problems after a valid response from
+// the leader.
 func (e *Observer) reachedLeader() {
 	e.route.tried = 0
 	e.route.logged = nil
@@ -107,9 +106,8 @@ func (e *Observer) reachedLeader() {
 	e.problems.Clear(health.MetadataLogDiffers, "")
 }
 
-// ErrOlderLog means that the log of the only voter lacks a committed batch that the node has seen
-// before (Options.Seen). Open then fails with an error that wraps it, because no other voter can
-// supply the missing records.
+// ErrOlderLog is returned by Open if this node is the only voter, and its log has lost a committed
+// batch (Options.Seen). No other voter can supply the missing records.
 var ErrOlderLog = errors.New("the metadata log lacks records that this node has used")
 
 // otherHistoryAction advises the operator when the controllers lack batches that are known to be

@@ -24,7 +24,7 @@ import (
 // default.
 type Options struct {
 	Connect        string        // zookeeper.connect: "host:port,host:port/chroot"
-	SessionTimeout time.Duration // zookeeper.session.timeout.ms; ZooKeeper may change it
+	SessionTimeout time.Duration // zookeeper.session.timeout.ms; subject to the server's limits
 	// ConnectionTimeout is how long Connect waits (zookeeper.connection.timeout.ms). The default is
 	// SessionTimeout.
 	ConnectionTimeout time.Duration
@@ -40,15 +40,15 @@ type Options struct {
 	// Dial.
 	DialWithoutLogin func(ctx context.Context, addr string) (net.Conn, error)
 	Logger           *slog.Logger
-	// OnDrop, if not nil, is called when this client has deleted pending requests from ZooKeeper
-	// because an unauthorized client could have written them. Command line tools, which have no
-	// logger, use it to print the warning.
+	// OnDrop, if not nil, receives a warning when this client deletes admin requests from ZooKeeper
+	// because an unauthorized client could have written them. It is for command line tools, which
+	// have no logger.
 	OnDrop   func(warning string)
 	Problems *health.Board
 	// Now returns the time for the timestamps in znodes.
 	Now func() time.Time
-	// Check, if not nil, can refuse the cluster that is stored in ZooKeeper. Connect calls Check
-	// before it creates any znode.
+	// Check, if not nil, is called with the cluster found in ZooKeeper, before any znode is
+	// created. If it returns an error, Connect fails.
 	Check func(Cluster) error
 	// BeginAnew is advice on how to start an empty cluster. It is appended to the warning that
 	// ZooKeeper has lost its data.
@@ -85,9 +85,8 @@ func (o *Options) setDefaults() {
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("connection to ZooKeeper is closed")
 
-// Client is a connection to ZooKeeper that survives the end of its sessions. If a session expires,
-// the client starts a new one, registers the broker again, and informs the engine. It retries
-// forever. Its methods can be called from any goroutine.
+// Client is a connection to ZooKeeper. If its session expires, it starts a new one, registers the
+// broker again, and notifies each [Engine]. It retries forever. It is safe for concurrent use.
 type Client struct {
 	o      Options
 	hosts  []string
@@ -114,14 +113,14 @@ type Client struct {
 	engines []*Engine
 	regs    []*registration
 
-	// lockedOut is true while the ACLs of the log do not let this client read it.
+	// lockedOut is true while ZooKeeper's ACLs keep this client from reading the metadata log.
 	lockedOut     bool
 	accessChanged time.Time // when lockedOut last changed
 }
 
-// Connect starts a session. It waits for ZooKeeper for up to Options.ConnectionTimeout, and creates
-// missing znodes: the chroot, Kafka's and those of gregor. It returns an error if the path belongs
-// to a cluster of Apache Kafka. The caller must call Close.
+// Connect starts a session, waiting up to Options.ConnectionTimeout. It creates the chroot and the
+// cluster's znodes if they are missing. It returns an error if the chroot holds an Apache Kafka
+// cluster. The caller must call Close.
 func Connect(ctx context.Context, o Options) (*Client, error) {
 	return connect(ctx, o, (*Client).prepare)
 }
@@ -227,7 +226,7 @@ func (c *Client) lastError() error {
 	return s.dialer.LastError()
 }
 
-// Close ends the session. ZooKeeper then deletes everything that was registered in it.
+// Close ends the session. ZooKeeper then deletes the session's ephemeral znodes.
 func (c *Client) Close() {
 	c.mu.Lock()
 	c.closed = true

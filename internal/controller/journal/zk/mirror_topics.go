@@ -38,8 +38,8 @@ func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
 	return zkdata.TopicJSON(&metadata.Topic{Name: t.Name, ID: t.ID})
 }
 
-// copyTopics writes the topics that differ between old and image to the znodes below
-// /brokers/topics. If old is nil, it compares all these znodes with image.
+// copyTopics updates the znodes below /brokers/topics for the topics that differ between old and
+// image. If old is nil, it reads all these znodes to find the differences.
 func (w *mirrorWrite) copyTopics(old, image *metadata.Image, topics map[string]struct{}) (err error) {
 	if old == nil {
 		err = w.reconcileTopics(image)
@@ -177,7 +177,7 @@ func (w *mirrorWrite) reconcileTopics(image *metadata.Image) error {
 	return nil
 }
 
-// reconcileTopic compares the znodes of a topic with the image.
+// reconcileTopic updates the znodes of a topic where they differ from the metadata image.
 func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 	n, err := w.s.get(w.ctx, topicPath(t.Name))
 	if err != nil {
@@ -236,13 +236,12 @@ func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 	return nil
 }
 
-// epochOf returns the controller epoch in a partition's state znode, so that a comparison can
-// ignore this field.
+// epochOf returns the controller epoch in a partition's state znode, or -1 if it has none.
 func epochOf(state []byte) int32 {
 	v := struct {
 		Epoch int32 `json:"controller_epoch"`
 	}{-1}
-	// Invalid data fails the caller's comparison anyway.
+	// Invalid JSON leaves the epoch at -1.
 	_ = json.Unmarshal(state, &v)
 	return v.Epoch
 }

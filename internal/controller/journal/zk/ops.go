@@ -11,7 +11,7 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// znode is the result of get.
+// znode is a znode as read from ZooKeeper.
 type znode struct {
 	data  []byte
 	stat  *gozk.Stat
@@ -248,8 +248,8 @@ func (s *session) try(ctx context.Context, o ops) (results []gozk.MultiResponse,
 	return results, err
 }
 
-// parallel calls f for 0 to n-1 in several goroutines and returns one of their errors. The client
-// limits the number of requests in flight.
+// parallel calls f(0) to f(n-1) in several goroutines. After an error it starts no more calls, and
+// returns that error.
 func parallel(n, goroutines int, f func(i int) error) error {
 	var mu sync.Mutex
 	var first error

@@ -10,11 +10,12 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Without a chroot, everybody may create znodes directly below /. So if an operator deletes /admin
-// or /config of a protected cluster, an unauthorized client can create that znode again, fill it
-// with requests, and give everything the expected ACL. Only the creation zxid distinguishes the new
-// znode from the original. That zxid is therefore recorded below /gregor, where unauthorized
-// clients cannot write. The two znodes are called roots here.
+// This file protects the znodes /admin and /config, which it calls roots.
+//
+// Without a chroot, anybody may create znodes directly below /. So if an operator deletes a root,
+// an unauthorized client can recreate it, fill it with admin requests, and give everything the
+// expected ACL. Only the creation zxid tells the new znode from the original. That zxid is
+// therefore saved below /gregor, where unauthorized clients cannot write.
 
 func isRoot(p string) bool { return p == adminPath || p == configsPath }
 
@@ -56,13 +57,13 @@ func (s *session) createdZxid(ctx context.Context, p string) (int64, error) {
 	return 0, err
 }
 
-// ownRoot checks that nobody has replaced the znode root, which is /admin or /config. It compares
-// the znode's creation zxid with the value recorded below /gregor. If they differ, it takes control
-// of the znode again.
+// ownRoot checks that nobody has deleted and recreated root, which is /admin or /config. It
+// compares the znode's creation zxid with the one saved below /gregor. If they differ, it calls
+// reclaimRoot to restore the ACL and delete the untrusted children.
 //
-// If no zxid is recorded yet, ownRoot trusts the current znode and records its zxid. That happens
-// after an upgrade from an older release. It also happens in a new cluster, whose first users may
-// already be stored below /config.
+// If no zxid is saved yet, ownRoot trusts the current znode and saves its zxid. That happens after
+// an upgrade from an older release. It also happens in a new cluster, whose first users may already
+// be stored below /config.
 func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 	if s.c.chroot != "" || s.c.currentOwners() == nil {
 		return ownedRoot{}, nil
@@ -95,8 +96,8 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 	return ownedRoot{}, fmt.Errorf("somebody keeps replacing the znode %s; find that client of ZooKeeper, and stop it", root)
 }
 
-// createOwn creates a znode below /gregor. It returns errNoLog if there is no metadata log, because
-// the cluster is new or belongs to Apache Kafka.
+// createOwn creates a znode below /gregor. It returns errNoLog if ZooKeeper holds no metadata log
+// of gregor, as in a new cluster or one that runs Apache Kafka.
 func (s *session) createOwn(ctx context.Context, p string, data []byte) error {
 	err := s.multi(ctx, ops{s.check(headPath, anyVersion), s.create(p, data, 0)})
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -133,11 +134,11 @@ func (s *session) ensureAtStart(ctx context.Context, p string) error {
 }
 
 // reclaimRoot regains control of /admin or /config after somebody has replaced that znode. It
-// restores the ACL, and deletes the untrusted Kafka znodes below it. It then stores the root's new
-// creation zxid in the znode given as the record argument.
+// restores the ACL, and deletes the untrusted Kafka znodes below it. It then saves the root's new
+// creation zxid in record, a znode below /gregor.
 //
 // Another broker or tool may finish the same repair first, after which new znodes below the root
-// are legitimate. So each deletion succeeds only if the record znode is still unchanged.
+// are legitimate. So each deletion succeeds only if nobody has updated the saved zxid.
 func (s *session) reclaimRoot(ctx context.Context, root string, record znode) error {
 	unchanged := s.check(recordPath(root), record.stat.Version)
 	owners, err := s.findOwners(ctx)
@@ -157,10 +158,9 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 		found, err = s.getACL(ctx, root)
 	}
 	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
-		// The ACL lets anybody write to this znode, so its content cannot be trusted. Record that
-		// by erasing the znode's creation zxid, which is saved below /gregor. The next attempt then
-		// treats the znode as replaced by an unauthorized client. The ACL must not be fixed before
-		// this write, because the open ACL is the only other sign of the problem.
+		// Anybody could write to this znode, so its content cannot be trusted. Erase the creation
+		// zxid saved below /gregor, so that the next attempt treats the znode as replaced. Do this
+		// before fixing the ACL, or a crash in between would leave no sign of the problem.
 		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})
 	}
 	var stat *gozk.Stat

@@ -42,7 +42,7 @@ type openSince struct {
 	last, next map[stableOffset]time.Time
 }
 
-// see notes a last stable offset, and returns for how long it has not moved.
+// see records a partition's last stable offset, and returns how long it has been unchanged.
 func (o *openSince) see(at stableOffset, now time.Time) time.Duration {
 	since, known := o.last[at]
 	if !known {

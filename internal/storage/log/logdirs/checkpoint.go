@@ -31,8 +31,8 @@ func (d *Dirs) checkpoint(dir *logDir) error {
 	return err
 }
 
-// checkpointLowered writes the recovery point checkpoint and the cleaner checkpoint. A log
-// truncation must lower the offsets in both.
+// checkpointLowered writes the two checkpoints whose offsets a log truncation can lower: the
+// recovery points and the cleaner offsets.
 func (d *Dirs) checkpointLowered(dir *logDir) error {
 	if err := d.writeCheckpoint(dir, logfile.RecoveryPointCheckpoint); err != nil {
 		return err
@@ -119,9 +119,9 @@ func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 // noneWritten is the value of logDir.written while the content of the checkpoint files is unknown.
 var noneWritten = [logfile.CheckpointKinds]int{-1, -1, -1, -1}
 
-// rewriteCheckpoints writes all checkpoint files, even if they seem unchanged. It is needed when
-// one closed log has replaced another. writeCheckpoint would miss that change, because it compares
-// only the number of closed logs, and not their offsets.
+// rewriteCheckpoints writes all checkpoint files, even if they seem unchanged. Call it after
+// replacing a log that is not open: writeCheckpoint does not notice when the offsets of such a log
+// change.
 func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
 	dir.checkpoints.Lock()
 	dir.written = noneWritten

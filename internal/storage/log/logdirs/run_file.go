@@ -37,7 +37,7 @@ func logIdentity(fsys vfs.FS, path string) string {
 	return logio.IdentityOf(fsys, filepath.Join(path, logfile.PartitionMetadataFile))
 }
 
-// decodeRun parses a run file. It returns nil if the file is damaged, or was written before the
+// decodeRun parses .gregor_run. It returns nil if the file is damaged, or was written before the
 // last reboot.
 func decodeRun(b []byte, boot string) *runRecord {
 	rest, ok := strings.CutPrefix(string(b), "boot "+boot+"\n")
@@ -133,7 +133,8 @@ func (f *runFile) add(path string) {
 	}
 }
 
-// remove notes that a partition's directory is about to be renamed.
+// remove records in the file that the log at path is gone. It is called before the log's directory
+// is renamed.
 func (f *runFile) remove(path string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

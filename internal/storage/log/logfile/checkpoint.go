@@ -14,7 +14,8 @@ import (
 // entries, and one line per entry. An empty file, which Kafka creates at its first start, has no
 // entries.
 
-// decodeCheckpoint returns the fields of each line. Error: ErrCorrupt.
+// decodeCheckpoint splits each entry of a checkpoint file into its fields. It returns ErrCorrupt if
+// the file is malformed.
 func decodeCheckpoint(path string, b []byte, fields int) ([][]string, error) {
 	if len(b) == 0 {
 		return nil, nil

@@ -64,7 +64,7 @@ func EncodeSnapshot(entries []SnapshotEntry) []byte {
 	return b
 }
 
-// DecodeSnapshot decodes a file's content. Error: ErrCorrupt.
+// DecodeSnapshot decodes a producer snapshot file. It returns ErrCorrupt if the content is invalid.
 func DecodeSnapshot(path string, b []byte) ([]SnapshotEntry, error) {
 	if len(b) < SnapshotHeaderSize {
 		return nil, logio.Corruptf(path, "%d bytes are too few for a producer snapshot", len(b))

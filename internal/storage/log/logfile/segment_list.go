@@ -10,11 +10,14 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Two text files list segments, so that a start can detect segments that an operator has removed.
-// SegmentListFile lists the segments of a log directory from a clean stop until the next start, and
-// is empty otherwise. HoleFile lists the segments that one partition is missing. The format is:
+// Two text files list segments, so that a broker notices at startup if an operator has removed any:
+//   - SegmentListFile lists all segments of a log directory. It is written at a clean shutdown and
+//     emptied at the next startup.
+//   - HoleFile lists the segments that one partition is missing.
 //
-//	epoch EPOCH             the broker epoch of the stop; -1 in a HoleFile
+// Both have this format:
+//
+//	epoch EPOCH             the broker epoch at shutdown; -1 in a HoleFile
 //	log NAME START BASE...  a partition's directory, its start offset, and segment base offsets
 //	end
 

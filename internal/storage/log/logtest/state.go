@@ -19,7 +19,7 @@ type FileState struct {
 	times              string
 }
 
-// StateOf commits all records of a log, and reads its FileState.
+// StateOf raises a log's high watermark to its end, and reads its FileState.
 func StateOf[S any, P slicePointer[S]](l Reader[S]) (s FileState, err error) {
 	l.SetHighWatermark(l.EndOffset())
 	s = FileState{Start: l.StartOffset(), End: l.EndOffset(), Stable: l.LastStableOffset(), Records: map[int64]string{}}

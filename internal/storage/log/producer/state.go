@@ -72,8 +72,8 @@ type CutTransaction struct {
 	Committed     bool  `json:"committed"`
 }
 
-// CutAt describes the producer's open transaction after the log has lost its last records. The end
-// argument is the first lost offset.
+// CutAt returns a CutTransaction for the producer's open transaction, in a log that has lost its
+// records from offset end onwards.
 func (p State) CutAt(end int64, committed bool) CutTransaction {
 	return CutTransaction{
 		ProducerID:    p.ProducerID,

@@ -95,7 +95,7 @@ func (s *store) readPart(ctx context.Context, source *partReader) (content []byt
 
 // putRequest returns a request that stores an object with a single PUT.
 func (s *store) putRequest(key string, content []byte, options minio.PutObjectOptions) request {
-	// The signature covers the header with the MD5, so a second hash would add nothing.
+	// The signed Content-MD5 header already protects the content, so skip the SHA-256.
 	options.DisableContentSha256 = true
 	sum := md5Of(content)
 	return func(ctx context.Context, c *client) error {

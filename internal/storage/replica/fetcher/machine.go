@@ -30,7 +30,7 @@ type Machine struct {
 	leaderLacksTiering bool
 
 	parts map[ident.TopicIDPartition]*followedPartition
-	// byName indexes parts for responses that carry topic names instead of ids.
+	// byName holds the same partitions by topic name, for responses without topic ids.
 	byName map[ident.TopicPartition]*followedPartition
 	// changed lists the partitions whose positions the next fetch must carry.
 	changed []*followedPartition
@@ -118,7 +118,7 @@ func newMachine(o *Options, broker int32) *Machine {
 // add starts to fetch for a follower. It replaces an earlier follower of the same partition.
 func (m *Machine) add(f Follower, now time.Time) {
 	if !f.IsCurrent() {
-		return // A stale follower must not replace a newer follower that was added first.
+		return // The replica's role has changed again; f must not replace a newer follower.
 	}
 	a := f.Assignment()
 	if old := m.parts[a.ID]; old != nil {
@@ -144,8 +144,8 @@ func (m *Machine) remove(f Follower) {
 	}
 }
 
-// keyOf returns the key of a partition in a response without topic ids; zero if the partition is
-// not followed.
+// keyOf looks up a followed partition by name, for responses that have no topic ids. It returns the
+// zero value if the partition is not followed.
 func (m *Machine) keyOf(topic string, partition int32) ident.TopicIDPartition {
 	if fp := m.byName[ident.TopicPartition{Topic: topic, Partition: partition}]; fp != nil {
 		return fp.key
@@ -184,9 +184,9 @@ func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
 	}
 }
 
-// minFetchPause is the pause after a partition's first failed fetch. It is short, because the usual
-// cause soon passes: the new leader has not yet learned of its election. Producers with acks=all
-// have to wait until the follower fetches again.
+// minFetchPause is the pause after a partition's first failed fetch. It is short, because producers
+// with acks=all wait meanwhile, and the cause is usually brief: the new leader has not yet learned
+// of its election.
 const minFetchPause = 10 * time.Millisecond
 
 // fail pauses a failed partition with exponential backoff, or stops it if a retry cannot help.
@@ -232,8 +232,9 @@ func (m *Machine) pauseUntil(fp *followedPartition, until time.Time) {
 	heap.Push(&m.paused, fp)
 }
 
-// quietFailures is how many consecutive failures of a partition are not logged if a change of
-// leaders can explain them. With the backoff, that covers about 2.5 seconds.
+// quietFailures is the number of consecutive fetch errors of a partition that are not logged. It
+// applies only to errors that are normal during a leader change. With the backoff, it covers about
+// 2.5 seconds.
 const quietFailures = 8
 
 // failureInterval is the minimum time between two log messages about the same failure. Many
@@ -297,7 +298,7 @@ func (m *Machine) ConnectionLost() {
 	m.restart()
 }
 
-// restart ends the session: the next request names all partitions.
+// restart drops the fetch session, so that the next request is a full fetch.
 func (m *Machine) restart() {
 	m.session, m.epoch = 0, initialFetchEpoch
 	m.forget = m.forget[:0]
