@@ -61,7 +61,7 @@ func TestMeasure(t *testing.T) {
 	c.loseRack(c.all[0].rack)
 }
 
-// measure runs a step, prints its figures, and returns its time.
+// measure runs a step, logs its duration, CPU time and peak memory, and returns the duration.
 func (c *cluster) measure(name string, step func()) time.Duration {
 	before := map[int]time.Duration{}
 	for _, node := range c.running() {

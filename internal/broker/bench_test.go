@@ -22,8 +22,8 @@ func (c *client) roundTrip(frame []byte) int {
 	return len(f.Bytes)
 }
 
-// BenchmarkProduce measures a Produce request from the socket to the file and back. The client only
-// writes and reads.
+// BenchmarkProduce measures the round trip of a Produce request, including the append. The client
+// does no encoding or decoding.
 func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{100, 16 << 10, 900 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -63,7 +63,8 @@ func BenchmarkFetch(b *testing.B) {
 	}
 }
 
-// BenchmarkEmptySessionFetch polls without new records, in a session with many partitions.
+// BenchmarkEmptySessionFetch measures an incremental fetch that finds no new records, in a session
+// with many partitions.
 func BenchmarkEmptySessionFetch(b *testing.B) {
 	tb := startBroker(b, nil)
 	tb.createTopic("t", 1000)
@@ -86,8 +87,8 @@ func BenchmarkEmptySessionFetch(b *testing.B) {
 	}
 }
 
-// BenchmarkTail produces a record for waiting consumers. Each consumer only reads the response and
-// sends its next request.
+// BenchmarkTail measures the delivery of one new record to consumers that long-poll at the end of
+// the log. The consumers do not decode the responses.
 func BenchmarkTail(b *testing.B) {
 	for _, readers := range []int{1, 10} {
 		b.Run(fmt.Sprint(readers), func(b *testing.B) {

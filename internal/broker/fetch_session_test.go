@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sessionFetch returns a request within a session: the changed partitions, and the ones to forget.
+// sessionFetch builds a Fetch request for a session, with the given fetch offsets and forgotten
+// partitions.
 func sessionFetch(version int16, id, epoch int32, topic string, offsets map[int32]int64, forget ...int32) *kmsg.FetchRequest {
 	req := fetchRequest(version, topic)
 	req.SessionID, req.SessionEpoch = id, epoch
@@ -140,8 +141,8 @@ func TestFetchSessionResolvesLate(t *testing.T) {
 	}
 }
 
-// Partitions that returned records move to the end, so that small responses do not starve the
-// others.
+// A partition that has returned records moves to the end of the fetch session. Otherwise it would
+// starve the others when MaxBytes is small.
 func TestFetchSessionIsFair(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 4)

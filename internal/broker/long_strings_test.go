@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeConfigs withholds a value that does not fit into a response, and shows the longest one
-// that does.
+// DescribeConfigs hides a value that exceeds the protocol's string length limit. A value exactly at
+// the limit is shown.
 func TestLongConfigValueIsWithheld(t *testing.T) {
 	for _, n := range []int{wire.MaxStringBytes, wire.MaxStringBytes + 1} {
 		value := new(strings.Repeat("x", n))
@@ -26,7 +26,8 @@ func TestLongConfigValueIsWithheld(t *testing.T) {
 	}
 }
 
-// A stored token with names that are too long can still be described.
+// DescribeDelegationToken must work even if a stored token's principal names exceed the protocol's
+// string length limit.
 func TestTokenWithLongNamesIsDescribed(t *testing.T) {
 	long := "User:" + strings.Repeat("x", wire.MaxStringBytes+1)
 	resp := &kmsg.DescribeDelegationTokenResponse{Version: 3}

@@ -117,7 +117,7 @@ func TestInvalidProduceRequestsAreRefused(t *testing.T) {
 	if got := c.fetch(12, "t", 0)[0]; got.HighWatermark != 0 {
 		t.Errorf("refused batches were written: high watermark %d", got.HighWatermark)
 	}
-	// Bytes after the batch that are too few for another one are ignored, as in Kafka.
+	// As in Kafka, a few trailing bytes after the batch are ignored.
 	if got := c.produce(9, "small", 0, 1, append(batch("x"), 1, 2, 3)); got.ErrorCode != 0 {
 		t.Errorf("bytes behind a batch: %v", kerr.ErrorForCode(got.ErrorCode))
 	}
@@ -133,7 +133,7 @@ func TestInvalidProduceRequestsAreRefused(t *testing.T) {
 	}
 }
 
-// The response has the result of each partition in its place.
+// The response lists the partitions' results in the order of the request.
 func TestProduceToSeveralPartitions(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("a", 2)
@@ -157,8 +157,8 @@ func TestProduceToSeveralPartitions(t *testing.T) {
 	}
 }
 
-// A request with acks=0 gets no response. An error closes the connection, so that the client looks
-// for the leader.
+// A request with acks=0 gets no response. If it fails, the broker closes the connection, which
+// makes the client refresh its metadata.
 func TestAcksZeroGetsNoResponse(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
@@ -377,8 +377,8 @@ func TestLongPollEndsWithEnoughBytesOrAtItsDeadline(t *testing.T) {
 	kit.AtMost(t, "the long poll", time.Since(began), 10*time.Second)
 }
 
-// A long poll may time out while it is still being added to its partitions. It must leave no waiter
-// there.
+// A fetch may time out while it is still registering as a waiter on its partitions. None of these
+// registrations may leak.
 func TestLongPollsLeaveNoWaiters(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
@@ -432,7 +432,7 @@ func TestListOffsetsFindsOffsetsByTimestamp(t *testing.T) {
 			t.Errorf("version %d timestamp %d: %q, want %q", tc.version, tc.timestamp, got, tc.want)
 		}
 	}
-	// A request must not name a partition twice. The error is returned once.
+	// A partition that is listed twice gets a single error.
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version = 8
 	p := kmsg.NewListOffsetsRequestTopicPartition()

@@ -24,8 +24,8 @@ exec "$(dirname -- "$self")/gregor" %s "$@"
 // would expand % and ^ in the arguments a second time.
 const batchScript = "@\"%%~dp0gregor.bat\" %s %%*\r\n"
 
-// Each of Kafka's tools has a script in bin/, with and without .sh, and a batch file in
-// bin/windows/, and no other batch file is there.
+// Each of Kafka's tools needs two scripts in bin/, with and without .sh, and a batch file in
+// bin/windows/. There must be no leftover batch files.
 func TestScriptsAreCurrent(t *testing.T) {
 	tools := 0
 	for _, c := range append(ServerCommands(nil), Commands()...) {

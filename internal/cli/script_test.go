@@ -39,7 +39,7 @@ func runTool() {
 	os.Exit(code)
 }
 
-// TestScripts runs the stories of testdata/script, each with a broker of its own at $BROKER.
+// TestScripts runs the scripts in testdata/script. Each gets its own broker, at $BROKER.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
@@ -89,8 +89,8 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	}))
 }
 
-// begin begins a transaction and leaves it open, with a record in each partition 0: begin
-// TRANSACTIONALID TOPICS...
+// begin implements the script command `begin TRANSACTIONALID TOPICS...`. It writes a record to
+// partition 0 of each topic in a transaction, and leaves the transaction open.
 func begin(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: begin id topic...")

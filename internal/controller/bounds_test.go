@@ -28,9 +28,8 @@ func TestTextsFitIntoReplies(t *testing.T) {
 	}
 }
 
-// TestCreateTopicsStopsEarly names more topics than one request may create, with the default number
-// of partitions. The controller must not compute the partitions of the topics that exceed the
-// limit.
+// A CreateTopics request has more topics than are allowed. The controller must stop assigning
+// partitions as soon as it reaches the limit.
 func TestCreateTopicsStopsEarly(t *testing.T) {
 	s := newScenario(t, nil)
 	s.withBroker(t)
@@ -59,7 +58,7 @@ func TestAlteringManyConfigsTakesLinearTime(t *testing.T) {
 	s := newScenario(t, nil)
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	res := kmsg.NewIncrementalAlterConfigsRequestResource()
-	res.ResourceType = kmsg.ConfigResourceTypeBroker // unknown keys are kept for plug-ins
+	res.ResourceType = kmsg.ConfigResourceTypeBroker // a broker config accepts arbitrary keys
 	value := "v"
 	for i := range kit.Size(maxRecordsPerRequest+1, 100_000) {
 		c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()

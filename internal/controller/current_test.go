@@ -28,9 +28,9 @@ func TestControllerProvesAtMostTwiceASecondThatItIsActive(t *testing.T) {
 	}
 }
 
-// A controller that is the only voter reports the end of the metadata log without writing to it. A
-// write could fail: the disk may be full, and the broker may need this answer before it can free
-// space by using the remote store.
+// A controller that is the only voter must report the end of the metadata log without writing to
+// it. The disk may be full, and the broker may need this answer before it can free space through
+// tiered storage.
 func TestOnlyVoterNamesItsOffsetWithoutWriting(t *testing.T) {
 	c := openAt(t, t.TempDir())
 	beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: registerOne(t, c)}

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// diskHangs sends the heartbeat of a broker whose disk hangs, and reports whether the controller
-// has confirmed that.
+// diskHangs sends a broker heartbeat that reports a hung disk. It returns whether the controller's
+// response acknowledges the report.
 func (w *logsWorld) diskHangs(id int32) bool {
 	req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), CurrentMetadataOffset: w.m.hard.image.Offset()}
 	logreport.SetHungDirs(&req.UnknownTags, [][16]byte{dirID(id)})
@@ -48,7 +48,7 @@ func TestReplicasOnHungDisksStepBackAndReturn(t *testing.T) {
 		w.diskHangs(2)
 		w.diskHangs(2)
 		want(metadata.NoLeader, 3)
-		w.unfence(3) // its disk answers, but it may lack records
+		w.unfence(3) // broker 3 is back, but may lack records
 		want(metadata.NoLeader, 3)
 		w.unfence(2)
 		want(2, 4)

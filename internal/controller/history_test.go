@@ -21,28 +21,30 @@ type history struct {
 	uuids   byte
 	brokers map[int32]*historyBroker
 	parts   map[string]*historyPartition
-	// disksLose lets a crashing broker lose unsynced records. Only the feature of eligible leader
-	// replicas protects against that, so the test then keeps it enabled. Otherwise the test toggles
-	// the feature at random.
+	// disksLose lets a crashing broker lose unsynced records. If it is set, eligible leader
+	// replicas (ELR) stay enabled, because nothing else protects against such a loss. If not, the
+	// test toggles ELR at random.
 	disksLose bool
 }
 
 type historyBroker struct {
 	up          bool
 	incarnation byte
-	epoch       int64 // of the registration; 0: not registered
+	epoch       int64 // broker epoch, or 0 if not registered
 	clean       bool  // stopped with a controlled shutdown
 }
 
-// historyPartition is the data of one partition.
+// historyPartition counts the simulated records of one partition.
 type historyPartition struct {
 	acked int           // number of records acknowledged to acks=all producers
 	has   map[int32]int // by broker: how many acknowledged records it has
 }
 
-// For any sequence of actions of brokers and operators: no acknowledged record is lost without an
-// unclean election, partitions stay valid, epochs grow, a partition has a leader if one is
-// possible, and no record is written without a change.
+// The following must hold after any sequence of actions by brokers and operators:
+//   - No acknowledged record is lost, except in an unclean election.
+//   - Partitions stay valid, and epochs only grow.
+//   - A partition has a leader whenever that is possible.
+//   - Every metadata record changes something.
 func TestRandomHistoriesLoseNoAcknowledgedRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
@@ -266,7 +268,7 @@ func (h *history) write() {
 	}
 	for _, member := range p.ISR {
 		if !h.brokers[member].up {
-			return // this replica does not fetch
+			return // the write cannot be acknowledged
 		}
 	}
 	data.acked++
@@ -427,7 +429,7 @@ func (h *history) checkStep(topic *metadata.Topic, id int32, was, p *metadata.Pa
 		for member, has := range data.has {
 			data.has[member] = min(has, data.acked)
 		}
-	case !h.brokers[p.Leader].up: // a broker that is down serves nobody
+	case !h.brokers[p.Leader].up: // not checked: a stopped leader serves no records
 	case data.has[p.Leader] < data.acked:
 		t.Fatalf("%s: broker %d became leader with %d of %d acknowledged records: %+v after %+v",
 			name, p.Leader, data.has[p.Leader], data.acked, p, was)

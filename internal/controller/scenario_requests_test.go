@@ -165,7 +165,7 @@ func alterConfigOf(d *datadriven.TestData) kmsg.Request {
 	ops := map[string]kmsg.IncrementalAlterConfigOp{"set": 0, "delete": 1, "append": 2, "subtract": 3}
 	for line := range strings.Lines(d.Input) {
 		words := strings.Fields(line)
-		if words[0] == "defaults:" { // the other lines are a second resource
+		if words[0] == "defaults:" { // the following lines change the broker defaults
 			req.Resources = append(req.Resources, resource)
 			resource = kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
 			continue
@@ -254,7 +254,8 @@ func quotaOf(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// reassignOf reads lines `0: 1,2`; a line `0:` cancels the reassignment.
+// reassignOf builds an AlterPartitionAssignments request. An input line `0: 1,2` moves partition 0
+// to brokers 1 and 2, and `0:` cancels its reassignment.
 func reassignOf(d *datadriven.TestData) kmsg.Request {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.Version, req.AllowReplicationFactorChange = 1, !flagged(d, "same-factor")

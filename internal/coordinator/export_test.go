@@ -2,8 +2,8 @@ package coordinator
 
 import "context"
 
-// AwaitLoaded waits until partition is loaded. It returns ErrNotCoordinator if there is no shard,
-// or the error of ctx.
+// AwaitLoaded waits until partition is loaded or ctx ends. It returns ErrNotCoordinator if this
+// broker does not coordinate the partition.
 func (r *Runtime[E, R]) AwaitLoaded(ctx context.Context, partition int32) error {
 	r.mu.Lock()
 	s := r.shards[partition]

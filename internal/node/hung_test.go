@@ -31,7 +31,7 @@ type twoDisksCluster struct {
 	healthy, sick *Node
 	disk          *vfstest.Mem
 	freezer       vfs.Freezer
-	used          atomic.Int64 // bytes of /data/a
+	used          atomic.Int64 // bytes in use on /data/a
 	client        *kgo.Client
 	startSick     func()
 }
@@ -132,8 +132,8 @@ func TestHungDiskLosesItsLeadershipsAndComesBack(t *testing.T) {
 
 			c.freezer.Freeze("/data")
 			c.write("leads-b", "follows-b")
-			// On ZooKeeper, a controller ignores requests for fencing during its first session
-			// timeout.
+			// Skip this check on ZooKeeper, where a new controller does not fence a broker on
+			// request until one session timeout has passed.
 			if !onZooKeeper {
 				kit.Until(t, "the broker without a working disk is fenced", func() bool { return c.healthy.Image().Broker(2).Fenced })
 			}

@@ -236,8 +236,8 @@ func TestBrokerUsesSeveralDirectories(t *testing.T) {
 	run(t, root, "log.dirs="+a+","+b, "metadata.log.dir="+m)
 }
 
-// After a kill, a broker leads nothing until it has registered again. It starts one leader epoch,
-// not two.
+// After a kill, a broker must not lead until it has registered again. So the restart begins only
+// one new leader epoch.
 func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	dir, killed := t.TempDir(), t.TempDir()
 	n := run(t, dir)
@@ -311,7 +311,8 @@ func copyLogs(t *testing.T, from, to string) {
 	}
 }
 
-// TestStartIsQuick: the limit is generous. The goal is 100 ms with an empty directory.
+// A node with an empty directory should answer within 100 ms of its start. The test allows a
+// second.
 func TestStartIsQuick(t *testing.T) {
 	var best time.Duration
 	for range 3 {
@@ -333,7 +334,7 @@ func TestNoGoroutineIsLeft(t *testing.T) {
 	before := runtime.NumGoroutine()
 	n := run(t, t.TempDir())
 	c := kit.Client(t, n.Addr(""), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.AllowAutoTopicCreation(),
-		kgo.RequestRetries(20)) // Close tries to leave the group after the node has stopped
+		kgo.RequestRetries(20)) // limits how long Close tries to reach the stopped node
 	if err := c.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
@@ -371,7 +372,7 @@ func TestCloseIsQuickWithAClientThatPolls(t *testing.T) {
 	kit.AtMost(t, "Close", time.Since(began), 3*time.Second)
 }
 
-// A node that is given no Logs starts, stops, and writes its log nowhere.
+// If Options.Logs is nil, a node must discard its log messages.
 func TestLogsNothingWithoutLogs(t *testing.T) {
 	v := values(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir()})
 	n, err := Start(t.Context(), Options{Config: v})

@@ -139,7 +139,7 @@ func BenchmarkNodes(b *testing.B) {
 	benchStop(b, s)
 }
 
-// BenchmarkStart starts on an empty directory.
+// BenchmarkStart measures starting and stopping a server with an empty data directory.
 func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
 		s, _ := benchServer(b)

@@ -6,8 +6,9 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestUpgradePage: a cluster in the first data format gets the new features, and its backup
-// restores a deleted topic. test/release/upgrade takes the same steps with the released versions.
+// TestUpgradePage follows docs/upgrade.md. It raises a cluster's feature levels, makes a backup,
+// and restores it to undo the deletion of a topic. test/release/upgrade takes the same steps with
+// released versions.
 func TestUpgradePage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/upgrade.md")

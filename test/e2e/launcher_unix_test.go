@@ -107,7 +107,7 @@ func TestLauncher(t *testing.T) {
 	outputs := make(chan string)
 	for range 3 {
 		go func() {
-			out, _ := run(nil) // the output shows a failure
+			out, _ := run(nil) // the output is checked below
 			outputs <- out
 		}()
 	}

@@ -18,8 +18,7 @@ import (
 	"gregor/test/kit"
 )
 
-// TestOurSegmentsPassDumpLog has Apache Kafka's dump-log read every file that our broker wrote,
-// opening every batch.
+// Apache Kafka's kafka-dump-log must be able to read every file and batch that gregor has written.
 func TestOurSegmentsPassDumpLog(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
@@ -105,7 +104,8 @@ func TestWeServeApachesDirectory(t *testing.T) {
 	handOver(t, kit.Options{Apache: true}, kit.Options{})
 }
 
-// TestThereAndBack moves a directory to Apache Kafka and back, with records written at each stop.
+// TestThereAndBack runs gregor and Apache Kafka alternately on one data directory. Each checks the
+// existing records and adds more.
 func TestThereAndBack(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
@@ -155,8 +155,7 @@ func handOver(t *testing.T, from, to kit.Options) {
 	}
 }
 
-// content is what a directory holds: the records of every partition, in order, and what groups
-// committed.
+// content holds the expected records, by topic and partition.
 type content map[string]map[int32][]*kgo.Record
 
 const group = "kept-group"
@@ -201,7 +200,7 @@ func fill(t *testing.T, s *kit.Server) content {
 	}
 	more(t, s, want)
 
-	// A log whose start was moved, and committed offsets.
+	// Advance one log's start offset, and commit some group offsets.
 	admin := kadm.NewClient(kit.Client(t, s.Addr))
 	ctx := kit.Context(t)
 	cut := kadm.Offsets{}
@@ -247,7 +246,7 @@ func (c content) add(records ...*kgo.Record) {
 	}
 }
 
-// check reads everything and compares.
+// check reads all records and committed offsets from a server, and compares them with want.
 func check(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
 	ctx := kit.Context(t)

@@ -151,8 +151,8 @@ func TestGoZooKeeper(t *testing.T) {
 		t.Errorf("a multi that fails: %v: %s", err, codes)
 	}
 
-	// The session and its nodes live through the restart, and so do watches: the client sets them
-	// again.
+	// The session and its ephemeral znodes must survive a server restart. So must the watches,
+	// which the client registers again.
 	must(a.Create("/go/e", nil, zk.FlagEphemeral, open))
 	_, _, there, err := a.GetW("/go/m")
 	must(nil, err)

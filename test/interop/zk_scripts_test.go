@@ -255,7 +255,7 @@ func scriptACL(s *side) {
 	s.do("c", zk.Auth("digest", []byte("ann:wrong")))
 	s.do("c", get("/acl/hash"))
 	s.do("c", zk.Read(zk.OpExists, "/acl/hash", true))
-	s.do("c", zk.Delete("/acl/hash", -1)) // the parent's permission counts
+	s.do("c", zk.Delete("/acl/hash", -1)) // a delete is checked against the parent's ACL
 	s.connect("d", 10_000)
 	s.do("d", zk.Auth("digest", []byte("nocolon")))
 	s.do("d", zk.Bare(zk.OpWhoAmI))
@@ -523,13 +523,13 @@ func scriptSetWatches(s *side) {
 		s.do("a", zk.Delete("/set/created", -1))
 	}
 	s.do("b", zk.SetWatches(0, []string{"relative"}, nil, nil))
-	s.do("b", zk.SetWatches(1<<60, paths, paths, paths)) // a zxid that is still to come
+	s.do("b", zk.SetWatches(1<<60, paths, paths, paths)) // a zxid in the future
 	s.do("a", zk.SetData("/set/same", nil, -1))
 }
 
 func scriptSessions(s *side) {
 	for i, timeout := range []int32{-1, 0, 1, 999, 1000, 5000, 10_000, 10_001, 1 << 30} {
-		s.connect(fmt.Sprint("t", i), timeout) // between 2 and 20 ticks of 500 ms
+		s.connect(fmt.Sprint("t", i), timeout) // the server clamps the timeout to 1-10 s
 		s.bye(fmt.Sprint("t", i))
 	}
 	s.connect("a", 10_000)
@@ -543,7 +543,7 @@ func scriptSessions(s *side) {
 	s.do("b", zk.Read(zk.OpExists, "/sessions/e", false))
 	s.resume("a", nil)
 	s.do("a", zk.Named(zk.OpGetEphemerals, "/"))
-	s.resume("a", nil) // moves to another connection while the first is there
+	s.resume("a", nil) // the old connection is still open
 	s.do("a", zk.Named(zk.OpGetEphemerals, "/sessions/e"))
 	s.do("a", zk.Bare(zk.OpPing))
 	s.bye("a")
@@ -567,8 +567,8 @@ func scriptExpiry(s *side) {
 	s.await("a") // the watch fires when the session of "b" expires after 3 s
 	s.do("a", list("/expiry"))
 	s.resume("b", nil)
-	s.do("a", create("/expiry/e")) // the end of the session took one zxid
-	// A connection whose client is silent ends as well.
+	s.do("a", create("/expiry/e")) // its zxid shows that the expiry used one too
+	// A session also expires if its client stays connected but sends nothing.
 	s.connect("c", 3000)
 	s.do("c", createOf("/expiry/c", zk.Ephemeral))
 	s.do("a", zk.Read(zk.OpExists, "/expiry/c", true))

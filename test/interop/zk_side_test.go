@@ -84,8 +84,8 @@ func play(t *testing.T, server *zookeeper.Server, script func(*side)) []string {
 	return s.lines
 }
 
-// closeAbandoned ends the sessions that have lost their connections. Each would expire during a
-// later script, and take a zxid there.
+// closeAbandoned closes the sessions that have lost their connections. Otherwise they would expire
+// during a later script, and shift the zxids that it sees.
 func (s *side) closeAbandoned() {
 	for _, hello := range s.opened {
 		c, err := zookeeper.Dial(s.server.Addr, hello)
@@ -132,7 +132,7 @@ func (s *side) say(format string, args ...any) {
 	s.lines = append(s.lines, fmt.Sprintf(format, args...))
 }
 
-// connect begins a session of that name.
+// connect opens a new session for the named client.
 func (s *side) connect(name string, timeoutMs int32) {
 	s.say("> %s connects, timeout %d", name, timeoutMs)
 	c, err := zookeeper.Dial(s.server.Addr, zookeeper.Hello{TimeoutMs: timeoutMs})

@@ -28,8 +28,8 @@ func historyIn(t *testing.T, dir, commit string) *history {
 	return h
 }
 
-// The soak goes on after a failure, and prints for each one a command with the seed that the job
-// had.
+// A soak run continues after a job fails. For each failure it prints a command that reruns the job
+// with the same seed.
 func TestFailuresAreListedWithTheirReplays(t *testing.T) {
 	jobs := []job{
 		{name: "test a", kind: "a", once: true, narrow: narrowGo, command: `sh -c 'echo "--- FAIL: TestSeed$GREGOR_SEED (0s)"; exit 1'`},
@@ -54,7 +54,7 @@ func TestFailuresAreListedWithTheirReplays(t *testing.T) {
 	}
 }
 
-// A soak in which nothing has run does not pass, and names what it has left out.
+// A soak run that executes no job must fail, and list the skipped jobs.
 func TestNothingRunIsNoPass(t *testing.T) {
 	jobs := []job{{name: "good", command: "true"}}
 	interrupted, interrupt := context.WithCancel(t.Context())
@@ -124,7 +124,7 @@ func TestEarlierFailureIsNoPass(t *testing.T) {
 	}
 }
 
-// The jobs are found in the sources, and each target that they name is in the Makefile.
+// findJobs must discover the tests in the source tree, and each suite must have a make target.
 func TestFindJobs(t *testing.T) {
 	const root = "../.."
 	jobs, err := findJobs(root)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// known accepts the token "alice.", which expires.
+// known is a fake token validator. It accepts only "alice.", and gives it an expiry time.
 func known(token string) (string, int64, error) {
 	switch token {
 	case "alice.":
@@ -77,7 +77,7 @@ func TestMalformedOAuthMessagesAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzOAuth: a client logs in only with a token that the server knows, whatever it sends.
+// FuzzOAuth checks that no input logs a client in without a valid token.
 func FuzzOAuth(f *testing.F) {
 	f.Add([]byte("n,,\x01auth=Bearer alice.\x01\x01"), []byte{1})
 	f.Add([]byte("n,a=alice,\x01auth=Bearer nobody\x01a=b\x01\x01"), []byte{1})

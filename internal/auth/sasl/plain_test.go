@@ -13,7 +13,7 @@ func passwords(user string) (string, bool) {
 func TestPlainNeedsTheRightPassword(t *testing.T) {
 	for _, test := range []struct {
 		message string
-		user    string // "": refused
+		user    string // "" if the login must fail
 		told    string
 	}{
 		{"\x00alice\x00alice-secret", "alice", ""},

@@ -78,7 +78,7 @@ func TestFaultAsksBeforeEachOperation(t *testing.T) {
 	}
 }
 
-// TestFaultPassesErrorsOn checks that the caller gets the errors of the file system below.
+// Fault must pass on the errors of the file system that it wraps.
 func TestFaultPassesErrorsOn(t *testing.T) {
 	fault := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: failing("", nil)}
 	wantError(t, "opening a missing file", errorOf(fault.Open("f")), fs.ErrNotExist)
@@ -86,8 +86,7 @@ func TestFaultPassesErrorsOn(t *testing.T) {
 	wantLocked(t, errorOf(fault.Lock("lock")), "lock")
 }
 
-// TestAShortWriteStoresItsFirstBytes checks that the first bytes reach the file, and that the
-// caller learns their number and the error.
+// A short write must store its first bytes, and return their count along with the error.
 func TestAShortWriteStoresItsFirstBytes(t *testing.T) {
 	for n, want := range map[int]string{0: "ab", 2: "a12", 9: "a123"} {
 		m, _ := memWith("f", "ab")

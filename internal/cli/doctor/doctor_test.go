@@ -22,8 +22,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// startBroker starts a healthy broker with this web.listener. change, if not nil, gets each
-// response.
+// startBroker starts a fake healthy broker that reports the given web.listener. The optional
+// callback can modify each response.
 func startBroker(t *testing.T, web string, change func(kmsg.Response)) string {
 	return tooltest.Broker(t, func(_ kmsg.Request, resp kmsg.Response) {
 		switch r := resp.(type) {

@@ -7,7 +7,7 @@ import (
 	registry "gregor/internal/registry/client"
 )
 
-// The commands are tested with a registry in test/features/registry.
+// The tests that run the commands against a registry are in test/features/registry.
 
 func TestReferenceMayHaveColonsInItsNameAndSubject(t *testing.T) {
 	for text, want := range map[string]registry.Reference{

@@ -65,7 +65,7 @@ func TestScramUserIsThatOfTheMechanism(t *testing.T) {
 	}
 }
 
-// TestFormatReadsArgumentsFromFile: a password need not be on the command line.
+// Arguments can come from a file, which keeps passwords off the command line.
 func TestFormatReadsArgumentsFromFile(t *testing.T) {
 	dir := t.TempDir()
 	data, config, args := filepath.Join(dir, "data"), filepath.Join(dir, "s.properties"), filepath.Join(dir, "args")

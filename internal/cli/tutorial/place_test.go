@@ -19,7 +19,7 @@ func TestChosenDirectoryAndPortsAreUsed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), `my own\tutorial`)
 	var s *stage
 	var ports []int
-	for ctx := kit.Context(t); s == nil; { // another test may take a port in between
+	for ctx := kit.Context(t); s == nil; { // retry if another test takes a chosen port
 		var err error
 		ports, err = place{}.choosePorts()
 		if err == nil {

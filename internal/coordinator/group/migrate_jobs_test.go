@@ -24,7 +24,7 @@ type classicConsumer struct {
 	pending coordinator.Token
 }
 
-// step reads the answer to the last request, if it is there, and sends the next one.
+// step sends the consumer's next request, unless the previous one is still unanswered.
 func (c *classicConsumer) step() {
 	c.receive()
 	if c.pending != 0 {
@@ -143,7 +143,8 @@ func TestMixedGroupKeepsOneOwnerDespiteLateJobs(t *testing.T) {
 		consumers := []*regexMember{{w: w, group: "g", id: "a", regex: "t"}, {w: w, group: "g", id: "b", regex: "t"}}
 		classic := func(t *rapid.T) *classicConsumer { return classics[rapid.IntRange(0, 1).Draw(t, "classic")] }
 		consumer := func(t *rapid.T) *regexMember { return consumers[rapid.IntRange(0, 1).Draw(t, "consumer")] }
-		// owners counts the members that have each partition and are still in the consumer group.
+		// owners returns, for each partition, how many current members of the consumer group own
+		// it.
 		owners := func() map[assign.Task]int {
 			g := w.m.epochGroups["g"]
 			n := map[assign.Task]int{}

@@ -38,8 +38,7 @@ func TestEachTypeOfAcknowledgementIsStored(t *testing.T) {
 	})
 }
 
-// TestOnlyTheHolderMayAcknowledge checks that another consumer neither gets nor finishes a locked
-// record.
+// While one consumer holds the lock on a record, no other consumer may fetch or acknowledge it.
 func TestOnlyTheHolderMayAcknowledge(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		b := f.join("b")
@@ -116,8 +115,8 @@ func TestUnstoredAcknowledgementIsNotConfirmed(t *testing.T) {
 	}
 }
 
-// A new leader or an offset reset overtakes a write to the share coordinator. The write carries the
-// epochs from when its state was loaded, so the coordinator rejects it.
+// While a write to the share coordinator is in flight, the leader changes or the offsets are reset.
+// The write still carries the old epochs, so the coordinator must reject it.
 func TestLateWriteIsFenced(t *testing.T) {
 	for name, overtake := range map[string]func(*fakeCoordinator){
 		"by a new leader": func(c *fakeCoordinator) { c.do(sharestate.Read, t0, sharestate.State{LeaderEpoch: 1}) },
@@ -151,8 +150,8 @@ func TestAcknowledgementTimesOut(t *testing.T) {
 	})
 }
 
-// TestLockExpires checks that a waiting consumer gets the records exactly when their lock expires,
-// and that the first holder has lost them.
+// A waiting consumer must get the records at the moment when their lock expires. The previous
+// holder can then no longer acknowledge them.
 func TestLockExpires(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		wantEqual(f, "the lock time that consumers are told", int64(f.manager.LockMs(group)), lockTime.Milliseconds())
@@ -167,8 +166,8 @@ func TestLockExpires(t *testing.T) {
 	})
 }
 
-// TestExpiryIsStoredWithoutARequest checks that the delivery count is stored when a lock expires
-// and no consumer asks.
+// When an acquisition lock expires, the delivery count must be stored even if no consumer sends a
+// request.
 func TestExpiryIsStoredWithoutARequest(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, _ *consumer) {
 		time.Sleep(lockTime)
@@ -176,8 +175,7 @@ func TestExpiryIsStoredWithoutARequest(t *testing.T) {
 	})
 }
 
-// TestRenewalExtendsTheLock checks that renewed records get a whole lock time again, and the others
-// do not.
+// A renewal restarts the lock timeout of the renewed records only.
 func TestRenewalExtendsTheLock(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		time.Sleep(lockTime / 2)

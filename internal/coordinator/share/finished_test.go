@@ -9,9 +9,8 @@ import (
 	"gregor/internal/coordinator/share/flight"
 )
 
-// A consumer acknowledges a range that includes one of its own records that is already finished,
-// for example accepted, rejected or expired. The acknowledgement must succeed for the other
-// records, wherever in the range the finished record is.
+// A consumer acknowledges a range of its records, one of which was already accepted, rejected or
+// expired. The acknowledgement must succeed for the others, wherever in the range that record is.
 func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	for name, finish := range map[string]func(*fixture, *consumer){
 		"before the start": func(_ *fixture, a *consumer) { a.wantAnswer(flight.Accept, 0, 0, nil) },
@@ -42,9 +41,9 @@ func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	}
 }
 
-// Consumer a releases a record, and consumer b acquires it. Then a acknowledges a range that
-// includes the record. That must fail while b holds the record. After b has accepted the record, it
-// must succeed, unless the range contains only that record.
+// Consumer A releases a record, and consumer B acquires it. A then acknowledges a range that
+// includes the record. That must fail while B holds it. Once B has accepted it, A's acknowledgement
+// must succeed, unless the range has no other record.
 func TestRecordThatAnotherHasFinishedIsIgnored(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset int64

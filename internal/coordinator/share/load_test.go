@@ -11,8 +11,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// TestDeliveryContinuesFromTheStoredState checks that finished records are left out, and that the
-// others keep their delivery count.
+// After the share state is loaded, acknowledged and archived records must not be delivered again.
+// The other records must keep their delivery count.
 func TestDeliveryContinuesFromTheStoredState(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 2, 2, 2, 2, 2)

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// createAgain deletes the state of t0, and gives it to a new group of the same name.
+// createAgain deletes and reinitializes the share state of t0, as if the group had been recreated.
 func (c *fakeCoordinator) createAgain(stateEpoch int32, startOffset int64) {
 	c.do(sharestate.Delete, t0, sharestate.State{})
 	c.do(sharestate.Initialize, t0, sharestate.State{StateEpoch: stateEpoch, StartOffset: startOffset})
@@ -35,8 +35,8 @@ var replacements = map[string]struct {
 	"new group at same epoch and start": {func(c *fakeCoordinator) { c.createAgain(1, 1) }, "start 1", "1-5#1"},
 }
 
-// withOldState runs a test in which the consumer a has accepted the offsets 0 and 2, and holds 1
-// and 3. Nobody has got 4 and 5.
+// withOldState runs a test in which consumer "a" has accepted offsets 0 and 2, and holds locks on 1
+// and 3. Offsets 4 and 5 have not been delivered yet.
 func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 0, nil)
@@ -71,8 +71,8 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	}
 }
 
-// A fetch has already found that a partition has records to deliver, when the leader is notified of
-// an offset reset. The fetch must not deliver records based on the old state.
+// The leader learns of an offset reset in the middle of a fetch, after it has found records to
+// deliver. The fetch must use the new state instead.
 func TestNoticeDuringAFetchHidesTheOldState(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
 		a.Update([]ident.TopicIDPartition{t1}, nil)

@@ -87,7 +87,7 @@ func TestRulingsFollowTheHistoryOfTheProducer(t *testing.T) {
 		got := w.answered[w.submit(&askRulings{[]Doubt{stranger, d, d}})].(map[int]Ruling)
 		limit := before + 1
 		if c.state == CompleteAbort {
-			limit++ // an abort without partitions is complete at once
+			limit++ // without partitions, CompleteAbort is written at once too
 		}
 		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want ||
 			got[2] != c.want || state != c.state || len(w.log) > limit {

@@ -21,8 +21,8 @@ import (
 type world struct {
 	config  Config
 	m       *Machine
-	now     int64 // by the wall clock
-	aheadMs int64 // lead of the wall clock over the monotonic clock; nonzero to expose mix-ups
+	now     int64 // wall-clock time in milliseconds
+	aheadMs int64 // monotonic time minus wall-clock time; nonzero to expose mix-ups
 	log     []coordinator.Record
 
 	hold      bool // appended records are not committed
@@ -55,13 +55,13 @@ func newWorld() *world {
 
 func (w *world) time() clock.Time { return clock.Time{WallMs: w.now, MonotonicMs: w.now + w.aheadMs} }
 
-// stepClock sets the wall clock, while no time passes.
+// stepClock makes the wall clock jump by ms. The monotonic clock does not change.
 func (w *world) stepClock(ms int64) {
 	w.now += ms
 	w.aheadMs -= ms
 }
 
-// elect replays the log into a new machine.
+// elect simulates a coordinator failover: it replays the log into a new state machine.
 func (w *world) elect() {
 	w.m = replayed(func() Config { return w.config }, w.log)
 	w.waiting, w.outgoing, w.sent = nil, nil, nil
@@ -114,7 +114,8 @@ func (w *world) carryOut(out *coordinator.Effects[Reply]) {
 	w.advance()
 }
 
-// advance commits what was appended, and sends replies and markers, unless commits are held.
+// advance commits the appended records, and then sends the waiting replies and markers. Setting
+// w.hold blocks the commit.
 func (w *world) advance() {
 	if w.hold && w.committed < len(w.log) {
 		return
@@ -148,7 +149,7 @@ func (w *world) answer(r coordinator.Reply[Reply]) {
 	}
 }
 
-// pass advances the time, one timer after the other.
+// pass advances the clock by ms, and fires each timer at its deadline.
 func (w *world) pass(ms int64) {
 	end := w.now + ms
 	for {

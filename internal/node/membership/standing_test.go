@@ -29,7 +29,7 @@ type standingScene struct {
 	stalled     atomic.Pointer[Stall]
 	silent      atomic.Bool // the controller does not answer
 	beats       atomic.Int32
-	otherOffset atomic.Int64 // of the metadata of broker 2
+	otherOffset atomic.Int64 // broker 2's metadata offset
 	sendsAway   atomic.Bool
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// message writes one message of format 0 or 1 with a right checksum.
+// message encodes a message of format 0 or 1 with a valid checksum.
 func message(magic int8, offset int64, attributes byte, timestamp int64, key, value []byte) Message {
 	m := binary.BigEndian.AppendUint64(nil, uint64(offset))
 	m = append(m, make([]byte, 8)...) // length and checksum

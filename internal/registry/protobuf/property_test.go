@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sketch describes a randomly generated protobuf field. Its form is "" for a plain field, a label
-// such as "repeated", "map", or the name of its oneof.
+// sketch describes a randomly generated protobuf field. sketch.form is one of: "" for a plain
+// field, "map", a label such as "repeated", or the name of a oneof.
 type sketch struct {
 	typ, form string
 }
@@ -95,8 +95,8 @@ func bodyOf(fields [4]sketch) string {
 	return parts[""]
 }
 
-// isKnownLoss reports whether two schemas differ in a way that Confluent's registry accepts as
-// compatible, although it loses data for any field value. TestConfluentAcceptsSomeLossyChanges has
+// isKnownLoss reports whether the schemas differ by a change that always loses data, but that
+// Confluent's registry accepts as compatible. See TestConfluentAcceptsSomeLossyChanges for
 // examples.
 func isKnownLoss(reader, writer design) bool {
 	for m := range reader.messages {
@@ -143,7 +143,8 @@ func TestDataOfACompatibleSchemaIsRead(t *testing.T) {
 	}
 }
 
-// The results match Confluent's, so that both registries accept the same changes.
+// Confluent's registry accepts these changes as compatible, although they lose data. gregor must
+// accept them too.
 func TestConfluentAcceptsSomeLossyChanges(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, record string }{
 		"bytes become a string":               {in3("bytes a = 1;"), in3("string a = 1;"), `{"a":"/w=="}`},

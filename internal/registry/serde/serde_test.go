@@ -16,9 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// foreignRegistry is a fake schema registry that can send responses that gregor's own registry
-// never sends. If the answer function returns a version without a schema, it responds with "not
-// found".
+// foreignRegistry is a fake schema registry, for responses that gregor's own never sends. To make
+// it respond with "not found", let its callback return a version without a schema.
 type foreignRegistry struct {
 	answer   func(path string) client.Version
 	requests int

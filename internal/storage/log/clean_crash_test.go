@@ -9,8 +9,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Recovery must remove the .swap files of an uncommitted swap before the .cleaned files, which are
-// the evidence that the swap is uncommitted.
+// A crash during compaction leaves both .swap and .cleaned files. Recovery must remove the .swap
+// files first, because only the .cleaned files show that the compaction was not complete.
 func TestUncommittedSwapFilesAreRemovedFirst(t *testing.T) {
 	f := newFixture(t)
 	f.append(f.open(), logtest.Batch("a"))
@@ -35,8 +35,8 @@ func TestUncommittedSwapFilesAreRemovedFirst(t *testing.T) {
 	}
 }
 
-// A log that was never flushed has its first record deleted. The process is then killed twice, and
-// the log is flushed. That flush must really sync the log, so that it survives a power failure.
+// Deleting records and restarting after a kill must not make an unsynced log look synced. The next
+// flush must really sync it, so that it survives a power failure.
 func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

@@ -20,7 +20,8 @@ import (
 
 const tieredDir = "/a/t-0"
 
-// tieredNode is a broker with tiered storage and one log, whose background work a test does itself.
+// tieredNode simulates a broker with tiered storage and one log. Tests run its background tasks,
+// such as retention, explicitly.
 type tieredNode struct {
 	t     *testing.T
 	clock *logtest.Clock
@@ -103,7 +104,8 @@ func (n *tieredNode) remove(paths ...string) {
 	}
 }
 
-// becomeKafkas removes the files that Apache Kafka does not write.
+// becomeKafkas removes gregor's own files, so that the directory looks as if Apache Kafka had
+// written it.
 func (n *tieredNode) becomeKafkas() {
 	n.remove(tieredDir+"/"+logfile.RemoteNoteFile, "/a/"+logfile.SegmentListFile, "/a/"+logfile.RunFileName, logfile.LockPath("/a"))
 }
@@ -139,7 +141,8 @@ func (n *tieredNode) fill() *tieredNode {
 
 const filledEpochs = "[{0 0} {1 2} {2 4} {3 6} {4 8} {5 10}]"
 
-// moveToRemote deletes the local segments of a filled log below an offset.
+// moveToRemote marks the records below end as uploaded, and lets retention delete their local
+// segments.
 func (n *tieredNode) moveToRemote(end int64) *tieredNode {
 	n.t.Helper()
 	n.l.SetCopied(end, int32(end-1)/2)
@@ -175,7 +178,8 @@ func (n *tieredNode) wantEpochs(want string) {
 	}
 }
 
-// wantOpenTransaction checks that the log knows the transaction that fill leaves open.
+// wantOpenTransaction checks that producer 7's transaction, which begins at offset 1, is still
+// open.
 func (n *tieredNode) wantOpenTransaction() {
 	n.t.Helper()
 	if got := n.l.LastStableOffset(); got != 1 {

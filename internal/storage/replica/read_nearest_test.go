@@ -10,7 +10,7 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// inRacks registers the brokers anew, each in a rack, and has clients sent to the nearest replica.
+// inRacks puts the brokers into the given racks, and enables fetching from the nearest replica.
 func (w *world) inRacks(racks map[int32]string) {
 	w.t.Helper()
 	for _, id := range w.ids() {
@@ -22,13 +22,13 @@ func (w *world) inRacks(racks map[int32]string) {
 	w.deliver(w.ids()...)
 }
 
-// ask is a client's fetch.
+// ask returns the options for a fetch by a consumer in the given rack.
 func ask(offset int64, rack string) ReadOptions {
 	return ReadOptions{Offset: offset, MaxBytes: 1 << 20, AtLeastOne: true, LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch,
 		Client: &ClientRead{Rack: rack, Listener: "PLAINTEXT"}}
 }
 
-// batchValues lists the values of whole batches.
+// batchValues returns the record values of the encoded batches in b.
 func batchValues(t *testing.T, b []byte) (values []string) {
 	t.Helper()
 	for len(b) > 0 {
@@ -108,7 +108,7 @@ func TestFollowerServesClients(t *testing.T) {
 	w.produce(1, "t", AcksLeader, nil, "x", "y")
 	w.settle()
 	w.produce(1, "t", AcksLeader, nil, "z")
-	w.fetch(2, 1) // asks from 2, and gets z with the high watermark 2
+	w.fetch(2, 1) // broker 2 now has z, but its high watermark is still 2
 	p := w.partition(2, "t")
 	read := func(offset int64) ([]string, error) {
 		o := ask(offset, "")

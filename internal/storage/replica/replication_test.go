@@ -294,13 +294,14 @@ func TestFollowersFlushBeforeTheyCount(t *testing.T) {
 	w.same("t", []string{"a@0"}, 2)
 }
 
-// A partition that fails pauses alone: the others of the same leader go on.
+// A fetch error pauses only the affected partition. The follower keeps fetching the leader's other
+// partitions.
 func TestFailingPartitionPausesAlone(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("good", 1, 2)
 	w.topic("bad", 1, 2)
 	w.settle()
-	w.change(elect("bad", 1)) // the leader hears of its epoch later than the follower
+	w.change(elect("bad", 1)) // only the follower learns of the new epoch for now
 	w.deliver(2)
 	w.produce(1, "good", AcksLeader, nil, "a")
 	w.produce(1, "bad", AcksLeader, nil, "a")

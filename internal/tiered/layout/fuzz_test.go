@@ -29,7 +29,7 @@ func FuzzManifest(f *testing.F) {
 	})
 }
 
-// FuzzObjects reads three objects that may hold anything.
+// FuzzObjects reads a remote segment whose records, indexes and manifest are arbitrary bytes.
 func FuzzObjects(f *testing.F) {
 	src := golden(f)
 	for _, kind := range []string{"plain", "compressed"} {

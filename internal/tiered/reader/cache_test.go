@@ -173,9 +173,9 @@ func TestMorePartitionsThanFitTakeTurns(t *testing.T) {
 	}
 }
 
-// A slow consumer must make progress while another consumer fills the cache of remote data. The
-// slow consumer's fetches never wait for a download, as happens when a consumer also reads a busy
-// local partition.
+// A slow consumer must make progress while another consumer fills the cache of remote data. Its
+// fetches return without waiting for a download, as they would if it also read a busy local
+// partition.
 func TestASlowConsumerMakesProgressBesideOneThatFillsTheCache(t *testing.T) {
 	const pause = 5 * time.Second
 	run(t, setup{reader: Options{CacheBytes: minCacheBytes}}, func(w *world) {

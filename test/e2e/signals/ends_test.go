@@ -63,9 +63,9 @@ func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*test
 func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 	t.Parallel()
 	forEachFault(t, rows, func(row) bool { return true }, func(t *testing.T, r row, p *peer) {
-		// If the server accepts connections but never responds, wait until the tool connects. That
-		// proves that the command line is valid. The tool may never run into the other faults, so
-		// wait at most a second for them. An interrupt must work at any time anyway.
+		// Interrupt the tool once it has hit the fault. Every tool must hit a server that never
+		// responds, which also proves that its command line is valid. Other faults may never
+		// trigger, so wait at most a second for them.
 		isSilent := !p.refuses && p.at == nil
 		latest := time.Second
 		if isSilent {
@@ -81,8 +81,8 @@ func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 			return tool
 		}
 		tool := run()
-		// Some tools have a fixed timeout, which can pass before they connect if the machine
-		// stalls.
+		// On an overloaded machine, a tool with a fixed timeout may give up before it has
+		// connected. Run it once more.
 		if isSilent && p.failed.Err() == nil && strings.Contains(tool.out.String(), context.DeadlineExceeded.Error()) {
 			tool.wait(t, endsWithin)
 			tool = run()

@@ -22,7 +22,7 @@ type group struct {
 	mu     sync.Mutex
 	read   []int   // per partition: all offsets below this one were read
 	marks  []int64 // per partition: the highest offset whose commit was acknowledged
-	count  int     // of acknowledged commits
+	count  int     // number of acknowledged commits
 	failed error
 }
 

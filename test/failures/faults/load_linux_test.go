@@ -32,8 +32,8 @@ type load struct {
 	total atomic.Int64 // acknowledged records
 }
 
-// writer is an idempotent producer with acks=all that writes numbers, each once, in order, to every
-// partition in turn.
+// writer is an idempotent producer with acks=all. It writes increasing numbers to the partitions,
+// round-robin.
 type writer struct {
 	id     int
 	client *kgo.Client
@@ -49,7 +49,7 @@ type writer struct {
 type member struct {
 	client *kgo.Client
 	mu     sync.Mutex
-	seen   map[string]int // value -> how often: a group sees some again after a rebalance
+	seen   map[string]int // how often each value was read; rebalances cause repeats
 }
 
 const (
@@ -61,8 +61,8 @@ const (
 // pause is the time between two records of a writer.
 var pause = kit.Size(10*time.Millisecond, 3*time.Millisecond)
 
-// startLoad starts the clients. The caller must stop them while the brokers run, because the
-// members leave their group.
+// startLoad starts the clients. Stop them before the brokers, so that the consumers can leave their
+// group.
 func startLoad(t testing.TB, c *cluster) *load {
 	t.Helper()
 	l := &load{t: t, c: c}
@@ -144,11 +144,12 @@ func (l *load) stop() {
 	}
 }
 
-// finish ends the load and checks the whole history.
+// finish checks that all acknowledged records are in the log and were read by the group, and then
+// stops the load.
 func (l *load) finish() {
 	t := l.t
 	t.Helper()
-	// The writers stop first, then what is under way is acknowledged, then the group catches up.
+	// Wait for the records in flight to be acknowledged, and then for the group to read everything.
 	for _, w := range l.writers {
 		ctx, cancel := context.WithTimeout(l.ctx, kit.Patience)
 		_ = w.client.Flush(ctx)
@@ -215,7 +216,7 @@ func parse(t testing.TB, value []byte) (writer int, n int64) {
 	return writer, n
 }
 
-// unread is a value that no member has seen, or empty.
+// unread returns the first of the values that no group member has read, or "".
 func (l *load) unread(values []string) string {
 	for _, m := range l.members {
 		m.mu.Lock()

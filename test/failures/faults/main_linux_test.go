@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// By default, each cluster goes through a short, fixed list of faults, or a random sequence in
-// `make soak`. Setting the rounds flag of a cluster injects that number of random faults instead.
+// Each rounds flag sets the number of random faults for one kind of cluster. By default a cluster
+// gets a short, fixed list of faults, or random ones in `make soak`.
 var (
 	rounds   = flag.Int("rounds", -1, "how many faults a cluster with controllers goes through")
 	zkRounds = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through")
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	kit.Main(m)
 }
 
-// wanted reports whether the tests were asked for.
+// wanted reports whether the fault tests are enabled.
 func wanted() bool { return os.Getenv("GREGOR_FAULTS") != "" || *rounds > 0 }
 
 // needNamespaces skips the test unless it was requested, as by `make faults`, and network

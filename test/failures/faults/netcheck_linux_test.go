@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestNetwork makes sure that the network does what the other tests rely on.
+// TestNetwork tests the simulated network itself: its faults must have the intended effect on
+// connections.
 func TestNetwork(t *testing.T) {
 	needNamespaces(t)
 	w := newNetwork(t, 1)

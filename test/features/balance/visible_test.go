@@ -27,7 +27,7 @@ func awaitProblems(t *testing.T, node *kit.Server, kind string, count int) {
 			return err
 		}
 		defer resp.Body.Close()
-		// A read error is harmless: a truncated page has either the complete line or no match.
+		// Ignore read errors. The pattern matches only a complete line, and the poll tries again.
 		page, _ := io.ReadAll(resp.Body)
 		if match := series.FindStringSubmatch(string(page)); match == nil || match[1] != fmt.Sprint(count) {
 			return fmt.Errorf("want %d, got %q", count, match)

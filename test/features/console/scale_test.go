@@ -27,8 +27,8 @@ func get(t *testing.T, address string) (*http.Response, string) {
 	return resp, string(body)
 }
 
-// TestScale only reports times, because they depend on the machine. Half of the partitions are in
-// one topic.
+// TestScale reports how long the console's pages take to load with many partitions, half of them in
+// one topic. It sets no limits, because the times depend on the machine.
 func TestScale(t *testing.T) {
 	if *partitions == 0 {
 		t.Skip("measure with -partitions 10000")

@@ -51,8 +51,8 @@ func TestPrometheusAlertsFireOnlyForTheirFault(t *testing.T) {
 	promtool(t, "test", "rules", plain, labelled)
 }
 
-// Debian builds Prometheus without the discovery of pods, so promtool cannot check
-// prometheus-kubernetes.yml. TestPrometheus runs the rest of it.
+// This test omits prometheus-kubernetes.yml, because Debian's Prometheus lacks Kubernetes service
+// discovery. TestPrometheus covers the other parts of that file.
 func TestPrometheusTakesTheShippedFiles(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()

@@ -14,7 +14,7 @@ import (
 	"gregor/test/kit"
 )
 
-// problemCount is a pattern for the number of a node's problems of a kind.
+// problemCount returns a regular expression for the metrics line that reports n problems of a kind.
 func problemCount(kind string, n int) string {
 	return fmt.Sprintf(`^gregor_problems\{kind=%q.*\} %d$`, kind, n)
 }

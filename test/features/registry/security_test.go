@@ -126,7 +126,7 @@ func TestOnlyValidTokensCount(t *testing.T) {
 		v.with("Authorization", wrong).expect("GET /subjects", 401)
 	}
 
-	// The Kafka listener takes unsigned tokens, because it is on loopback.
+	// Unsigned tokens are accepted on loopback, but not from the network.
 	startGuarded(t, withTokens).visitor().with("Authorization", unsigned).expect("GET /subjects", 200)
 	visitorFromNetwork(t, withTokens).with("Authorization", unsigned).expect("GET /subjects", 401)
 }

@@ -144,8 +144,8 @@ func TestReferenceOnZooKeeper(t *testing.T) {
 }
 
 // A dynamic setting overrides the trust store with a config provider reference, which cannot be
-// resolved after a restart. A client that only the original trust store accepts must reach nothing
-// but /health. /ready must fail, so that a rolling restart stops.
+// resolved after a restart. The broker must not fall back to the original trust store: its clients
+// may reach only /health. /ready must fail, so that a rolling restart stops.
 func TestUnresolvedTrustStore(t *testing.T) {
 	t.Parallel()
 	company, admins := issue(t, nil, "company"), issue(t, nil, "admins")

@@ -16,7 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// removeFiles removes what matches patterns in the log directories of a stopped broker.
+// removeFiles removes the files that match the glob patterns from a stopped broker's log
+// directories.
 func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
 	t.Helper()
 	for _, pattern := range patterns {
@@ -30,8 +31,7 @@ func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
 	}
 }
 
-// usedCatalogPartitions counts the partitions of __remote_log_metadata that have records, and so
-// can be lost.
+// usedCatalogPartitions counts the non-empty partitions of __remote_log_metadata on a broker.
 func usedCatalogPartitions(t *testing.T, broker *kit.Server) int {
 	paths, err := filepath.Glob(filepath.Join(broker.Dir, "*", "__remote_log_metadata-*", "*.log"))
 	kit.Must(t, err)

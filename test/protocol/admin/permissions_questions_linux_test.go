@@ -28,13 +28,13 @@ func onGroup(right string) []string {
 	return []string{"GROUP pm-g DESCRIBE_CONFIGS", "GROUP pm-g " + right}
 }
 
-// always makes the same request for each version.
+// always returns a function that returns req for every API version.
 func always(req kmsg.Request) func(int16) kmsg.Request {
 	return func(int16) kmsg.Request { return req }
 }
 
-// questions returns a test request for every API that a broker serves. Requests that would change
-// something are deliberately invalid. The broker detects that only after the permission check.
+// questions returns a test request for every API that a broker serves. Write requests are
+// deliberately invalid, so that they reach the permission check but change nothing.
 func questions(s *script) []question {
 	t, id := []string{"pm-t", "pm-u", "pm-none"}, s.idOf("pm-t")
 	unknownID := [16]byte{1, 2, 3}

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Where the fields of a batch's header are.
+// These are the byte positions of the fields in a batch header.
 const (
 	atBaseOffset = 0
 	atLength     = 8
@@ -86,7 +86,7 @@ func batchesScene(s *script) {
 	}
 }
 
-// legacy is a message of format 0 or 1.
+// legacy returns an encoded message of format 0 or 1.
 func legacy(magic byte) []byte {
 	m := make([]byte, 12, 64)
 	m = append(m, 0, 0, 0, 0, magic, 0)
@@ -100,7 +100,8 @@ func legacy(magic byte) []byte {
 	return m
 }
 
-// recordOffsets sends batches whose records do not count from 0.
+// recordOffsets sends batches with unusual offsets, such as a nonzero base offset or gaps between
+// the records.
 func recordOffsets(s *script) {
 	for _, codec := range codecs {
 		topic := s.topic(codec.String(), produceTo+1)

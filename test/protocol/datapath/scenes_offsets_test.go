@@ -20,7 +20,7 @@ func (s *script) everyList(what string, ask func(version int16) string) {
 	s.every(listFrom, listTo, "ListOffsets "+what, ask)
 }
 
-// timed is a batch of records with these timestamps.
+// timed returns a batch with one record for each timestamp.
 func timed(codec record.Codec, times ...int64) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{Codec: codec})
 	for _, t := range times {

@@ -26,8 +26,8 @@ func (s *script) streamsBeat(member string, epoch int32) *streamsBeat {
 
 func (s *script) stream(what string, version int16, req *streamsBeat) int32 {
 	r := quietly[*kmsg.StreamsGroupHeartbeatResponse](s, version, req)
-	// Ignore this epoch, which clients only echo. Unlike Kafka, gregor also raises it when a member
-	// leaves.
+	// Leave this epoch out of the comparison with Kafka, because only gregor raises it when a
+	// member leaves. Clients just echo it.
 	r.EndpointInformationEpoch = 0
 	s.reply(what, r)
 	return r.MemberEpoch

@@ -34,8 +34,8 @@ func (c *sharer) confirm(list ...ack) {
 	}
 }
 
-// reassign moves the first partition of a topic, and waits until the broker at addr has it on these
-// replicas, all in sync.
+// reassign moves partition 0 of a topic to the given replicas, and waits until the broker at addr
+// reports them all in sync.
 func (s *script) reassign(addr, topic string, replicas ...int32) {
 	s.t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq
@@ -86,8 +86,8 @@ func TestSharePartitionInACluster(t *testing.T) {
 		}
 		a.confirm(acks(0, 0, accept), acks(2, 9, accept))
 
-		// --delete runs twice. The second time, the deleted group and the recreated group have the
-		// same epochs.
+		// --delete runs twice, to cover a recreated group that has the same epochs as the deleted
+		// one.
 		for _, action := range []string{
 			"--reset-offsets --to-earliest --all-topics --execute", "--delete-offsets --topic " + s.topic, "--delete", "--delete",
 		} {
@@ -129,7 +129,8 @@ func TestLargeBatchWithMixedAcknowledgements(t *testing.T) {
 		admin := kadm.NewClient(kit.Client(t, s.addr))
 		s.until("the acknowledgement is pruned", func() bool {
 			start, _ := admin.ListStartOffsets(kit.Context(t), ident.ShareStateTopic)
-			// The stored state takes up at least this number of offsets in the state topic.
+			// The acknowledgement is too large for one batch, and spans at least this many offsets
+			// of the state topic.
 			return start[ident.ShareStateTopic][0].Offset > records*20/2000
 		})
 		s.crash(broker)

@@ -35,7 +35,7 @@ type machine struct {
 	calls    chan func()
 }
 
-// newMachine unpacks a tar file as the root.
+// newMachine creates a machine whose root directory is unpacked from a tar archive.
 func newMachine(t *testing.T, name, archive string) *machine {
 	m := &machine{t: t, root: t.TempDir(), calls: make(chan func()), env: []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}}
 	check(t, os.Chmod(m.root, 0o755))

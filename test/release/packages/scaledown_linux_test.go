@@ -9,7 +9,7 @@ import (
 	"gregor/test/kit"
 )
 
-// hook is a Job of the chart.
+// hook is a Kubernetes Job that the Helm chart runs as a hook.
 type hook struct {
 	Metadata struct{ Annotations map[string]string }
 	Spec     struct {

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// site is an installation. Its methods are what an operator does to it.
+// site is a cluster that is being upgraded. Its methods perform the operator's steps.
 type site struct {
 	t     *testing.T
 	old   release       // the release that the cluster ran before the upgrade
@@ -148,8 +148,8 @@ func (s *site) backUp() (restore func()) {
 // levels.
 const allFeatures = "upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1"
 
-// raiseFeatures raises the features, and waits until each but kraft.version and ELR is at its
-// maximum.
+// raiseFeatures runs kafka-features with args. It then waits until all features are at their
+// highest level, except for kraft.version and eligible.leader.replicas.version.
 func (s *site) raiseFeatures(args string) {
 	s.t.Helper()
 	s.tool("features", args)

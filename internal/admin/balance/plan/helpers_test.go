@@ -49,8 +49,8 @@ func dirs(n int) []Dir {
 	return list
 }
 
-// withTopic adds a topic. A partition is written as "1 2b 3?": on the brokers 1, 2 and 3, in the
-// second directory of 2, and out of sync on 3.
+// withTopic adds a topic. Each partition is a list of replicas, such as "1 2b 3?". The number is
+// the broker, a letter picks its directory (b is the second), and ? means out of sync.
 func (c *Cluster) withTopic(name string, bytes int64, partitions ...string) *Cluster {
 	t := Topic{Name: name, MinISR: 1}
 	for _, text := range partitions {
@@ -74,8 +74,8 @@ func (c *Cluster) withTopic(name string, bytes int64, partitions ...string) *Clu
 
 func times(n int, partitions ...string) []string { return slices.Repeat(partitions, n) }
 
-// withPlacedTopic adds a topic as a controller would place it. Each broker puts a replica into the
-// directory that has the fewest.
+// withPlacedTopic adds a topic, and assigns its replicas with the controller's algorithm. On each
+// broker, a replica goes to the directory with the fewest replicas.
 func (c *Cluster) withPlacedTopic(random *rand.Rand, partitions, factor int, size func() int64, dirCounts map[Place]int) *Cluster {
 	var brokers []controller.Broker
 	for _, b := range c.Brokers {
@@ -187,7 +187,8 @@ func mustMake(t failer, c *Cluster, g Goal) *Plan {
 	return p
 }
 
-// mustSolve is like mustMake, but exposes the model before and after the search.
+// mustSolve is like mustMake, but passes the model to the callback before the search, and returns
+// it afterwards.
 func mustSolve(t failer, c *Cluster, g Goal, prepare func(*model)) (*model, *Plan) {
 	t.Helper()
 	m, err := newModel(c, g)

@@ -32,8 +32,7 @@ type verdict struct {
 	// bytes is the sum, over all brokers, of the squared number of bytes by which a broker is above
 	// or below its target range.
 	bytes float64
-	// topics is the sum, over all brokers and topics, of the squared number of replicas by which a
-	// broker is above or below its target range for the topic.
+	// topics is the same sum of squares for each broker's replica count of each topic.
 	topics int
 }
 
@@ -153,8 +152,8 @@ func (o *oracle) judge(sets []uint) verdict {
 	return v
 }
 
-// cheapest considers all placements that are rated at least as well as the wanted argument. It
-// returns the fewest bytes that must be copied to reach one of them, or false if there is none.
+// cheapest returns the fewest bytes that must be copied to reach a placement with the given rating
+// or better. It returns false if there is no such placement.
 func (o *oracle) cheapest(wanted verdict) (int64, bool) {
 	var spreadSets []uint
 	for set := range uint(1) << o.brokers {
@@ -201,8 +200,8 @@ func (o *oracle) cheapest(wanted verdict) (int64, bool) {
 	return best, best != math.MaxInt64
 }
 
-// drawSmallCluster returns a cluster with replicas anywhere, and a goal that may empty its last
-// broker.
+// drawSmallCluster returns a cluster with randomly placed replicas, and a goal. Sometimes the goal
+// includes emptying the last broker.
 func drawSmallCluster(t *rapid.T) (*Cluster, Goal) {
 	racks := rapid.SampledFrom([][]string{{"", ""}, {"", "", ""}, {"", "", "", ""}, {"a", "a", "b", "b"}, {"a", "b", "c"}}).Draw(t, "racks")
 	c := newCluster(racks...)

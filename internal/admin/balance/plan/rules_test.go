@@ -200,7 +200,7 @@ func TestSteadyWritesStopCausingMoves(t *testing.T) {
 func TestNewDisksWithAFewReplicasAreNotTakenForOneFileSystem(t *testing.T) {
 	c := withoutRacks(6).withTopic("old", gib, times(60, "1 2 3")...).withTopic("new", kib, "4 5 6").withDisks(100 * gib)
 	for i := range c.Brokers {
-		c.Brokers[i].Dirs[0].Free -= 5 * gib // reserved for root
+		c.Brokers[i].Dirs[0].Free -= 5 * gib // blocks that the file system reserves for root
 	}
 	plan := mustMake(t, c, Goal{Empty: []int32{1, 2, 3}})
 	if plan.Copies != 180 {

@@ -262,7 +262,7 @@ type voterProcess struct {
 	*keeper
 }
 
-// until waits until a condition holds for the handler of one of the nodes.
+// until waits until a condition holds for one of the nodes, and returns that node.
 func until(t *testing.T, what string, nodes []*voterProcess, holds func(p *voterProcess) bool) *voterProcess {
 	t.Helper()
 	var found *voterProcess
@@ -324,7 +324,7 @@ func write(t *testing.T, nodes []*voterProcess, value string) (int64, *voterProc
 	}
 }
 
-// cluster is several voters on TCP.
+// cluster configures n voters that talk over TCP. It does not start them.
 func cluster(t *testing.T, n int) []*voterProcess {
 	t.Helper()
 	var nodes []*voterProcess

@@ -20,7 +20,7 @@ import (
 
 const differsText = "differs from that of the controllers"
 
-// observerOf starts an empty observer of some controllers.
+// observerOf starts an observer with an empty log, which fetches from the given controllers.
 func observerOf(t *testing.T, seen journal.Mark, controllers ...*voterProcess) *watcher {
 	t.Helper()
 	w := &watcher{o: ObserverOptions{Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c", Seen: seen}}}

@@ -33,7 +33,7 @@ func TestAcknowledgesWhatIsOnDisk(t *testing.T) {
 				w.cut[[2]int32{away.id, n.id}], w.cut[[2]int32{n.id, away.id}] = true, true
 			}
 			before := w.highest
-			follower.left, follower.lose = 2, c.lose // the write is done, the sync is not
+			follower.left, follower.lose = 2, c.lose // fail between the write and the sync
 			leader.run(func() { leader.append(1) })
 			for follower.e != nil {
 				w.unit()
@@ -56,7 +56,7 @@ func TestAcknowledgesWhatIsOnDisk(t *testing.T) {
 			follower.disk = follower.disk.Crash(nil)
 			clear(w.cut)
 			follower.start()
-			for range 2000 { // Lead and Commit fail the test when something that was committed is missing
+			for range 2000 { // the simulation itself checks for lost commits
 				w.unit()
 			}
 			if w.leader() == nil {

@@ -29,7 +29,7 @@ func newCopiedUser(t *testing.T) changes {
 	return c
 }
 
-// copied returns what the znode of the user has.
+// copied returns the settings in the test user's znode, or nil if the znode does not exist.
 func (c changes) copied() map[string]string {
 	c.sync()
 	data, _, err := c.plain.Get(c.path(annsPath))
@@ -165,9 +165,9 @@ func TestEmptyCopyAfterARecoveryDeletesNothing(t *testing.T) {
 	c.awaitUser("second", "old")
 }
 
-// A tool writes a credential to a user's znode. The controller applies it, and crashes before it
-// next copies its metadata to ZooKeeper. The credential must still count as already seen. So if it
-// is deleted later, a tool that writes back the stale znode does not restore it.
+// A tool writes a credential to a user's znode. The controller applies it, but does not get to copy
+// its metadata to ZooKeeper, as in a crash. The credential is then deleted. A tool that writes back
+// the stale znode must not restore it.
 func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{sha256Name: credential("first"), sha512Name: credential("deleted")}
@@ -190,9 +190,9 @@ func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	}
 }
 
-// A SCRAM credential is in the metadata log, but the controller has not finished recording it under
-// /gregor/baselines, where it tracks the znode values that it knows. A later deletion of that
-// credential must still take effect.
+// The controller remembers under /gregor/baselines which znode values it has seen. Here a SCRAM
+// credential has reached the metadata log, but not yet that record. Deleting the credential must
+// still work.
 func TestDeletionFollowsAnUnfinishedChange(t *testing.T) {
 	t.Parallel()
 	added := map[string]string{sha256Name: credential("first"), sha512Name: credential("new")}
@@ -266,8 +266,8 @@ func TestOutdatedSettingIsNamed(t *testing.T) {
 }
 
 // Apache Kafka's tool reads a user's znode, edits it, and writes it back. In between, a credential
-// is deleted from the metadata and from the znode. The tool's write must not restore that
-// credential, unless it is the only change in the write.
+// is deleted. The tool's write must not bring that credential back. But if the write changes
+// nothing else, the credential was added on purpose, and must be accepted.
 func TestToolDoesNotRestoreADeletedCredential(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ sha256, want512 string }{

@@ -110,7 +110,7 @@ func TestComparisonGoesOnAfterADeletedZnode(t *testing.T) {
 	w := &mirrorWrite{s: d.orders.f.s, ctx: t.Context(), versions: map[string]int32{}}
 	d.link.once(deliver, func(frame []byte) bool {
 		_, rest, isUser := bytes.Cut(frame, []byte(annsPath))
-		// The last byte is the flag for a watch.
+		// Drop the request's last byte, the watch flag, to get the rest of the path.
 		return isUser && d.plain.Delete(d.path(annsPath)+string(rest[:len(rest)-1]), anyVersion) == nil
 	})
 	found := map[string][]byte{}

@@ -15,13 +15,13 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// holds reports whether a request contains a path. Requests have paths as plain text.
+// holds returns a filter that matches the multi requests that contain path.
 func holds(path string) func([]byte) bool {
 	return func(frame []byte) bool { return opOf(frame) == opMultiCode && bytes.Contains(frame, []byte(path)) }
 }
 
-// A leader whose session has expired cannot append. Another one is elected, and brokers are
-// registered again.
+// A leader whose ZooKeeper session has expired cannot append. A new election must follow, and the
+// node must register its broker again in a new session.
 func TestLeaderWithAnExpiredSessionIsReplaced(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
@@ -215,8 +215,8 @@ func TestDeadLeaderIsReplacedAtOnce(t *testing.T) {
 	w.check()
 }
 
-// If the ZooKeeper has an older log than before, the journal stops, so that no committed batch is
-// overwritten.
+// If the metadata log in ZooKeeper is reverted to an older state, the journal must stop, so that no
+// committed batch is overwritten.
 func TestOlderHeadStopsTheJournal(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.join(1), w.join(2)
@@ -256,7 +256,7 @@ func TestLogSurvivesEditsOfTheControllerZnodes(t *testing.T) {
 		if err := meddle(); err != nil {
 			t.Fatal(err)
 		}
-		// A batch appended now may be lost if the election was disturbed.
+		// The edit may trigger an election, in which an append can be lost. So keep trying.
 		kit.Until(w.t, fmt.Sprintf("meddling %d is over", i), func() bool {
 			l := w.leader(members...)
 			turns := l.turns()
@@ -383,7 +383,7 @@ func TestRandomFaultsLoseNoCommittedBatch(t *testing.T) {
 				if next%17 == 0 {
 					text += strings.Repeat("x", maxZnodeBytes+r.IntN(maxZnodeBytes))
 				}
-				_, _ = m.append(text) // a node that is no longer the leader without knowing it gets an error
+				_, _ = m.append(text) // fails unless m is the leader
 			}
 			m.events.mu.Lock()
 			for offset, v := range m.events.values {

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// link is the connection of one client to ZooKeeper, and can cause faults.
+// link injects faults into one client's connections to ZooKeeper.
 type link struct {
 	mu       sync.Mutex
 	changed  *sync.Cond
@@ -62,8 +62,8 @@ func (l *link) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return lc, nil
 }
 
-// set changes the link. down refuses new connections and closes existing ones. paused delays all
-// data in both directions.
+// set sets the link's state. A link that is down closes its connections and refuses new ones. A
+// paused link holds back all data in both directions.
 func (l *link) set(down, paused bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,7 +97,7 @@ func (l *link) judge(f func(frame []byte) verdict) {
 	l.onFrame = f
 }
 
-// once decides what happens to the next matching request.
+// once applies the verdict v to the next matching request. All other requests are delivered.
 func (l *link) once(v verdict, fits func(frame []byte) bool) {
 	done := false
 	l.judge(func(frame []byte) verdict {
@@ -150,7 +150,8 @@ func (c *linkConn) Read(b []byte) (int, error) {
 	if !c.pass() || c.deaf {
 		return 0, net.ErrClosed
 	}
-	if len(c.hello) < helloBytes { // length, version, time, session, length of password, password
+	// Capture the session id and password from the connect response.
+	if len(c.hello) < helloBytes {
 		c.hello = append(c.hello, b[:n]...)
 		if len(c.hello) >= helloBytes {
 			if id := int64(binary.BigEndian.Uint64(c.hello[12:])); id != 0 {
@@ -183,7 +184,7 @@ func (c *linkConn) Write(b []byte) (int, error) {
 		return 0, net.ErrClosed
 	case loseAnswer:
 		n, err := c.Conn.Write(b)
-		// The server reads everything that was sent before it sees the end of the connection.
+		// Close only the sending side, so that the server still receives the request.
 		if t, ok := c.Conn.(*net.TCPConn); ok {
 			_ = t.CloseWrite()
 		}
@@ -259,5 +260,6 @@ func readFull(c net.Conn, b []byte) (int, error) {
 	return at, nil
 }
 
-// helloBytes is the length of the first response up to the end of the password.
+// helloBytes is the size of a connect response's fields up to the password: frame length, protocol
+// version, timeout, session id, password length and password.
 const helloBytes = 40

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Quotas and SCRAM credentials are in the same znodes as in Apache Kafka 3.9, with the same
-// names and numbers.
+// The znodes for quotas and SCRAM credentials must have the same paths and format as in Apache
+// Kafka 3.9.
 func TestQuotaZnodesMatchKafka(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)

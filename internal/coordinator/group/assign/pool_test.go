@@ -14,7 +14,7 @@ func sameTopics(members []Member) bool {
 	return !slices.ContainsFunc(members, func(m Member) bool { return !slices.Equal(m.Topics, members[0].Topics) })
 }
 
-// subscribers returns the indexes of the members of each topic.
+// subscribers returns, for each topic, the indexes of the members that subscribe to it.
 func subscribers(members []Member) map[string][]int {
 	of := map[string][]int{}
 	for i, m := range members {

@@ -107,7 +107,8 @@ func mustRebuild(t *testing.T, s Settings, dirs []*Directory, copies ...*Copy) *
 	return r
 }
 
-// expectText checks sentences against regular expressions. One that begins with ! must not match.
+// expectText checks that the sentences match each regular expression. A pattern that starts with !
+// must not match.
 func expectText(t *testing.T, sentences []string, patterns ...string) {
 	t.Helper()
 	text := strings.Join(sentences, "\n")

@@ -61,9 +61,9 @@ func TestLoadedLogWaitsForItsSettings(t *testing.T) {
 	}
 }
 
-// A future log, the copy made for a move to another directory, must not act on the broker's
-// defaults before the topic's settings are known. The test checks this after the future log is
-// created, after it is reloaded, and after it replaces the current log.
+// A future log is the copy made for a move to another directory. It must not apply the broker's
+// defaults while the topic's settings are unknown: not when it is new, not after a restart, and not
+// after it has replaced the current log.
 func TestFutureLogWaitsForItsSettings(t *testing.T) {
 	f := newDirsFixture(t)
 	d := f.open()

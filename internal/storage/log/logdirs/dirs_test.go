@@ -302,7 +302,7 @@ func TestOnlyTheDamagedLogStaysClosed(t *testing.T) {
 	})
 }
 
-// The test lets one of two directories fail.
+// A write error in one of two log directories must take only that directory offline.
 func TestOnlyTheFailedDirectoryGoesOffline(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
@@ -407,7 +407,7 @@ func TestCheckpointsFlushesAndRetentionRunPeriodically(t *testing.T) {
 	})
 }
 
-// pass lets time pass in a bubble of synctest.
+// pass advances the fake clock of a synctest bubble by d.
 func pass(d time.Duration) { <-time.After(d) }
 
 // A full disk is logged once a minute, not for each refused append, and takes no directory offline.

@@ -9,7 +9,7 @@ import (
 )
 
 func TestFormerVotersAreReadOnlyFromAKnownVersion(t *testing.T) {
-	// With the prefix {"version":1, this is the file content that releases up to 0.3.0 wrote.
+	// Releases up to 0.3.0 wrote this content, with version 1.
 	const rest = `"voters":[{"id":2,"endpoints":[{"Name":"C","Host":"h","Port":9093}]}]}`
 	for start, known := range map[string]bool{`{"version":1,`: true, `{"version":2,`: false, `{`: false} {
 		disk := vfstest.NewMem(nil)
