@@ -10,8 +10,10 @@ import (
 )
 
 // DeleteTopics: versions 1-6 (KIP-516: by topic id from version 6). The request is forwarded to the
-// controller. It is refused here if delete.topic.enable is false, or if deleted.topic.retention.ms
-// is set and the active controller does not support it.
+// controller, except in two cases, where it is refused:
+//   - delete.topic.enable is false.
+//   - deleted.topic.retention.ms is set, but the active controller does not support it and would
+//     delete the topic permanently.
 func (n *node) deleteTopics(ctx context.Context, r *server.Request) {
 	code, message := kerr.PolicyViolation.Code, n.whyNoTrash()
 	if !n.config.Load().Bool("delete.topic.enable") {

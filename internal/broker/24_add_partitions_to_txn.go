@@ -22,7 +22,8 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
 func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
-	// Only brokers get here: these versions require ClusterAction.
+	// Only brokers can send a txn.Inquiry, because versions above LastProducerVersion require the
+	// ClusterAction permission.
 	if version > response.LastProducerVersion && txn.IsInquiry(req) {
 		b.txns.Inquire(req, done)
 		return
@@ -113,7 +114,7 @@ func (b *Broker) addToTransaction(
 }
 
 // addResult returns the response entry for one transaction. errs contains one error for each
-// partition, in request order. older is set if the client does not know PRODUCER_FENCED.
+// partition, in request order. The last argument is true if the client predates PRODUCER_FENCED.
 func addResult(t *kmsg.AddPartitionsToTxnRequestTransaction, errs []*kerr.Error, older bool) kmsg.AddPartitionsToTxnResponseTransaction {
 	out := kmsg.NewAddPartitionsToTxnResponseTransaction()
 	out.TransactionalID = t.TransactionalID

@@ -60,8 +60,8 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 }
 
 // replyWithProblems adds this broker's health problems to resp for `gregor doctor`, and sends resp.
-// Problems reveal file names and addresses, as the broker's configuration does, so they also
-// require DescribeConfigs. They are collected on a worker, because collecting may wait for a disk.
+// The client needs the DescribeConfigs permission, because problems reveal file names and
+// addresses. Collecting them may block on a disk, so it runs on another goroutine.
 func (b *Broker) replyWithProblems(r *server.Request, resp *kmsg.DescribeClusterResponse) {
 	if !b.caller(r).MayCluster(kmsg.ACLOperationDescribeConfigs) {
 		health.Answer{Denied: true}.Put(&resp.UnknownTags)
@@ -77,9 +77,9 @@ func (b *Broker) replyWithProblems(r *server.Request, resp *kmsg.DescribeCluster
 	}
 }
 
-// AskNodes collects the health problems of this node and of the nodes that clients cannot reach,
-// and passes them to done. It must not block. If the AskNodes option is nil, requests for these
-// problems are treated as ordinary DescribeCluster requests.
+// AskNodes collects health problems for `gregor doctor`, from this node and from nodes that clients
+// cannot reach. It passes them to done(), and must not block. If it is nil, the doctor's request
+// gets an ordinary DescribeCluster response.
 type AskNodes func(done func([]health.Node))
 
 func asksForNodes(req kmsg.Request) bool {

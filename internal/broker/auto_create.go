@@ -31,8 +31,8 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 			failed[name] = kerr.InvalidTopicException.Code
 			continue
 		}
-		// Tiered storage creates this topic itself. With the defaults of ordinary topics it would
-		// have too few replicas.
+		// Never auto-create __remote_log_metadata: the defaults would give it too few replicas.
+		// Tiered storage creates it with its own settings.
 		if name == ident.RemoteLogTopic {
 			failed[name] = kerr.UnknownTopicOrPartition.Code
 			continue
@@ -88,8 +88,8 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 		}
 		return t
 	}
-	// -1 selects the controller's default. It is overridden only by a setting that is explicitly
-	// configured on this broker.
+	// Use this broker's settings only if they are set explicitly. Otherwise send -1, which selects
+	// the controller's defaults.
 	t.NumPartitions, t.ReplicationFactor = -1, -1
 	if v.Source("num.partitions") != config.SourceDefault {
 		t.NumPartitions = v.Int32("num.partitions")

@@ -6,9 +6,8 @@ import (
 	"gregor/internal/config"
 )
 
-// checkListeners returns an error if the running broker cannot change its listeners as next
-// requires. Apache Kafka accepts a new address for an open listener but ignores it; gregor refuses
-// it.
+// checkListeners returns an error if the running broker cannot switch to the listeners in the given
+// settings. It refuses a new address for an open listener, which Apache Kafka accepts but ignores.
 func (n *node) checkListeners(next *config.Values) error {
 	old, err := n.config.Load().Listeners()
 	if err != nil {

@@ -17,7 +17,7 @@ func (b *Broker) partition(byID bool, topic string, id [16]byte, partition int32
 	return b.replicas.Partition(topic, partition)
 }
 
-// nodeAddress is the address of a broker at the listener that the client uses.
+// nodeAddress is a broker's advertised address for the client's listener.
 type nodeAddress struct {
 	id   int32
 	host string
@@ -33,8 +33,8 @@ type leaders struct {
 	nodes    []nodeAddress
 }
 
-// of returns the leader of a partition and adds its address to nodes. It returns -1, -1 if the
-// partition is unknown.
+// of returns a partition's leader and leader epoch, and adds the leader's address to l.nodes. It
+// returns -1, -1 if the partition is unknown.
 func (l *leaders) of(topic string, id [16]byte, partition int32) (leader, epoch int32) {
 	image := l.b.image()
 	var p *metadata.Partition

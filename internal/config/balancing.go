@@ -34,7 +34,8 @@ func (v *Values) BalancingForBrokers() string {
 }
 
 // Balancing returns a balance.auto.* setting as a bool or an int64, or nil if it has no value. If
-// neither this broker nor the cluster sets it, the value from the active controller's file applies.
+// neither this broker nor the cluster sets it, the value comes from the active controller's
+// properties file.
 func (v *Values) Balancing(name string) any {
 	fromController := v.BalancingOfController(name)
 	if fromController != nil && v.Source(name) == SourceDefault {

@@ -29,8 +29,8 @@ type JavaKey struct {
 	// only if it uses one of these features.
 	Subject Uses
 	Status  Status // Used, Refused or Irrelevant
-	// Harmless lists values that are always accepted, because they request nothing, or only
-	// gregor's normal behaviour. * matches any value.
+	// Harmless lists values that are always accepted, because they have no effect or match what
+	// gregor does anyway. "*" matches any value.
 	Harmless []string
 	Why      string
 }
@@ -134,9 +134,12 @@ func javaForListener(name string) string {
 	return ""
 }
 
-// optionPrefix marks the entries in which AddJava stores JVM options among the properties: "java
-// option KIND NAME" = "SOURCE\nVALUE". They let error messages name the environment variable, and
-// let JAAS files refer to any system property. Responses to clients never include these entries.
+// optionPrefix starts the keys under which AddJava stores JVM options in the properties map:
+//
+//	"java option KIND NAME" = "SOURCE\nVALUE"
+//
+// With these entries, an error message can name the environment variable that set an option, and a
+// JAAS file can refer to any system property. They are never sent to clients.
 const optionPrefix = "java option "
 
 // AddJava merges JVM options into the properties from a file. It validates nothing, so the caller
@@ -220,8 +223,8 @@ func (v *Values) SystemProperties() map[string]string { return SystemProperties(
 
 func (v *Values) staticProps() map[string]string { return v.layers[len(v.layers)-1].props }
 
-// withoutJavaAtRunTime removes Java properties from the dynamic layers of a broker. gregor refuses
-// to store them, but a controller of Apache Kafka or of an older release may have done so.
+// withoutJavaAtRunTime removes Java properties from a broker's dynamic settings. gregor refuses to
+// set them dynamically, but Apache Kafka or an older release may have stored them.
 func withoutJavaAtRunTime(scope Scope, layers []layer) []layer {
 	if scope != ScopeBroker {
 		return layers

@@ -26,16 +26,18 @@ import (
 type departureUpdate struct {
 	// progress is the end of the leader's log, as reported in its AlterPartition request.
 	progress *logreport.Progress
-	// planned is true if replicas leave the ISR in a controlled shutdown. The controller then marks
-	// them at once as lacking committed records (Departure.Behind). Otherwise the leader would have
-	// to request this mark before it could commit again. The request could stall, because the node
-	// that is stopping may be the controller itself.
+	// planned is true if replicas leave the ISR in a controlled shutdown.
+	//
+	// Normally the leader must ask the controller to mark such replicas as lacking committed
+	// records (Departure.Behind) before it commits more. That request could stall if the stopping
+	// node is the controller itself. So in a controlled shutdown the controller sets the mark at
+	// once.
 	planned bool
 	// edit, if not nil, modifies the metadata.Departure of each replica outside the ISR.
 	// setDepartures calls edit before it makes its own updates.
 	edit func(*metadata.Departure)
-	// intact applies if the change is caused by a broker's unclean shutdown
-	// (partitionChange.unclean). It is true if that broker reports that its log has lost nothing.
+	// intact is true if the broker that shut down uncleanly (partitionChange.unclean) reports that
+	// its log has lost no records.
 	intact bool
 }
 
@@ -147,8 +149,8 @@ func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	return d.HasEnd() && d.LeaderEpoch == c.old.LeaderEpoch && len(c.old.ISR) >= min(c.minISR, len(c.old.Replicas))
 }
 
-// reportsProgress reports whether a broker supports a gregor extension for leaders. With it, a
-// leader asks the controller before committing records that a former ISR member lacks.
+// reportsProgress reports whether a broker, as a partition leader, asks the controller before it
+// commits records that a former ISR member lacks. This is a gregor extension.
 func (c *partitionChange) reportsProgress(broker int32) bool {
 	b := c.image.Broker(broker)
 	return b != nil && b.Features[logreport.Feature].Max >= logreport.ProgressLevel
@@ -187,17 +189,18 @@ func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Depart
 // isIntact reports whether a replica outside the ISR, described by d, still has all committed
 // records. That requires two things:
 //   - No record was committed without the replica.
-//   - The replica has lost nothing in a restart. This is known if d has the broker's current
-//     incarnation id, because the controller updates that id only after a restart without loss.
-//     Controllers without this feature never update it, so there every restart counts as a loss.
+//   - The replica has lost nothing in a restart. This is certain if d has the broker's current
+//     incarnation id, because a controller updates that id only after a restart without loss.
+//
+// If the controller does not support such updates, every restart counts as a loss.
 func (c *partitionChange) isIntact(d metadata.Departure) bool {
 	b := c.image.Broker(d.BrokerID)
 	return b != nil && !d.Behind && !d.Incarnation.IsZero() && d.Incarnation == b.Incarnation
 }
 
-// noteRestart is called when a broker has restarted. It updates the metadata entry that describes
-// the broker's replica while it is outside the ISR (metadata.Departure). If the log has lost
-// nothing, the entry gets the broker's new incarnation id. Otherwise the entry's id is cleared.
+// noteRestart updates a replica's [metadata.Departure] after its broker has restarted. If the
+// replica still has all committed records, it stores the broker's new incarnation id as proof; see
+// isIntact. Otherwise it clears the id.
 func (c *partitionChange) noteRestart(start brokerStart) {
 	c.news.intact = start.intact && start.hasDir(c.old.Dir(start.broker))
 	c.editDeparture(start.broker, func(d *metadata.Departure) {

@@ -135,7 +135,8 @@ func failElections(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersRespons
 	}
 }
 
-// failReassignments sets the error for each partition too, because Java clients look there.
+// failReassignments sets err at the top level of the response and for each partition, because Java
+// clients check the partitions' errors.
 func failReassignments(req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse, err *apiError) {
 	err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	for _, t := range req.Topics {

@@ -36,8 +36,9 @@ func (s *partitionSample) attrs() []any {
 	return []any{"partitions", s.count, "such_as", strings.Join(s.names, ",")}
 }
 
-// olderMetadata collects the data for a warning that the cluster metadata is older than a broker's
-// logs. The data comes from one ReportLogs request, in which the broker describes its logs.
+// olderMetadata collects evidence that the cluster metadata is older than a broker's logs, for a
+// warning. The evidence comes from ReportLogs, gregor's request in which a broker describes its
+// logs.
 type olderMetadata struct {
 	partitions     partitionSample
 	nextProducerID int64
@@ -150,9 +151,9 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 			ids = append(ids, id)
 		}
 	}
-	// If ids is empty, the election is not waiting for any broker that still has its log. Yet none
-	// of these brokers was elected, so their logs must be outdated or incomplete. The election is
-	// then waiting for the brokers that have lost their logs, whose disks may return.
+	// If ids is empty, the surviving logs were all passed over, so they must be outdated or
+	// incomplete. The election is then waiting for the brokers that lost their logs, whose disks
+	// may return.
 	if len(ids) == 0 && len(lost) < len(at.p.Replicas) {
 		return lost
 	}

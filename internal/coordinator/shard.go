@@ -14,7 +14,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Shard runs the machine of one partition for as long as this broker leads it without a break.
+// Shard runs the coordinator's state machine for one partition, until this broker stops leading
+// that partition.
 type Shard[E, R any] struct {
 	options     *Options[E, R]
 	jobs        *jobQueues
@@ -27,7 +28,7 @@ type Shard[E, R any] struct {
 	mu      sync.Mutex // guards inbox and state
 	inbox   []submission[E, R]
 	state   state
-	wake    chan struct{}   // has room for one signal
+	wake    chan struct{}   // wakes the shard's goroutine; has a buffer of one
 	stopped chan struct{}   // closed by stop
 	loaded  chan struct{}   // closed after the first load
 	ended   chan struct{}   // closed when the goroutine has ended
@@ -42,7 +43,9 @@ type Shard[E, R any] struct {
 	batch   batch
 	alarm   alarm
 
-	machineContext context.Context // passed to jobs; ends when the machine is discarded
+	// machineContext is passed to background jobs. It is cancelled when the state machine is
+	// discarded.
+	machineContext context.Context
 }
 
 // state determines whether a shard accepts submitted events.
@@ -130,7 +133,7 @@ func (s *Shard[E, R]) setState(next state) bool {
 	return true
 }
 
-// How long a shard waits before it loads again after a failure.
+// These bound the delay before a shard reloads its partition after a failure.
 const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = 5 * time.Second
@@ -166,7 +169,8 @@ func (s *Shard[E, R]) run() {
 		if err == nil && s.setState(serving) {
 			level := slog.LevelInfo
 			if s.log.EndOffset() == s.log.StartOffset() {
-				level = slog.LevelDebug // a starting broker loads about fifty empty partitions
+				// Avoid noise: a starting broker may load about fifty empty partitions.
+				level = slog.LevelDebug
 			}
 			s.logger.Log(context.Background(), level, "coordinator loaded", "took", s.options.Clock.Now().Sub(started))
 			select {
@@ -438,7 +442,7 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 	}
 	// The write timeout limits the wait for the followers, so it starts only after the append.
 	s.replies.setDeadline(s.clock.MonotonicMs() + s.options.WriteTimeoutMs())
-	// If the log has no followers, its high watermark has already moved.
+	// Without followers, the append is already committed, so its replies can be sent now.
 	s.advance()
 	return nil
 }
@@ -446,8 +450,8 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 // advance releases the replies that waited for the high watermark.
 func (s *Shard[E, R]) advance() {
 	watermark := max(s.watermark.Load(), s.log.Committed())
-	// Notify the machine before releasing the replies. A client whose offset commit is acknowledged
-	// must find that offset with its next OffsetFetch.
+	// Tell the state machine what is committed before sending the replies. Otherwise an OffsetFetch
+	// could miss an offset whose commit was just acknowledged.
 	if position, moved := s.batch.commit(watermark); moved {
 		s.machine.Committed(position)
 	}
@@ -456,7 +460,8 @@ func (s *Shard[E, R]) advance() {
 
 func (s *Shard[E, R]) sendOut(body R) { s.options.Outbox(s.partition, s.leaderEpoch, body) }
 
-// setAlarm sets the alarm to the machine's next timer or the next timeout of a reply.
+// setAlarm schedules a wakeup for the state machine's next timer or the next request timeout,
+// whichever comes first.
 func (s *Shard[E, R]) setAlarm() {
 	at, ok := s.machine.Deadline()
 	if due, waiting := s.replies.nextDue(); waiting && (!ok || due < at) {
@@ -467,7 +472,7 @@ func (s *Shard[E, R]) setAlarm() {
 	}
 }
 
-// dropAll answers all pending requests with err and drops the machine.
+// dropAll fails all pending requests with err, and discards the state machine.
 func (s *Shard[E, R]) dropAll(err error) {
 	s.machine = nil
 	s.batch = batch{}

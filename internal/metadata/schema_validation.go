@@ -2,8 +2,8 @@ package metadata
 
 import "strings"
 
-// The settings with which a topic refuses records whose schema is not registered. The names are
-// those of Confluent Server.
+// These topic settings make the broker refuse records whose schema is not registered. They have the
+// same names as in Confluent Server.
 const (
 	KeyValidationKey   = "confluent.key.schema.validation"
 	ValueValidationKey = "confluent.value.schema.validation"
@@ -11,11 +11,12 @@ const (
 	ValueStrategyKey   = "confluent.value.subject.name.strategy"
 )
 
-// SubjectStrategy says under which subject a schema must be registered. It is the name of a Java
-// class.
+// SubjectStrategy determines the schema registry subject for a record. Its value is the name of the
+// Java class that implements the strategy in Confluent's serializers.
 type SubjectStrategy string
 
-// The strategies. Metadata that Confluent Server has written may name others.
+// The supported subject name strategies. A topic that was configured on Confluent Server may have a
+// different one.
 const (
 	NotValidated      SubjectStrategy = ""
 	ByTopicName       SubjectStrategy = "io.confluent.kafka.serializers.subject.TopicNameStrategy"
@@ -32,12 +33,11 @@ type Validation struct {
 // SubjectRule determines the subject under which the schema of a key or a value must be registered.
 type SubjectRule struct {
 	Strategy     SubjectStrategy
-	TopicSubject string // the subject for ByTopicName
+	TopicSubject string // the subject to use if Strategy is ByTopicName
 }
 
-// ValidationOf returns the schema validation that a topic's overrides require, or nil for none. It
-// treats any value other than "false" as true, so that an invalid setting cannot turn validation
-// off.
+// ValidationOf returns the schema validation that a topic's settings require, or nil for none. Any
+// value other than "false" enables validation, so that a typo cannot turn it off.
 func ValidationOf(topic string, overrides map[string]string) *Validation {
 	key := strategyOf(overrides, KeyValidationKey, KeyStrategyKey)
 	value := strategyOf(overrides, ValueValidationKey, ValueStrategyKey)

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// settingsPublishers returns the publishers that apply dynamic settings. They run first, so the
-// settings of an image are in force when the other parts receive that image.
+// settingsPublishers returns the metadata publishers that apply dynamic settings. They run first,
+// so that new settings are in effect before other publishers see the metadata image.
 func (n *Node) settingsPublishers() []metadata.Publisher {
 	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
 	n.problems.Watch(n.dynamicConfig.ReportProblems)
@@ -55,8 +55,8 @@ func (n *Node) openReplicas(ctx context.Context) error {
 	return nil
 }
 
-// inOrder is a publisher that calls several publishers in order. They share the initial delta,
-// which is expensive to build in a large cluster.
+// inOrder combines several metadata publishers into one, and calls them in order. This lets them
+// share the initial metadata.Delta, which is expensive to build in a large cluster.
 type inOrder []metadata.Publisher
 
 func (list inOrder) Publish(delta *metadata.Delta, image *metadata.Image) {
@@ -112,8 +112,8 @@ func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 			}
 			p.groups.SetPartitions(int32(n))
 		}
-		// Report the deletion even if the image has a new topic of the same name. That topic must
-		// not inherit the committed offsets.
+		// Notify the group coordinator even if the topic was already re-created. The new topic must
+		// not inherit the old topic's committed offsets.
 		if td.Deleted() && td.Old.Name != ident.OffsetsTopic {
 			deleted = append(deleted, td.Old.Name)
 			if image.Trashed(td.Old.ID) != nil {

@@ -6,9 +6,9 @@ import (
 	"gregor/internal/base/wake"
 )
 
-// requestLimiter blocks readers while too many requests wait for an answer. A connection without a
-// waiting request may always send one, so that no client can block the others (ZooKeeper's
-// globalOutstandingLimit).
+// requestLimiter implements ZooKeeper's globalOutstandingLimit: the server stops reading from
+// connections while too many requests are unanswered. Each connection may always have one request
+// in flight, so that no client can block the others.
 type requestLimiter struct {
 	mu       sync.Mutex
 	limit    int // the maximum of unanswered requests over all connections
@@ -57,9 +57,9 @@ func (g *requestLimiter) enter(p *connLimit, n int) bool {
 	return true
 }
 
-// leave releases a request of n bytes that was answered or discarded. A blocked connection is woken
-// when it is down to half of its own limit. All blocked connections are woken when a quarter of the
-// global limit is free again, and not for every free slot.
+// leave releases the capacity of a finished request of n bytes. To avoid frequent wakeups, it wakes
+// this connection only when half of its own limit is free. It wakes all blocked connections when a
+// quarter of the global limit becomes free.
 func (g *requestLimiter) leave(p *connLimit, n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

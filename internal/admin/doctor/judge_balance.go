@@ -24,8 +24,8 @@ const (
 	minIdleOff = 2
 )
 
-// minMoveInterval is the shortest sampling interval in which a healthy move is expected to show
-// progress.
+// minMoveInterval is how long a reassignment must be observed without progress before it is
+// reported as stalled.
 const minMoveInterval = time.Second
 
 func judgeBalance(f *facts) (found findings) {

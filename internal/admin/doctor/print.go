@@ -73,7 +73,7 @@ func firstLines[T any](items []T) []string {
 
 func some(names []string) string { return words.Some(names, maxListed) }
 
-// roughly writes a duration in one unit.
+// roughly formats a duration in a single unit, such as "3 days".
 func roughly(seconds float64) string {
 	const minute, hour, day = 60, 3600, 86400
 	switch {

@@ -42,7 +42,8 @@ func NewAcceptor(s Settings, modules []sasl.LoginModule) (*Acceptor, error) {
 	return &Acceptor{id, rules, &Replays{}}, nil
 }
 
-// Keep takes over the replay cache of old, the acceptor that is being replaced. old may be nil.
+// Keep makes this acceptor reuse the replay cache of the acceptor that it replaces, which may be
+// nil.
 func (a *Acceptor) Keep(old *Acceptor) {
 	if old != nil {
 		a.replays = old.replays
@@ -127,8 +128,8 @@ func (s *serverLogin) checkTicket(message []byte) ([]byte, error) {
 	return mutualReply(&req)
 }
 
-// verifyRequest decrypts the ticket and the authenticator, and checks their times and the types of
-// all their keys.
+// verifyRequest decrypts the ticket and the authenticator. It checks that they are currently valid,
+// and that all keys use permitted encryption types.
 func (a *Acceptor) verifyRequest(req *messages.APReq) error {
 	config := a.id.config
 	if err := config.checkEnctype("the ticket", req.Ticket.EncPart.EType); err != nil {

@@ -12,11 +12,11 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// Settings returns the text of one of Kafka's settings or Java's properties; "" if it is not set.
+// Settings looks up a Kafka setting or a Java property. It returns "" if the name is not set.
 type Settings func(name string) string
 
-// anyPrincipal, as the principal option, lets a server accept tickets for any principal of its
-// service in the keytab.
+// anyPrincipal is the wildcard value of the JAAS option "principal". With it, a server accepts
+// tickets for any principal in the keytab that has the server's service name.
 const anyPrincipal = "*"
 
 // identity is the Kerberos principal and configuration of this process.

@@ -20,8 +20,7 @@ type block struct {
 	firstLine, lastLine int
 }
 
-// maxBlocks limits the number of PEM blocks. It exceeds the number of certificates that fit into
-// MaxBytes.
+// maxBlocks limits the number of PEM blocks. A file of real certificates reaches MaxBytes first.
 const maxBlocks = 25_000
 
 var (

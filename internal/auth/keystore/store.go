@@ -33,7 +33,7 @@ type Store struct {
 	Names Names
 }
 
-// Names are the names of a store's settings, for errors.
+// Names contains the setting names to use in error messages, such as ssl.keystore.type.
 type Names struct {
 	Type, Password, KeyPassword string
 }

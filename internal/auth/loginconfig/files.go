@@ -113,8 +113,9 @@ func findFiles(props, system map[string]string) ([]file, error) {
 	return files, nil
 }
 
-// homeFile returns ~/.java.login.config. It takes the home directory only from Java's options, so
-// that an embedded broker does not depend on files in the user's home.
+// homeFile returns ~/.java.login.config, if it exists. The home directory comes only from
+// -Duser.home, never from $HOME, so that a broker embedded in a Go program does not pick up the
+// user's file.
 func homeFile(system map[string]string) ([]file, error) {
 	home, ok := system["user.home"]
 	path := filepath.Join(home, ".java.login.config")

@@ -16,7 +16,7 @@ const (
 	// response. It is longer than handshakeMaxAge, because a node with many connections would
 	// otherwise keep the OCSP responder busy.
 	watchMaxAge = 5 * time.Minute
-	// offline is a special maximum age that forbids all network requests.
+	// offline, when passed as the maximum age, means to use only the cache and never the network.
 	offline time.Duration = -1
 	// retryAfter is the minimum time for which a failed fetch is cached.
 	retryAfter = 10 * time.Second
@@ -83,8 +83,8 @@ func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fe
 	return nil, ctx.Err()
 }
 
-// await waits until done, slow or ctx fires. The caller holds c.mu, which is released during the
-// wait.
+// await waits for either channel, or until ctx ends. The caller holds c.mu, which is released
+// during the wait.
 func (c *cache[V]) await(ctx context.Context, done <-chan struct{}, slow <-chan time.Time) {
 	c.mu.Unlock()
 	defer c.mu.Lock()

@@ -34,7 +34,7 @@ type clientConfig struct {
 	warnings  warnings
 	keys      []tls.Certificate
 	checkHost bool
-	// selfTest is true if the node is only trying its own settings in an in-memory handshake.
+	// selfTest is true for the in-memory handshake with which a node tests its own TLS settings.
 	selfTest bool
 }
 
@@ -207,7 +207,7 @@ func (c *clientConfig) connect(ctx context.Context, conn net.Conn, host string) 
 // [Conn.Close].
 type clientConn struct {
 	*tls.Conn
-	keys  []tls.Certificate // the client's certificates, to explain a server's alert
+	keys  []tls.Certificate // the client's certificates, used only in error messages
 	watch revocationWatch
 }
 

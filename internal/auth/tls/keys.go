@@ -13,8 +13,8 @@ import (
 	"gregor/internal/auth/tls/disabled"
 )
 
-// ownKeys loads a key store, and skips the keys that the policy forbids. forbidden explains the
-// last skipped key. err is set if the store cannot be read.
+// ownKeys returns the key pairs in a key store, except those that the policy forbids. If it skips
+// any, the second result says why it skipped the last one. err is set if the store cannot be read.
 func (p *policy) ownKeys(store *store, w *warnings) (pairs []tls.Certificate, forbidden, err error) {
 	all, err := store.keyPairs()
 	if err != nil {

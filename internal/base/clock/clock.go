@@ -28,15 +28,16 @@ func (t Time) MonotonicOf(wallMs int64) int64 { return t.MonotonicMs - (t.WallMs
 // mixed up.
 const originMs = 1 << 40
 
-// Clock reads both clocks. It can be copied, and used by several goroutines.
+// Clock reads the wall clock and the monotonic clock. It may be copied, and is safe for concurrent
+// use.
 type Clock struct {
 	now    func() time.Time
 	wall   func() time.Time
 	origin time.Time
 }
 
-// New returns a Clock that measures elapsed time with now, and reads the wall clock with wall. If
-// now is nil, New uses [time.Now]. If wall is nil, New uses now for both clocks.
+// New returns a Clock that calls now() for monotonic time and wall() for wall-clock time. If nil,
+// the first function defaults to [time.Now], and the second defaults to the first.
 func New(now, wall func() time.Time) Clock {
 	if now == nil {
 		now = time.Now

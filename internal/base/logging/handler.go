@@ -11,7 +11,7 @@ import (
 	"unicode"
 )
 
-// timeFormat is the layout of attributes that are times, and of the timestamp of a JSON line.
+// timeFormat is the layout of time.Time attributes, and of the timestamp in JSON output.
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
 // handler is the slog.Handler that writes the messages of one component as plain text.

@@ -5,13 +5,14 @@ import (
 	"unicode/utf8"
 )
 
-// outline counts the constructs of an expression on which Go's parser spends more than linear time.
-// Some expressions of 30 KB take seconds to parse, so they must be recognized before parsing. The
-// outline tokenizes the text as the parser does, up to the first syntax error.
+// outline counts the constructs in a regular expression that are slow to parse. Go's parser takes
+// seconds for some expressions of 30 KB, so they must be detected before parsing. The counts are
+// accurate up to the first syntax error, where the parser would stop anyway.
 type outline struct {
-	// depth is the deepest nesting of groups.
+	// depth is the maximum nesting depth of parentheses.
 	depth int
-	// operators is the largest number of classes and operators in any branch of an alternation.
+	// operators is the largest number of character classes and operators in one branch of an
+	// alternation such as a|b.
 	operators      int
 	unicodeClasses int
 	// foldedRanges counts the character ranges that follow the case-insensitive flag (?i), and may

@@ -6,7 +6,8 @@ import (
 	"path/filepath"
 )
 
-// TmpSuffix marks a file that is not committed yet. Code that opens a directory removes such files.
+// TmpSuffix is the default suffix of the temporary file that [CreateAtomic] writes. Code that loads
+// a directory removes leftover files with this suffix.
 const TmpSuffix = ".tmp"
 
 // Durability says which failures a write survives.
@@ -61,12 +62,12 @@ func CreateAtomic(fsys FS, path string, o AtomicOptions) (*AtomicFile, error) {
 	return &AtomicFile{Writer: io.NewOffsetWriter(file, 0), fs: fsys, file: file, tmp: tmp, path: path, durability: o.Durability}, nil
 }
 
-// Commit renames the temporary file to the final path, with the syncs that the durability requires.
-// After an error the path has either the old or the new content.
+// Commit renames the temporary file to the final path. If the durability is Synced, it also syncs
+// the file and its directory. If Commit fails, the path has either the old or the new content.
 func (a *AtomicFile) Commit() error { return a.CommitAfter(nil) }
 
-// CommitAfter is like Commit, but calls wait, unless it is nil, between the sync of the content and
-// the rename. If wait returns an error, the new content is discarded.
+// CommitAfter is like Commit, but calls wait() after syncing the content and before renaming the
+// file. If wait() fails, the new content is discarded. The function may be nil.
 func (a *AtomicFile) CommitAfter(wait func() error) error {
 	var err error
 	if a.durability == Synced {
@@ -89,7 +90,7 @@ func (a *AtomicFile) CommitAfter(wait func() error) error {
 	if a.durability == Unsynced {
 		return nil
 	}
-	// The new name is an entry of the directory, which the sync of the file does not cover.
+	// Sync the directory to make the rename durable.
 	return a.fs.SyncDir(filepath.Dir(a.path))
 }
 

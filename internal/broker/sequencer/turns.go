@@ -8,20 +8,21 @@ import (
 	"gregor/internal/base/turn"
 )
 
-// longestTurn is the time after which a turn expires, so that a broker that dies during its turn
-// does not block the other brokers.
+// longestTurn is how long a write lease lasts, so that a broker that dies while holding it does not
+// block the others.
 const longestTurn = time.Second
 
-// turns lets one broker at a time write to the schema registry's topic, in the order in which the
-// brokers ask. Without it, the broker that leads the topic would win every race.
+// turns is a first-come, first-served lock that lets one broker at a time write to the schema
+// registry's topic. Without it, the topic's leader would win every race, and starve the other
+// brokers.
 type turns struct {
-	taken turn.Mutex // locked during a turn
+	taken turn.Mutex // locked while a broker holds the lease
 
 	mu      sync.Mutex
 	current *lease
 }
 
-// lease is one broker's turn to write, which ends at the latest when expiry fires.
+// lease is one broker's temporary, exclusive right to write to the schema registry's topic.
 type lease struct {
 	broker int32
 	expiry *time.Timer
@@ -29,8 +30,8 @@ type lease struct {
 
 // await blocks until it is the given broker's turn to write, or until ctx ends.
 func (t *turns) await(ctx context.Context, broker int32) error {
-	// The requesting broker may already have the turn to write, if the response to its previous
-	// request was lost. End that turn first, or the broker would wait for itself.
+	// The broker may already hold the write lease, if the response to its previous request was
+	// lost. End that lease first, or the broker would wait for itself.
 	t.end(t.of(broker))
 	if err := t.taken.Lock(ctx); err != nil {
 		return err
@@ -43,7 +44,7 @@ func (t *turns) await(ctx context.Context, broker int32) error {
 	return nil
 }
 
-// of returns the current turn if the given broker holds it, and otherwise nil.
+// of returns the write lease if the given broker holds it, and otherwise nil.
 func (t *turns) of(broker int32) *lease {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -53,8 +54,8 @@ func (t *turns) of(broker int32) *lease {
 	return t.current
 }
 
-// end ends a turn, so that the next broker may write. It does nothing if ended is nil or is no
-// longer the current turn.
+// end ends the given lease, so that the next broker may write. It does nothing if the lease is nil
+// or has already ended.
 func (t *turns) end(ended *lease) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// version-mapping and feature-dependencies answer from Kafka's table of releases, without a
-// cluster.
+// The kafka-features subcommands version-mapping and feature-dependencies use a built-in table of
+// Kafka releases, and do not contact a cluster.
 
 const metadataVersion = metadata.MetadataVersionFeature
 
@@ -45,8 +45,8 @@ func (l featureLevel) String() string {
 	return fmt.Sprintf("%s=%d", l.Feature, l.Level)
 }
 
-// versionMapping returns the level of every feature in a release. The result keeps the user's
-// spelling of the release.
+// versionMapping returns the default level of every feature in a Kafka release. The entry for
+// metadata.version names the release exactly as the user typed it.
 func versionMapping(text string) ([]featureLevel, error) {
 	level, err := metadata.ParseRelease(text)
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 const (
 	// MaxNodes is how many nodes a new cluster may have.
 	MaxNodes = 50
-	// MaxVoters is how many nodes of a new cluster are controllers too.
+	// MaxVoters is the maximum number of controllers in a new cluster.
 	MaxVoters = 5
-	// StoreSuffix is appended to the data directory's path to name the object store of gregor up
-	// --tiered. The store is outside the data directory, because a log directory may contain only
-	// partitions, and a restore needs the store after the data is lost.
+	// StoreSuffix is appended to the data directory's path to name the directory that `gregor up
+	// --tiered` uses as its remote store. The store cannot be inside the data directory: a log
+	// directory may contain only partitions, and the store must survive the loss of the local data.
 	StoreSuffix = "-tiered"
 )
 
@@ -26,7 +26,7 @@ const (
 // clusters.
 type Kind string
 
-// The kinds of clusters.
+// The kinds of clusters. Each value is the prefix of the cluster's node names.
 const (
 	Plain   Kind = "broker-"
 	Secured Kind = "node-"
@@ -96,7 +96,7 @@ func (c *Cluster) Bootstrap() (addresses []string) {
 	return addresses
 }
 
-// Save writes the files that are new or have changed.
+// Save writes the nodes' properties files, skipping those that are unchanged.
 func (c *Cluster) Save() error {
 	for _, n := range c.Nodes {
 		if err := n.Save(); err != nil {

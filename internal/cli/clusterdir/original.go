@@ -51,8 +51,8 @@ func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 	return former, nil
 }
 
-// isUsedByOriginal is for a cluster directory that was copied. It reports whether a node of the
-// original cluster stores its data in dir. The first argument is the original cluster's directory.
+// isUsedByOriginal reports whether the cluster from which c was copied stores any data in dir. The
+// first argument is that cluster's directory.
 func (c *Cluster) isUsedByOriginal(former, dir string) bool {
 	original, err := Open(former, c.Kind)
 	if err != nil { // The directory may belong to another user.

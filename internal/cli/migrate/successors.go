@@ -46,8 +46,8 @@ func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
 	}
 }
 
-// checkTrash returns a *plan.Refusal if a deleted topic is still being retained, and its last copy
-// is on the brokers that the migration replaces.
+// checkTrash returns a *plan.Refusal if the brokers being replaced hold the last copy of a deleted
+// topic that can still be restored.
 func (g goal) checkTrash(ctx context.Context, n *nodes, c *cluster) error {
 	var leaving []int32
 	for _, pair := range g.replace {

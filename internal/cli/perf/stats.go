@@ -17,7 +17,7 @@ type perfStats struct {
 	mu       sync.Mutex
 	w        io.Writer
 	steady   bool // only records after the warm-up are counted here
-	silent   bool // whether the periodic reports are suppressed
+	silent   bool // if set, periodic reports are not printed
 	interval time.Duration
 
 	start     time.Time

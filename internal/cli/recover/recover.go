@@ -45,8 +45,8 @@ func build(flags *tool.Flags) tool.Action {
 		"gregor recover --bootstrap-server localhost:9092 --topic orders --partition 0",
 		"gregor recover --config config/server.properties --remove-set-aside",
 	}
-	// Accept positional arguments only so that check can reject them. Ignoring a stray path could
-	// lose the metadata in it.
+	// Collect positional arguments, so that they can be rejected instead of ignored. A stray path
+	// may be meant for --from, and recovering without it could lose metadata.
 	flags.TakesWords()
 	o := &options{Flags: flags}
 	o.config = o.String("config", "file", "The properties file of this node.")

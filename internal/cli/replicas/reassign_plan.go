@@ -26,7 +26,7 @@ type assignedPartition struct {
 	LogDirs  []string `json:"log_dirs"` // one per replica; anyDir lets the broker choose
 }
 
-// anyDir is a log directory of the broker's choice.
+// anyDir, as a log directory in a reassignment plan, lets the broker choose the directory.
 const anyDir = "any"
 
 // topicReplica names one replica of a partition.
@@ -173,7 +173,7 @@ func (plan *reassignment) assignment() assignment {
 	return a
 }
 
-// planFile is the JSON of an assignment, as --reassignment-json-file wants it.
+// planFile is the JSON format of --reassignment-json-file.
 type planFile struct {
 	Version    int                 `json:"version"`
 	Partitions []assignedPartition `json:"partitions"`

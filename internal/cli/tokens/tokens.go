@@ -148,8 +148,8 @@ func (f *options) changed(what string, expiresMs int64) error {
 	return nil
 }
 
-// failed prints an error as Kafka's tool does, with the name of the Java exception, which scripts
-// look for. A failed login instead gets a fuller explanation.
+// failed prints an error with the name of the Java exception, because scripts for Kafka's tool look
+// for that name. A SASL failure is instead returned unprinted, so that the caller can explain it.
 func (f *options) failed(err error) error {
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		return err

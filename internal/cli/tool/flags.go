@@ -122,7 +122,8 @@ func (f *Flags) Alias(flag *Flag, names ...string) *Flag {
 	return flag
 }
 
-// Output declares --output text|json: every tool that lists or describes has it.
+// Output declares the option --output text|json. All tools that list or describe resources have
+// this option.
 func (f *Flags) Output() *Flag {
 	f.output = f.String("output", "text|json", "How to print the result: text as Kafka prints it, or json.").Default("text").
 		OneOf("text", "json")
@@ -293,7 +294,9 @@ func (f *Flags) warnings() []string {
 	for i, word := range f.Rest {
 		words[i] = strconv.Quote(word)
 		if f.hasSecret() && f.byName[word] == nil {
-			words[i] = hidden // The word may be part of a password with a space.
+			// Do not print the argument, which may be part of an unquoted password that contains a
+			// space.
+			words[i] = hidden
 		}
 		if f.byName[word] != nil {
 			words[i] += " (did you mean --" + word + "?)"
@@ -364,7 +367,8 @@ func (f *Flags) hint(name string) string {
 	return ""
 }
 
-// oneEdit reports whether a and b differ by one letter added, lost, changed, or two swapped.
+// oneEdit reports whether a and b differ by one typo: a letter is inserted, deleted or replaced, or
+// two adjacent letters are swapped.
 func oneEdit(a, b string) bool {
 	i := 0
 	for i < len(a) && i < len(b) && a[i] == b[i] {

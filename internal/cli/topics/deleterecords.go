@@ -146,9 +146,8 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 	return nil
 }
 
-// protectionRefusals returns a specific error message for each topic that refused the deletion
-// because it is protected. If the topics' settings cannot be read, the caller prints Kafka's
-// generic message.
+// protectionRefusals returns an error message for each topic whose deletion.protection setting
+// prevented the deletion. It omits topics whose settings cannot be read.
 func protectionRefusals(ctx context.Context, admin *kadm.Client, responses kadm.DeleteRecordsResponses) map[string]*string {
 	var topics []string
 	for _, r := range responses.Sorted() {

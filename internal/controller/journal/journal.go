@@ -54,7 +54,7 @@ type Batch struct {
 	Values [][]byte
 }
 
-// Snapshot is the whole state at one offset.
+// Snapshot is the complete cluster metadata as of one offset of the metadata log.
 type Snapshot struct {
 	// LastOffset, Epoch and TimestampMs describe the last log record that the snapshot includes.
 	LastOffset  int64
@@ -69,9 +69,9 @@ type Snapshot struct {
 // exception is Follow, which another goroutine may call while the journal is blocked on its disk.
 // The methods must not block for long and must not call Close.
 type Handler interface {
-	// Load replaces the whole state with a snapshot: at the start, or when this node has fallen
-	// behind the start of the log. Values must be read before Load returns. An error stops the
-	// journal.
+	// Load replaces the handler's state with a snapshot. It is called at startup, and when this
+	// node needs records that were already deleted from the log. It must read s.Values before it
+	// returns. An error stops the journal.
 	Load(s Snapshot) error
 	// Commit delivers the next committed batches. An error stops the journal.
 	Commit(batches []Batch) error
@@ -99,7 +99,8 @@ type Journal interface {
 	// Handler.Commit reports the commit. offset must be the offset passed to Handler.Lead, or the
 	// end of the previous append. The caller must not modify values afterwards.
 	Append(epoch int32, offset, timestampMs int64, values [][]byte) error
-	// Campaign asks to become the leader now. The result is a call of Lead or Follow.
+	// Campaign makes this node try to become the leader now. The outcome is reported through
+	// Handler.Lead or Handler.Follow.
 	Campaign()
 	// Save stores a snapshot of the committed state up to s.LastOffset, and then deletes older
 	// parts of the log, as the retention settings allow. In ZooKeeper mode all nodes share one

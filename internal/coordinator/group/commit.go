@@ -127,9 +127,9 @@ func (m *Machine) mayCommit(c Caller, req *kmsg.OffsetCommitRequest) *kerr.Error
 	return nil
 }
 
-// isUnmanaged reports whether a commit comes from an administrator or from a consumer that assigns
-// its partitions itself, while the group has no members. The member id and instance id of such a
-// consumer are ignored.
+// isUnmanaged reports whether a commit has no generation and is for a group without members. Such
+// commits come from admin tools and from consumers with manual assignment. Their member id and
+// instance id are ignored.
 func isUnmanaged(generation int32, g *group) bool {
 	return generation < 0 && (g == nil || g.live.state == Empty)
 }

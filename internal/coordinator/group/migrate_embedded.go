@@ -14,8 +14,8 @@ import (
 // append fields.
 const newestEmbedded = 3
 
-// parseSubscription reads the subscription of a member's first protocol. All its protocols have the
-// same topics.
+// parseSubscription decodes a classic consumer's subscription. The consumer sends one for each
+// assignor that it supports. They all list the same topics, so only the first is read.
 func parseSubscription(protocols []protocol) (s kmsg.ConsumerMemberMetadata, ok bool) {
 	ok = len(protocols) > 0 && s.ReadFrom(protocols[0].metadata) == nil && s.Version >= 0
 	return s, ok

@@ -35,7 +35,7 @@ func (e *Event) readTag(tag uint32, value []byte) {
 	}
 }
 
-// Request returns an event as a request to a coordinator on another broker.
+// Request converts the event to a Kafka request, for a share coordinator on another broker.
 func (e *Event) Request() kmsg.Request {
 	switch e.Op {
 	case Initialize:
@@ -122,7 +122,8 @@ func ResultOf(response kmsg.Response) Result {
 	return Result{Err: kerr.UnknownServerError, Text: "The share coordinator did not answer for the partition."}
 }
 
-// Answer calls do for each partition of a request, and returns the response with the results.
+// Answer handles a share group state request. It calls do() with an Event for each partition, and
+// collects the results into the response.
 func Answer(request kmsg.Request, do func(Event) Result) kmsg.Response {
 	switch req := request.(type) {
 	case *kmsg.InitializeShareGroupStateRequest:

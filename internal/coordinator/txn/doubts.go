@@ -11,18 +11,18 @@ import (
 // answered with a Ruling.
 type Doubt struct {
 	Producer Producer
-	// Partition names the partition as it was called when the records were written. The topic may
-	// have been renamed since.
+	// Partition has the topic name under which the records were written; see Renamed.
 	Partition ident.TopicPartition
-	// Renamed is set if the topic now has another name, so that the coordinator's markers cannot
-	// reach it.
+	// Renamed is set if the topic was deleted and then restored under another name. The
+	// coordinator's markers use the old name, so they cannot reach the partition.
 	Renamed bool
-	// First is the position of the transaction's first record. First.LeaderEpoch may be higher than
-	// the epoch in which that record was written.
+	// First is the position of the transaction's first record. First.LeaderEpoch may be too high,
+	// for example if that record has been deleted from the log.
 	First Position
-	// MayBeSkipped is set if a coordinator may have skipped the marker, because the partition may
-	// have been absent from the metadata at some time after the transaction's first record. If
-	// MayBeSkipped is false, a marker can be missing only because the log lost its last records.
+	// MayBeSkipped is set if the partition may have been missing from the metadata since the
+	// transaction began, for example because its topic was deleted and restored. A coordinator
+	// sends no marker to a missing partition. If MayBeSkipped is false, a marker can be absent only
+	// because the log lost its last records.
 	MayBeSkipped bool
 	// FromTrash is set if the topic was deleted and then restored from the trash.
 	FromTrash bool
@@ -36,14 +36,14 @@ type Ruling int8
 const (
 	RuledNothing  Ruling = iota // no coordinator that knows the producer has answered
 	RuledRunning                // the transaction is still open, and its marker will come as usual
-	RuledCommit                 // the leader commits the records, with the producer's next epoch
+	RuledCommit                 // the leader writes a commit marker with the next producer epoch
 	RuledAbort                  // the leader aborts the records; their transaction is no longer running
 	RuledCommitV1               // like RuledCommit, but the marker keeps the producer's epoch
 	RuledAborting               // like RuledAbort, but needs no warning: the coordinator is aborting anyway
 )
 
-// rule answers a partition leader that asks about open transactions whose markers it may have
-// missed. It replies with a Ruling for each transaction whose producer this machine knows.
+// rule tells a partition leader what to do with open transactions whose markers it may have missed.
+// The reply has one Ruling per transaction, and omits unknown producers.
 func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 	m.out.Divisible = true
 	byProducer := m.ownersOf(e.doubts)
@@ -130,11 +130,11 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 }
 
 // commitsAsV2 reports whether the last transaction was committed with transaction version 2. It
-// works without t.history, because older coordinators do not store that.
+// does not use t.history, which older releases do not store.
 //
 // If the cluster has transaction.version=0, the stored state does not say which version the client
-// used. But only version 1 transactions fill t.stints. So version 2 is assumed if that field is
-// empty.
+// used. Only version 1 transactions store a [Stint] for each partition, so a transaction without
+// any is assumed to be version 2.
 func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
@@ -160,12 +160,14 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 		return RuledAbort, false
 	case d.FromTrash: // t.history lacks the transactions that ended while the topic was deleted
 		return RuledAbort, found
-	case !found: // the coordinator's own log may have lost the record that added the partition
+	// The coordinator does not list the partition. The records may still belong to the current
+	// transaction, if __transaction_state has lost the record that added the partition.
+	case !found:
 		return RuledAbort, true
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}:
-		// The records were written to a topic with the same name as one in the current transaction,
-		// but with a different topic id. Abort them. They might still belong to the current
-		// transaction, if the topic was deleted and re-created while that transaction ran.
+		// The records are in a topic with the right name but a different topic id, so abort them.
+		// Set mayBeSame, because the topic may have been deleted and re-created during the current
+		// transaction.
 		return RuledAbort, true
 	case t.state == Ongoing:
 		return RuledRunning, true

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// epochBump is the transaction version in which each end of a transaction raises the epoch
+// epochBump is the transaction version from which every commit and abort raises the producer epoch
 // (KIP-890).
 const epochBump = 2
 
@@ -125,9 +125,9 @@ func completeOf(commit bool) State {
 	return CompleteAbort
 }
 
-// end writes the decision to commit or abort, and returns the producer id and epoch for the next
-// transaction. A producer that has used up its epochs continues with the producer id newID. That
-// argument is -1 if no new id was allocated.
+// end writes the PrepareCommit or PrepareAbort record, and returns the producer id and epoch for
+// the next transaction. newID is the producer id to switch to if the epochs are used up, or -1 if
+// none was allocated.
 func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) Producer {
 	s := t.become(prepareOf(commit), m.now.WallMs)
 	s.version = version
@@ -158,8 +158,8 @@ func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) P
 	return next
 }
 
-// fence aborts the transaction of a producer that must be fenced: another producer uses the id, or
-// the transaction has timed out.
+// fence aborts a transaction and fences its producer. It is used, for example, when the transaction
+// times out or another producer takes over the transactional id.
 func (m *Machine) fence(t *transaction) {
 	version := m.config().TransactionVersion
 	s := t.become(PrepareAbort, m.now.WallMs)

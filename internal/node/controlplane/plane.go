@@ -32,14 +32,14 @@ type Plane interface {
 	// Join finds out which cluster the node belongs to, and may wait for other nodes. Afterwards
 	// [membership.Member.ID] returns the cluster id and the node id.
 	Join(ctx context.Context) error
-	// Open opens the metadata log, the controller and the forwarder. When it returns, a voter takes
-	// part in elections. It does not wait for a leader, except in a quorum of this node alone.
+	// Open opens the metadata log, the controller, and the client that forwards requests to the
+	// active controller. If the node is a voter, it then takes part in elections. Open waits for a
+	// leader only if this node is the sole voter.
 	Open(ctx context.Context) error
 	// LogsOpened is called after the broker has accepted the metadata and opened its log
 	// directories.
 	LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error
-	// NewBroker creates the server of a broker, and adds the APIs that the control plane needs on
-	// it.
+	// NewBroker creates the broker, with any additional request handlers that this Plane needs.
 	NewBroker(o broker.Options) *broker.Broker
 	// AdmitBroker is called just before the broker registers with the active controller.
 	AdmitBroker(ctx context.Context) error
@@ -67,8 +67,9 @@ type Plane interface {
 	Authorizer() *acl.Authorizer
 	// Journal returns the metadata log. It is nil before Open.
 	Journal() journal.Journal
-	// Disconnected reports whether the broker has lost its source of metadata, although it may
-	// still reach the controller. Such a broker must be fenced.
+	// Disconnected reports whether the broker has been cut off from ZooKeeper for longer than a
+	// session timeout. Such a broker gets no metadata updates, so it must be fenced even if it
+	// still reaches the controller. With KRaft the result is always false.
 	Disconnected() bool
 	// WriteBarrier commits a harmless write to the metadata log. The returned function reports
 	// whether an image contains all records that were committed before this call. The broker must
@@ -97,14 +98,15 @@ type Options struct {
 	Disk      vfs.FS
 	Member    *membership.Member
 	Listeners *listeners.Set
-	Dial      peer.Dialer      // connects without TLS and SASL; nil means plain TCP
-	Now       func() time.Time // the wall clock
-	Fail      func(error)      // called if the controller cannot continue
-	Logs      *logging.Logs
-	Audit     *audit.Log // nil if the audit log is off
-	Problems  *health.Board
-	// Publishers returns the publishers that must receive each image before any publisher that is
-	// added after Open.
+	// Dial opens the raw connection, on top of which TLS and SASL run. If it is nil, TCP is used.
+	Dial     peer.Dialer
+	Now      func() time.Time // the wall clock
+	Fail     func(error)      // called if the controller cannot continue
+	Logs     *logging.Logs
+	Audit    *audit.Log // nil if the audit log is off
+	Problems *health.Board
+	// Publishers returns the initial subscribers to metadata updates. They receive each update
+	// before the subscribers that are added after Open.
 	Publishers func() []metadata.Publisher
 }
 
@@ -137,8 +139,8 @@ func (p *parts) Forwarder() *forward.Forwarder      { return p.forwarder }
 func (p *parts) Authorizer() *acl.Authorizer        { return p.authorizer }
 func (p *parts) Journal() journal.Journal           { return p.journal }
 
-// openController opens the controller and the authorizer on a journal, and takes ownership of the
-// journal. bootstrap returns the first records for an empty journal.
+// openController opens the controller and the authorizer. It takes ownership of the metadata log j.
+// If that log is empty, bootstrap() supplies its first records.
 func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap func() ([]metadata.Versioned, error)) (err error) {
 	p.journal = j
 	p.controller, err = controller.Open(ctx, controller.Options{
@@ -171,8 +173,8 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 	return p.controller.AddControllerPublisher(ctx, p.authorizer)
 }
 
-// openForwarder completes o and creates the forwarder. The caller sets the options that locate the
-// active controller.
+// openForwarder creates the client that forwards requests to the active controller. The caller sets
+// the options for finding that controller, and openForwarder fills in the rest.
 func (p *parts) openForwarder(o forward.Options) {
 	o.NodeID = p.o.Member.ID().NodeID
 	o.Leader = p.activeController
@@ -183,8 +185,8 @@ func (p *parts) openForwarder(o forward.Options) {
 	p.forwarder = forward.New(o)
 }
 
-// probeBrokersWith makes prober check the registered brokers whenever this controller becomes
-// active, and now if it is active already.
+// probeBrokersWith installs the check that finds out which registered brokers are still running.
+// The check runs whenever this controller becomes active, and immediately if it already is.
 func (p *parts) probeBrokersWith(prober brokerProber) {
 	p.prober.Store(&prober)
 	if p.controller.Active() {
@@ -201,7 +203,7 @@ func (p *parts) addPublishers(ctx context.Context, list ...metadata.Publisher) e
 	return nil
 }
 
-// helloAPI answers Hello requests with the identity of this node.
+// helloAPI returns the handler for Hello, the request with which gregor nodes identify each other.
 func helloAPI(answer func(from peer.Identity) peer.Identity) broker.PrivateAPI {
 	return broker.PrivateAPI{
 		New: func() kmsg.Request { return &peer.HelloRequest{} },

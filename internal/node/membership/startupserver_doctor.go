@@ -18,17 +18,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// diagnosis contains the callbacks with which a startup server reports the node's problems to
-// gregor doctor. The zero value reports no problems.
+// diagnosis contains the callbacks with which a node that is still starting reports its problems to
+// `gregor doctor`. The zero value reports no problems.
 type diagnosis struct {
-	// mayKnow reports whether a client may learn the problems.
+	// mayKnow reports whether a principal is authorized to see the node's problems.
 	mayKnow func(principal string) bool
 	nodes   func() []health.Node
-	// answer returns this node's reply to a Hello request.
+	// answer returns this node's reply to Hello, the request with which gregor nodes identify each
+	// other.
 	answer func(from peer.Identity) peer.Identity
-	// onlyDoctor makes the startup server answer no client except `gregor doctor`. It is set on the
-	// broker's listeners. If other nodes got a response there, they would conclude that the broker
-	// is already running.
+	// onlyDoctor makes a starting node answer only `gregor doctor`. It is set for broker listeners,
+	// where any response would make other nodes think that the broker is already running.
 	onlyDoctor bool
 }
 
@@ -85,8 +85,8 @@ func isSCRAMHandshake(h wire.RequestHeader, body []byte) bool {
 	return h.Key == int16(kmsg.SASLHandshake) && req.ReadFrom(body) == nil && strings.HasPrefix(req.Mechanism, "SCRAM-")
 }
 
-// errForLater indicates that a connection is left open and unanswered, to be handed to the broker's
-// server when that starts.
+// errForLater means that a connection must stay open and unanswered. The broker takes the
+// connection over once it has started.
 var errForLater = errors.New("the client waits for the broker")
 
 // maxDoctorFrame is an upper bound for the size of gregor doctor's first request.
@@ -95,9 +95,9 @@ const maxDoctorFrame = 4 << 10
 // awaitDoctor reads the first request of a connection into c.Received, and returns nil if it comes
 // from gregor doctor.
 //
-// For any other client, the connection must behave as if it were still in the listener's backlog.
-// It is neither answered nor closed, because many clients interpret a closed connection as a wrong
-// security.protocol. So the read has no deadline, and only stop interrupts it.
+// Other clients must wait until the broker has started, as if they were in the listener's backlog.
+// Their connections are not closed, because many clients would then blame security.protocol. So the
+// read has no deadline, and is interrupted only when the startup server stops.
 func (s *startupServer) awaitDoctor(c *startupConn) error {
 	frame, err := c.receiveFrame()
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -86,8 +86,8 @@ func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 	return ""
 }
 
-// with returns a copy of d that the read callback has filled in. If the callback fails, the result
-// has Err set, and contains nothing that was read from the directory.
+// with calls read() to fill in a copy of d, and returns the copy. If the call fails, the result has
+// Err set, and contains nothing that was read from the directory.
 func (d Directory) with(fsys vfs.FS, read func(*Directory, vfs.FS) error) Directory {
 	if d.Err != nil {
 		return d
@@ -150,7 +150,7 @@ func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) 
 	return slices.Compact(topics)
 }
 
-// first returns the first directory for which holds returns true, or nil.
+// first returns the first directory that satisfies the predicate, or nil.
 func (disks Disks) first(holds func(d *Directory) bool) *Directory {
 	for i := range disks {
 		if holds(&disks[i]) {
@@ -172,7 +172,8 @@ func (disks Disks) state() *NodeState {
 	return newest
 }
 
-// withPast returns a directory which shows that its node has been part of a cluster, or nil.
+// withPast returns a directory with evidence that the node has run in a cluster before, such as
+// partitions or metadata. It returns nil if there is none.
 func (disks Disks) withPast() *Directory {
 	if d := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }); d != nil {
 		return d

@@ -20,8 +20,8 @@ import (
 	"gregor/internal/network/listeners"
 )
 
-// checkNewSettings validates the text of a new properties file as a start would, and checks that
-// the controller's port is free.
+// checkNewSettings checks that a new properties file has valid settings, listeners and login
+// sections, and that the controller's port is free.
 func (s *survey) checkNewSettings(n *node, text string) error {
 	written, err := properties.Parse([]byte(text))
 	if err != nil {
@@ -106,8 +106,8 @@ func (n *node) checkDynamicSettings(image *metadata.Image) error {
 }
 
 // checkLoginSections checks that the JAAS file gives the new controller listener the same users as
-// the listener that the nodes have used so far. Without a section of its own, the new listener
-// falls back to KafkaServer, which may contain the clients' users.
+// the listener that the nodes have used so far. Without its own section, the new listener would use
+// the KafkaServer section, which might let ordinary clients log in.
 func checkLoginSections(before, after *config.Values) error {
 	if !listeners.UsesSASL(before.ControllerListener()) {
 		return nil
@@ -115,8 +115,7 @@ func checkLoginSections(before, after *config.Values) error {
 	sectionOf := func(v *config.Values) string {
 		return strings.ToLower(v.ControllerListener().Name) + "." + sasl.ServerSection
 	}
-	// A missing file or section is no error here: the listener may have its logins in the
-	// properties.
+	// Ignore a missing JAAS file or section, because the listener may use sasl.jaas.config instead.
 	old, where, _ := loginconfig.Section(before.Static(), sectionOf(before), sasl.ServerSection)
 	now, _, _ := loginconfig.Section(after.Static(), sectionOf(after), sasl.ServerSection)
 	if len(old) == 0 || reflect.DeepEqual(old, now) {

@@ -43,7 +43,7 @@ type ClusterOptions struct {
 	// Fenced includes the fenced brokers. It has no effect before version 2 of the request
 	// (KIP-1073).
 	Fenced bool
-	// Operations includes the operations on the cluster that the user is authorized for.
+	// Operations requests the cluster operations that the user is authorized to perform.
 	Operations bool
 }
 
@@ -63,9 +63,9 @@ func DescribeCluster(ctx context.Context, to kmsg.Requestor, o ClusterOptions, e
 	return resp, errorOf(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// Problems returns the problems that a gregor node reports in a tagged field of DescribeCluster.
-// ask is [health.Ask] or [health.AskForNodes]. Problems returns nil and no error if the node
-// ignores the field, as Apache Kafka does.
+// Problems fetches a gregor node's health problems, using a tagged field of DescribeCluster. The
+// last argument is [health.Ask] or [health.AskForNodes]. The result is nil, without an error, if
+// the node ignores the field, as Apache Kafka does.
 func Problems(ctx context.Context, node kmsg.Requestor, ask func(*kmsg.Tags)) (*health.Answer, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	ask(&req.UnknownTags)
@@ -90,8 +90,8 @@ type Quorum struct {
 // DescribeQuorum returns the leader, the voters and the observers of the metadata log.
 func DescribeQuorum(ctx context.Context, to kmsg.Requestor, errorOf ErrorFunc) (Quorum, error) {
 	partitions := []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}
-	// Version 1 adds the fetch times of the replicas. Set it explicitly: a connection would
-	// negotiate the version, but a request that is sent through a [Controller] is not negotiated.
+	// Version 1 adds the fetch times of the replicas. Set the version explicitly, because a
+	// [Controller] does not negotiate versions.
 	req := kmsg.DescribeQuorumRequest{Version: 1}
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: partitions}}
 	resp, err := req.RequestWith(ctx, to)

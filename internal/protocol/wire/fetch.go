@@ -6,7 +6,8 @@ import (
 	"io"
 )
 
-// Range is a part of a file in a response, such as a slice of a log. Close is called once.
+// Range holds the records of one partition in a response, usually as a byte range of a segment
+// file. Close is called exactly once.
 type Range interface {
 	Len() int
 	// InMemory reports whether the bytes are in memory rather than in a file. For example, records
@@ -19,25 +20,28 @@ type Range interface {
 	Close()
 }
 
-// Part is a range of a file and the bytes of the response that follow it.
+// Part is one piece of an encoded Fetch response: a partition's records, followed by the encoded
+// fields up to the next records.
 type Part struct {
 	Range Range
 	After []byte
 }
 
-// FetchResponse is a response to Fetch versions 4 to 18 whose records are ranges of files. The type
-// in kmsg has the records in memory.
+// FetchResponse is a Fetch response of versions 4 to 18. Unlike kmsg.FetchResponse, it can refer to
+// records in files without loading them into memory.
 type FetchResponse struct {
-	Version      int16
-	ThrottleMs   int32
-	ErrorCode    int16 // ErrorCode is the error of the fetch session, since version 7.
-	SessionID    int32 // version 7 and up
-	Topics       []FetchTopic
-	NodeEndpoint []FetchNode // version 16 and up: addresses of the leaders in the partitions (KIP-951)
+	Version    int16
+	ThrottleMs int32
+	ErrorCode  int16 // ErrorCode is the error of the fetch session, since version 7.
+	SessionID  int32 // version 7 and up
+	Topics     []FetchTopic
+	// NodeEndpoint lists the addresses of the brokers named in FetchPartition.CurrentLeader. It
+	// exists since version 16 (KIP-951).
+	NodeEndpoint []FetchNode
 }
 
-// FetchTopic has the partitions of one topic. It is identified by name up to version 12, and by id
-// from version 13 on.
+// FetchTopic is one topic of a Fetch response. The topic is identified by name up to version 12,
+// and by id from version 13.
 type FetchTopic struct {
 	Topic      string
 	TopicID    [16]byte
@@ -46,22 +50,24 @@ type FetchTopic struct {
 
 // FetchPartition is the response for one partition. Offsets are -1 if there is an error.
 type FetchPartition struct {
-	Partition            int32
-	ErrorCode            int16
-	HighWatermark        int64
-	LastStableOffset     int64
-	LogStartOffset       int64                // version 5 and up
-	Aborted              []AbortedTransaction // nil means null, for read_uncommitted
-	PreferredReadReplica int32                // since version 11; -1 if there is no preferred replica
-	Diverging            *EpochEnd            // version 12 and up
-	CurrentLeader        *LeaderAndEpoch      // version 12 and up
-	Records              Range                // Records is nil if there are no records.
+	Partition        int32
+	ErrorCode        int16
+	HighWatermark    int64
+	LastStableOffset int64
+	LogStartOffset   int64 // version 5 and up
+	// Aborted is nil for a read_uncommitted fetch, and is then encoded as a null array.
+	Aborted              []AbortedTransaction
+	PreferredReadReplica int32           // since version 11; -1 if there is no preferred replica
+	Diverging            *EpochEnd       // version 12 and up
+	CurrentLeader        *LeaderAndEpoch // version 12 and up
+	Records              Range           // Records is nil if there are no records.
 }
 
 // AbortedTransaction identifies an aborted transaction and its first offset.
 type AbortedTransaction struct{ ProducerID, FirstOffset int64 }
 
-// EpochEnd is the position where a reader's log starts to differ from the leader's.
+// EpochEnd is the DivergingEpoch of a Fetch response: the point at which the fetcher's log diverges
+// from the leader's.
 type EpochEnd struct {
 	Epoch     int32
 	EndOffset int64
@@ -109,10 +115,12 @@ func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byt
 	return w.b, w.b[start:w.cuts[0]], w.parts
 }
 
-// Inline copies the file ranges of a response into memory if they total at most limit bytes. For a
-// few records this is faster than sendfile between two writes: it needs one read and one write,
-// which can include other responses. Inline returns the complete frame in a buffer that it
-// allocates with get, or nil if the ranges are too large. It does not close the ranges.
+// Inline copies a whole Fetch response, including its records, into one buffer that it obtains from
+// get(). It returns nil if the records exceed the given limit in bytes. It does not close the
+// ranges.
+//
+// For a few records, copying is faster than sendfile, because the response then needs only one
+// write, which it can share with other responses.
 func Inline(head []byte, parts []Part, limit int, get func(n int) []byte) ([]byte, error) {
 	ranges, size := 0, len(head)
 	for i := range parts {

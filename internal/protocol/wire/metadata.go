@@ -2,8 +2,8 @@ package wire
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// MetadataResponse is a response whose partitions are encoded already, so that many responses can
-// share them.
+// MetadataResponse is a Metadata response with pre-encoded partition lists, which many responses
+// can share.
 type MetadataResponse struct {
 	kmsg.MetadataResponse // The embedded response supplies all fields except Topics.
 	Topics                []MetadataTopic

@@ -77,7 +77,7 @@ type node struct {
 	defaultSymbol *jsontree.Value
 	size          int // the byte size of a fixed type
 
-	positions       map[string]int // maps a name to its index in fields or symbols
+	positions       map[string]int // maps a name to its index in node.fields or node.symbols
 	branchPositions map[name]int
 }
 

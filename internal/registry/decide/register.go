@@ -56,9 +56,9 @@ func (d Decider) Register(r Registration) (m Match, none subjects.Decision, err 
 	return d.add(r)
 }
 
-// existing looks for a version of the subject that is not deleted and already has the schema that
-// the client wants to register. If there is one, the request changes nothing. It then needs no
-// compatibility check, and succeeds even in a read-only mode.
+// existing returns the subject's version that already contains the schema to register, if any.
+// Deleted versions do not count. With such a version the request changes nothing, so it needs no
+// compatibility check and succeeds even in a read-only mode.
 func (d Decider) existing(r Registration) (Match, error) {
 	if r.Version == 0 {
 		return d.find(r.Subject, r.Schema, r.Normalize, subjects.Live)
@@ -184,7 +184,7 @@ func (d Decider) checkSuccessor(r Registration, o opened, number int32) error {
 func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 	context := subjects.ContextOf(v.Subject)
 	if same := cmp.Or(d.State.FirstUseOfGUID(v.Subject, v.GUID), d.State.FirstUseOfGUID(context, v.GUID)); same != nil {
-		// Different schemas can have the same guid. The caller rules that out with checkGUID.
+		// The GUID is a hash of the schema. The caller uses checkGUID to rule out a collision.
 		return same.ID, nil
 	}
 	// An id must never be assigned to a second schema, or consumers would misread older records.
@@ -238,8 +238,8 @@ func (d Decider) checkImport(v *subjects.Version, force bool) error {
 	return cmp.Or(d.Authorize(registry.Delete, v.Subject), d.checkUnreferenced(replaced, subjects.All, ""))
 }
 
-// store returns the records that add v. They also remove older soft-deleted versions of the subject
-// that have the same id and are not referenced.
+// store returns the records that add v to the registry. The records also permanently delete the
+// subject's older soft-deleted versions with the same schema id, unless a schema references them.
 func (d Decider) store(v *subjects.Version) subjects.Decision {
 	batch := d.State.NewBatch()
 	batch.Put(v)

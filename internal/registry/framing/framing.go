@@ -47,7 +47,7 @@ func (n Name) String() string {
 	return g[:8] + "-" + g[8:12] + "-" + g[12:16] + "-" + g[16:20] + "-" + g[20:]
 }
 
-// ParseName parses a decimal id, or a guid with or without dashes.
+// ParseName parses a schema's decimal id or its GUID. The dashes in a GUID are optional.
 func ParseName(text string) (Name, error) {
 	if guid, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && len(guid) == 16 {
 		return Name{GUID: [16]byte(guid), IsGUID: true}, nil

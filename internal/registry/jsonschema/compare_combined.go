@@ -57,9 +57,9 @@ func (k *check) becameAlternative(r, w *node) bool {
 	return slices.ContainsFunc(r.parts, func(part *node) bool { return part.isImplicitAllOf() && k.covers(part, w) })
 }
 
-// sameBranches requires two oneOf nodes to have equivalent branches. It is used where the reader
-// must accept every document of the writer, such as under "not". Even a new or wider branch can
-// invalidate a document, by making it match two branches.
+// sameBranches requires two oneOf nodes to have equivalent branches. It is used where the reader's
+// schema must accept every document that the writer's does, such as under "not". Even adding or
+// widening a branch breaks that, because oneOf rejects a document that matches two branches.
 func (k *check) sameBranches(r, w *node) {
 	m := k.match(len(r.parts), len(w.parts), func(i, j int) bool { return k.equivalent(r.parts[i], w.parts[j]) })
 	if m.size < max(len(r.parts), len(w.parts)) {

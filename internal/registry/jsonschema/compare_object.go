@@ -106,8 +106,8 @@ func (k *check) addedProperty(name string, property *node, r, w *objectRules) {
 	case property.kind == kindAnything || k.policy == lenient:
 	case !r.required.has(name):
 		k.refuse("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), open, k.Writer)
-	// The new property is required. If it has no default, the method check.required has already
-	// reported it.
+	// From here on, the new property is a required one. [check.required] has already reported the
+	// case without a default.
 	case property.hasDefault:
 		k.refuse("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), open, k.Writer)
 	}
@@ -126,8 +126,8 @@ func (k *check) patternsFor(name string, o *objectRules) []patternProperty {
 	return matched
 }
 
-// patternProperties compares the patternProperties of two objects, for the names that the writer
-// does not list in properties.
+// patternProperties checks that the patternProperties of the reader's schema r are compatible with
+// those of the writer's schema w. It ignores the names that w lists under "properties".
 func (k *check) patternProperties(r, w *objectRules) {
 	for text, p := range r.patterns.all {
 		if w.patterns.has(text) {

@@ -43,7 +43,8 @@ func (p *parser) mapTypes(f *field) {
 	if f.label != "" {
 		p.failf("a map cannot be %s", f.label)
 	}
-	const partsOfEntry = 4 // the cost of the entry message that the linker generates
+	// The linker generates an entry message for each map. Count it toward the schema's size limit.
+	const partsOfEntry = 4
 	p.count(partsOfEntry)
 	p.expect('<')
 	f.keyType = p.word("the type of the keys")

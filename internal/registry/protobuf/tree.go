@@ -18,7 +18,7 @@ const (
 
 // file is the syntax tree of a .proto file. Comments are not retained.
 type file struct {
-	path          string // the import path; empty for the schema itself
+	path          string // the import path; empty for the schema's main file
 	isBuiltin     bool
 	syntax        string // proto2, proto3, or empty if the file declares no syntax
 	pkg           string
@@ -71,11 +71,11 @@ type field struct {
 	typ     typeName
 	name    string
 	number  int
-	options options // the options default and json_name always come last
+	options options // "default" and "json_name" always come last
 	oneof   *oneof
 	isGroup bool // true for a proto2 group, whose fields are in typ.message
-	// entry is the entry message of a map field, whether declared with map<K, V> or as a repeated
-	// map_entry message. The linker sets it.
+	// entry is the message type of a map field's key-value pairs. The linker sets it, both for
+	// map<K, V> and for a repeated message with the map_entry option.
 	entry *message
 }
 

@@ -21,8 +21,8 @@ const answerCacheBytes = 32 << 20
 
 // Store reads and writes the schemas topic. Its errors wrap the errors of package registry.
 type Store interface {
-	// Current returns a state with every write that any broker acknowledged before the call. It
-	// waits for the topic's leader until ctx ends.
+	// Current returns the registry's state, including every write that any broker acknowledged
+	// before the call. If the leader of the schemas topic is unreachable, it waits until ctx ends.
 	Current(ctx context.Context) (*subjects.State, error)
 	// Recent is like Current, but usually needs no request to the leader, and the state may lack
 	// newly registered ids (see subjects.Decision.OnlyNewID). While the leader is unreachable, it
@@ -70,7 +70,7 @@ type API struct {
 	inflated chan struct{}
 }
 
-// New returns the handler of all routes.
+// New returns the HTTP handler of the schema registry's REST API.
 func New(o Options) *API {
 	o.DefaultLevel = strings.ToUpper(cmp.Or(o.DefaultLevel, "BACKWARD"))
 	o.GroupID = cmp.Or(o.GroupID, "schema-registry")

@@ -11,18 +11,18 @@ import (
 // has written or recovered count as intact. All other batches are verified before their first read,
 // so that a flipped bit is never served.
 //
-// A single file position records where the intact end of the file begins. A reader near the end of
-// the log only needs to compare with that position.
+// A read near the end of the log is cheap: it only compares its position with verifiedRanges.from.
 type verifiedRanges struct {
-	from atomic.Int64 // bytes at and after this position are trusted
+	from atomic.Int64 // bytes from this file position on need no verification
 	// transactional is true once a transactional batch has been written to the segment, or found in
 	// it.
 	transactional atomic.Bool
-	// spans lists the byte ranges that have been verified, sorted and merged. It omits the trusted
-	// end of the file, which begins at the position in the from field. segment.mu guards it.
+	// spans lists the verified byte ranges below verifiedRanges.from, sorted and merged. segment.mu
+	// guards it.
 	spans   []span
 	damaged []*Damage // damaged ranges, ascending; guarded by the segment's mu
-	holes   bool      // the indexes were built without the damaged batches; guarded by the segment's mu
+	// holes is true if the segment's indexes omit the damaged batches. segment.mu guards it.
+	holes bool
 
 	// published is a copy of verifiedRanges.damaged that can be read without segment.mu. Some
 	// readers must not wait for that lock, because it may be held during disk I/O.
@@ -89,7 +89,8 @@ func (s *segment) markVerified(from, to int64) {
 	}
 }
 
-// maxSpans limits the number of verified ranges per segment, which grows with random reads.
+// maxSpans limits how many verified byte ranges a segment remembers. Each read at a random position
+// can add one.
 const maxSpans = 64
 
 // forgetChecked marks an idle segment as unverified, so that the next read checks its batches
@@ -136,7 +137,7 @@ func (t *verifiedRanges) window(base, offset, size int64) (lo, hi, first int64, 
 	return lo, size, first, nil
 }
 
-// at returns the damage that starts at a position. mu is held.
+// at returns the damaged range that starts at a file position, or nil. segment.mu is held.
 func (t *verifiedRanges) at(position int64) *Damage {
 	for _, d := range t.damaged {
 		if d.Position == position {
@@ -146,7 +147,7 @@ func (t *verifiedRanges) at(position int64) *Damage {
 	return nil
 }
 
-// around returns the damage that includes a position, or nil. It needs no lock.
+// around returns the damaged range that contains a file position, or nil. It needs no lock.
 func (t *verifiedRanges) around(position int64) *Damage {
 	if list := t.published.Load(); list != nil {
 		for _, d := range *list {

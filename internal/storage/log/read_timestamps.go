@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// timestampOffset is the result of a search by time; -1 in all fields if nothing was found.
+// timestampOffset is the result of an offset lookup by timestamp. All fields are -1 if no record
+// was found.
 type timestampOffset struct {
 	offset, timestampMs int64
 	epoch               int32
@@ -19,8 +20,8 @@ type timestampOffset struct {
 
 var notFound = timestampOffset{-1, -1, -1}
 
-// OffsetForTimestamp returns the first record, at or above the log start, with a timestamp at or
-// after ts (ms); offset -1 if there is none.
+// OffsetForTimestamp finds the first record whose timestamp is at least ts, in milliseconds. It
+// ignores records below the log start offset. The offset is -1 if there is no such record.
 func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch int32, err error) {
 	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
 		list, start := *totals.of, l.start.Load()
@@ -81,7 +82,8 @@ func (l *Log) latestIn(list []*segment) (timestampOffset, error) {
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(b.ts, a.ts) })
 	for _, c := range all {
-		// A compacted segment may have lost the records with its largest timestamp.
+		// Compaction may have removed the record with the segment's largest timestamp. In that
+		// case, try the next segment.
 		found, err := l.firstAtOrAfter(c.s, c.ts, l.start.Load(), l.end.Load())
 		if err != nil || found.offset >= 0 {
 			return found, err
@@ -171,7 +173,8 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 	return notFound, nil
 }
 
-// hasTimestamp reports whether a time index entry matches a batch at or after a position.
+// hasTimestamp verifies the time index entry e. It scans the segment from pos, and reports whether
+// a batch ends at e's offset and has e's timestamp as its maximum.
 func (s *segment) hasTimestamp(w *record.Scanner, pos, size int64, e logfile.TimeEntry) bool {
 	for pos < size {
 		b, bytes, err := w.Header(pos, size)

@@ -28,9 +28,8 @@ func (s *segment) hasTimeEntry() bool {
 	return s.readLastEntry(logfile.TimeIndexSuffix, entry[:]) && logfile.DecodeTimeEntry(entry[:]).TimestampMs > 0
 }
 
-// wasOnDisk is called for a gap in the log, which reaches from the given offset to the given
-// segment. It reports whether the missing records had once reached the disk. If they had, a power
-// failure cannot be the cause of the gap.
+// wasOnDisk reports whether the records that are missing between the given offset and the given
+// segment had once reached the disk. If so, a power failure cannot explain the gap.
 func (l *Log) wasOnDisk(from int64, next *segment) bool {
 	lost, err := l.lostBefore(next, from)
 	return err == nil && !lost
@@ -45,10 +44,9 @@ func (l *Log) removeEmptied(bases []int64) error {
 			if err := logio.RemoveFile(l.fs, logfile.SegmentPath(l.dir, base, suffix)); err != nil {
 				return err
 			}
-			// Sync each removal, so that a power failure cannot bring back the empty .log file
-			// without its time index. The index entries are the only sign that an operator has
-			// emptied the file. Without them, the next start would assume that compaction had
-			// removed the records.
+			// Sync after each removal, so that a power failure cannot leave the empty .log file
+			// without its time index. Only that index shows that the file was truncated. Without
+			// it, the next start would assume that compaction had removed the records.
 			if err := l.fs.SyncDir(l.dir); err != nil {
 				return err
 			}

@@ -27,7 +27,7 @@ type place struct {
 
 func (p place) end() int64 { return int64(p.position) + int64(p.size) }
 
-// add adds a batch. base is the base offset of the segment.
+// add remembers the file position of an appended batch. base is the segment's base offset.
 func (r *recent) add(b record.Batch, size int, position, base int64) {
 	r.places[r.next%recentBatches] = place{
 		first: int32(b.BaseOffset() - base), last: int32(b.LastOffset() - base), position: int32(position), size: int32(size),
@@ -35,7 +35,8 @@ func (r *recent) add(b record.Batch, size int, position, base int64) {
 	r.next++
 }
 
-// at returns the batch that holds a relative offset, if it ends at or before a position.
+// at locates the batch that contains the given offset, which is relative to the segment's base
+// offset. It returns false if the batch is not remembered, or ends beyond the given file position.
 func (r *recent) at(offset, limit int64) (place, bool) {
 	if r == nil {
 		return place{}, false

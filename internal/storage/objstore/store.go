@@ -13,8 +13,8 @@ import (
 var (
 	ErrNotFound = errors.New("the object does not exist")
 	ErrChanged  = errors.New("somebody else has written the object")
-	// ErrRefused means that the store has answered, and will answer the same until a setting or a
-	// permission is changed: the bucket does not exist, or the key is wrong.
+	// ErrRefused means that the store has rejected a request, and retrying will not help until a
+	// setting or permission changes. Examples are a missing bucket and wrong credentials.
 	ErrRefused = errors.New("the store refuses the request")
 	// ErrArchived is returned together with ErrRefused for an object that must be restored from an
 	// archive before it can be read.
@@ -24,15 +24,15 @@ var (
 // Store holds objects under keys, whose parts are separated by '/'. Its methods may be called from
 // any goroutine, and return soon after their context has ended.
 type Store interface {
-	// Put stores an object of size bytes, or of unknown size if size is -1. When Put returns nil,
-	// the object is durable. Put is atomic: if body fails or has another size, nothing is stored.
+	// Put stores an object of the given size, which may be -1 if unknown. When Put returns nil, the
+	// object is durable. If reading the body fails or yields a different size, nothing is stored.
 	Put(ctx context.Context, key string, body io.Reader, size int64) error
 	// Get returns a reader for length bytes of an object, starting at offset. A length of -1 reads
 	// to the end. The reader returns io.EOF early only at the end of the object. A transfer that
 	// breaks or stalls fails with another error.
 	Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error)
-	// ListAfter is like [List], but yields only the keys greater than after, and does not resume
-	// after a failure.
+	// ListAfter is like [List], but starts after the given key, and does not resume after a
+	// failure.
 	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Object, error]
 	// Delete removes objects. It ignores keys that do not exist.
 	Delete(ctx context.Context, keys ...string) error
@@ -62,7 +62,8 @@ type Object struct {
 	Archived bool
 }
 
-// Find looks up one object with a listing. It returns ErrNotFound if the object does not exist.
+// Find returns the size and other attributes of one object, by listing with its key as the prefix.
+// It returns ErrNotFound if the object does not exist.
 func Find(ctx context.Context, store Store, key string) (Object, error) {
 	for object, err := range List(ctx, store, key) {
 		if err != nil || object.Key == key {

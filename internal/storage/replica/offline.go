@@ -44,7 +44,7 @@ func (m *Manager) logFailed(p *Partition, l *log.Log) {
 	}
 }
 
-// offline ends the replica's role, and marks it as having no usable log.
+// offline takes a replica offline: it stops leading or following, and releases its log.
 func (m *Manager) offline(p *Partition) {
 	r := p.role.Load()
 	p.resign(m, &role{leaderID: r.leaderID, leaderEpoch: r.leaderEpoch, offline: true})

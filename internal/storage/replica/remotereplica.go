@@ -27,8 +27,8 @@ type remoteReplica struct {
 	startOffset int64         // startOffset is the follower's log start offset, or -1 if unknown.
 	brokerEpoch int64         // brokerEpoch comes from the last fetch, or is noBrokerEpoch.
 	dir         metadata.UUID // log directory of the follower's log; zero if unknown
-	// connection is the number of the newest connection on which the follower has sent a fetch
-	// offset.
+	// connection is the serial number of the newest connection on which the follower has sent a
+	// fetch offset. See ErrOldConnection.
 	connection uint64
 	lost       bool // lost is set if the metadata marks the follower's log as lost.
 
@@ -136,8 +136,8 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 // Closing makes that fetcher reconnect, so that its fetches are accepted again.
 var ErrOldConnection = fmt.Errorf("%w: the follower fetches on a newer connection", ErrNotLeader)
 
-// fetched updates the position of a follower, which has all records below offset. It raises the
-// high watermark, answers requests and extends the ISR before it returns.
+// fetched notes that a follower has all records below offset. This may raise the high watermark,
+// complete the requests that wait for it, and start an ISR expansion.
 func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (movedBack bool, err error) {
 	now := ld.p.manager.now()
 	ld.mu.Lock()

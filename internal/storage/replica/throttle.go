@@ -63,7 +63,7 @@ func DefaultRates() Rates {
 		Samples: 11, DirSamples: 11, SampleWidth: time.Second, DirSampleWidth: time.Second}
 }
 
-// throttles are the quotas of a Manager.
+// throttles holds a broker's rate limits for replication, and for moves between log directories.
 type throttles struct {
 	leader, follower, moves throttle
 }
@@ -140,7 +140,8 @@ func (ld *leader) throttlesRead(follower int32) bool {
 	return !slices.Contains(ld.isr, follower)
 }
 
-// countSent counts bytes that a follower has read from a throttled replica.
+// countSent charges the bytes sent to a follower to the leader's replication quota, if the
+// partition is throttled.
 func (ld *leader) countSent(bytes int) {
 	p := ld.p
 	if c := p.config.Load(); bytes > 0 && c != nil && c.LeaderThrottled.has(p.index) {

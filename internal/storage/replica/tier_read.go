@@ -66,7 +66,7 @@ func (p *Partition) ListOffsetWaiting(ctx context.Context, timestamp int64, isol
 	})
 }
 
-// remoteSearch looks for a time in the remote part of a log.
+// remoteSearch looks up the offset for a timestamp in a log's remote segments.
 type remoteSearch func(l *log.Log, timestamp int64) (OffsetInfo, error)
 
 // searchWithoutStore is a remoteSearch that sends no request to the object store. It succeeds only

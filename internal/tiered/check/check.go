@@ -39,7 +39,8 @@ type Options struct {
 	EarlierGenerations bool
 }
 
-// Check holds the report of [Run], and the state needed to delete the reported orphans.
+// Check holds the report of [Run], and the state needed to delete the unused remote segments that
+// it found.
 type Check struct {
 	Report
 	o       Options
@@ -47,7 +48,7 @@ type Check struct {
 	bucket  *layout.Bucket
 	catalog *admin.Catalog
 
-	// before has the segments that __remote_log_metadata knew before the store was listed.
+	// before is the remote log metadata as it was before the store's objects were listed.
 	before  map[tiered.Partition]catalog.View
 	listed  *inventory.Inventory
 	backup  *backup.Backup
@@ -280,9 +281,9 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 	return f, nil
 }
 
-// missingKeys returns the keys that have no object in the store, by trying to read one byte of
-// each. It is for objects that a listing of the prefix cannot vouch for: archived objects, and
-// objects that are stored outside the prefix.
+// missingKeys tries to read one byte of each object, and returns the keys that do not exist. It is
+// used where listing the key prefix is not enough: for archived objects, and for objects outside
+// the prefix.
 func (c *Check) missingKeys(ctx context.Context, keys []string) (missing []string, err error) {
 	for _, key := range keys {
 		err := inventory.Retry(ctx, func() error {

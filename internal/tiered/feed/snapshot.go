@@ -270,7 +270,7 @@ type frameReader struct {
 	buf  []byte
 }
 
-// next returns a frame whose checksum is right. The content is valid until the next call.
+// next reads the next frame and verifies its checksum. The content is valid until the next call.
 func (r *frameReader) next() (kind byte, content []byte, err error) {
 	var head [frameHeadBytes]byte
 	if _, err := io.ReadFull(r.r, head[:]); err != nil {

@@ -13,17 +13,17 @@ import (
 // Kind is the key suffix that distinguishes the three objects of a segment.
 type Kind string
 
-// The objects of a segment.
+// A remote segment is stored as three objects, whose keys end in these suffixes.
 const (
 	LogObject      Kind = ".log"
 	IndexesObject  Kind = ".indexes"
 	ManifestObject Kind = ".rsm-manifest"
 )
 
-// idLength is the length of an id in Kafka's base64.
+// idLength is the length of a UUID in unpadded base64, as Kafka prints it.
 const idLength = 22
 
-// Keys are the keys of the objects of a segment.
+// Keys contains the object keys of one remote segment.
 type Keys struct {
 	Log, Indexes, Manifest string
 }
@@ -35,8 +35,8 @@ func keysAt(stem string) Keys {
 	return Keys{Log: stem + string(LogObject), Indexes: stem + string(IndexesObject), Manifest: stem + string(ManifestObject)}
 }
 
-// Keys returns the keys from which a segment is read. Its custom metadata may name another prefix
-// or path than the configured one.
+// Keys returns the object keys of a remote segment. The segment's custom metadata can override the
+// configured prefix and the default path.
 func (b *Bucket) Keys(s tiered.Segment) Keys {
 	prefix := b.o.Prefix
 	path := segmentPath(s)

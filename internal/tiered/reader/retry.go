@@ -28,8 +28,7 @@ const (
 	minBackoff = 250 * time.Millisecond
 	maxBackoff = 4 * time.Second
 
-	// maxBadReads limits, for each segment, the remembered offsets at which a read found a damaged
-	// batch.
+	// maxBadReads is the maximum number of damaged batches that are remembered per segment.
 	maxBadReads = 16
 )
 
@@ -41,8 +40,8 @@ func timeoutFor(requests int, bytes int64) time.Duration {
 	return time.Duration(requests)*stallTime + time.Duration(bytes/slowestBytesPerSecond)*time.Second
 }
 
-// retry calls the attempt function until it succeeds, or until the tries are used up. The function
-// can restart its timeout by calling progress after each step.
+// retry calls attempt() until it succeeds, at most three times. An attempt can restart its timeout
+// by calling progress().
 func retry(ctx context.Context, timeout time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	return retryFor(ctx, 0, timeout, attempt)
 }

@@ -51,7 +51,7 @@ type segment struct {
 	lostUnread bool
 
 	opener *job           // the queued or running job that opens the segment
-	queued map[int64]*job // downloads that have not begun, by the first page that they need
+	queued map[int64]*job // downloads not yet started, keyed by their first page
 	jobs   int            // number of queued or running jobs that pin this entry
 
 	openFailure  failure

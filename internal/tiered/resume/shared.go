@@ -12,7 +12,7 @@ type shared[T any] struct {
 	load    func(context.Context) (T, error)
 	timeout time.Duration
 
-	mu    turn.Mutex // guards the fields below, and is held during the request
+	mu    turn.Mutex // guards the fields below; held while load() runs
 	began time.Time
 	value T
 	err   error

@@ -9,9 +9,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// lateDeletion is the longest time that the record of a segment's deletion is expected to need to
-// reach __remote_log_metadata. The record can be late because a failed write is retried, or because
-// the leader of its partition hangs. Both delays are far shorter than this limit.
+// lateDeletion is a generous bound on how long the record of a segment's deletion takes to reach
+// __remote_log_metadata. It allows for retried writes and for a hung partition leader.
 const lateDeletion = 5 * time.Minute
 
 // undisputedEnd returns the offset below which local segments may be deleted. Normally it returns

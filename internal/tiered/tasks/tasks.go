@@ -21,7 +21,7 @@ const (
 	// pollInterval is how often watchReplicas checks the logs for changes. A check costs a few
 	// atomic loads per log, and no request.
 	pollInterval = time.Second
-	// catalogTimeout limits each call that waits for the catalog or the controllers.
+	// catalogTimeout limits each request to __remote_log_metadata or to the controllers.
 	catalogTimeout = 30 * time.Second
 )
 
@@ -51,8 +51,8 @@ type Tasks struct {
 	counters  counters
 }
 
-// partition holds the tiering state of one replica. All of it can be rebuilt from the catalog and
-// the log.
+// partition holds the tiering state of one replica. All of it can be rebuilt from the remote log
+// metadata and the local log.
 type partition struct {
 	id      tiered.Partition
 	replica atomic.Pointer[Replica]
@@ -63,10 +63,12 @@ type partition struct {
 	awaited atomic.Int64
 	planDue atomic.Bool // the remote segments to delete must be computed again
 
-	// hasProbed is true once this process has found, by a test read, that one of this replica's
-	// local segments has a readable copy in the remote store.
-	hasProbed  atomic.Bool
-	renewalDue atomic.Bool // the store has lost a segment whose records are local; see renew.go
+	// hasProbed is true once this process has successfully read back the remote copy of one of this
+	// replica's local segments.
+	hasProbed atomic.Bool
+	// renewalDue is set if the remote store has lost a segment that can be uploaded again from the
+	// local log. See renew.go.
+	renewalDue atomic.Bool
 	grace      grace
 
 	// newestCopy is the id of the last remote segment that this process has begun to upload.
@@ -152,8 +154,8 @@ func (t *Tasks) Close() {
 // block.
 func (t *Tasks) Wake() { wake.Up(t.wake) }
 
-// Changed notifies the tasks of new catalog records about a partition. It does not block, and does
-// not call the catalog.
+// Changed notifies the tasks that a partition's remote log metadata has changed. It does not block,
+// and does not call back into Options.Catalog.
 func (t *Tasks) Changed(id tiered.Partition) {
 	if p := t.partition(id); p != nil {
 		p.planDue.Store(true)
@@ -235,8 +237,8 @@ func (t *Tasks) listReplicas() {
 	}
 }
 
-// observe schedules a check for segments that are due for upload or deletion. It does so if the
-// replica has changed, or if the always argument is true.
+// observe compares a replica's state with p.seen. If it has changed, or if the always argument is
+// true, observe schedules a search for segments to upload or delete.
 func (t *Tasks) observe(p *partition, always bool) {
 	replica := p.currentReplica()
 	_, err := t.o.Catalog.View(p.id)
@@ -270,7 +272,8 @@ func (t *Tasks) reachable(id tiered.Partition) error {
 	return ofCluster(t.o.Catalog.Reachable(id))
 }
 
-// currentView returns a view that includes all catalog records committed before the call.
+// currentView returns a partition's remote log metadata, including all changes committed before the
+// call.
 func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.View, error) {
 	if err := t.reachable(id); err != nil {
 		return catalog.View{}, err
@@ -282,7 +285,7 @@ func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.V
 	return t.o.Catalog.View(id)
 }
 
-// record moves segments to a new state in the catalog, and waits for the commit.
+// record writes the new state of the segments to __remote_log_metadata, and waits for the commit.
 func (t *Tasks) record(ctx context.Context, state tiered.State, segments ...tiered.Segment) error {
 	if len(segments) == 0 {
 		return nil
@@ -306,8 +309,9 @@ func writeCatalog(ctx context.Context, write func(context.Context) error) error 
 	return nil
 }
 
-// withTimeout runs a call to the catalog or the controllers with catalogTimeout, and marks its
-// error as a clusterError.
+// withTimeout runs a request to __remote_log_metadata or to the controllers, for at most
+// catalogTimeout. It wraps any error in a clusterError, to distinguish it from failures of the
+// remote store.
 func withTimeout(ctx context.Context, call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()

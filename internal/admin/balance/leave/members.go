@@ -133,7 +133,7 @@ func (m *members) fetches(id int32) bool {
 	return (n.votes || n.observes) && m.nowMs-n.lastFetchMs <= silenceMs
 }
 
-// ids returns the sorted ids of the nodes for which fits returns true.
+// ids returns the sorted ids of the nodes that satisfy the predicate.
 func (m *members) ids(fits func(member) bool) []int32 {
 	all := slices.Sorted(maps.Keys(m.nodes))
 	return slices.DeleteFunc(all, func(id int32) bool { return !fits(m.nodes[id]) })

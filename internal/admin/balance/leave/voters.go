@@ -46,7 +46,7 @@ func (m *members) splitVoters(nodes []int32) (leaving, staying []int32) {
 	return leaving, staying
 }
 
-// checkQuorum returns a refusal if the quorum cannot do without the nodes.
+// checkQuorum returns an error if the given nodes cannot safely be removed from the quorum.
 func (m *members) checkQuorum(nodes []int32) error {
 	leaving, staying := m.splitVoters(nodes)
 	if len(leaving) == 0 {

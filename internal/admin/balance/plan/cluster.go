@@ -19,8 +19,8 @@ type Broker struct {
 	Rack string // Rack is empty if the rack is unset or unknown.
 	Down bool   // Down is set if the broker is fenced or not registered.
 	Dirs []Dir  // Dirs is sorted by path. It is empty if the broker described no directories.
-	// HidesStore is set if the broker has a remote store for tiered topics, but does not reveal
-	// which store.
+	// HidesStore is set if the broker uses tiered storage, but does not report its bucket or
+	// directory.
 	HidesStore bool
 	// HidesSettings is set if the user may not read the broker's settings, except for the defaults
 	// that topics inherit.
@@ -68,10 +68,10 @@ type Partition struct {
 	Moving bool
 }
 
-// Replica is the place of one copy of a partition.
+// Replica describes where one replica of a partition is stored, and whether it is in sync.
 type Replica struct {
 	Broker int32
-	Dir    int16 // an index of the broker's Dirs, or Unknown
+	Dir    int16 // index into Broker.Dirs, or Unknown
 	InSync bool
 }
 

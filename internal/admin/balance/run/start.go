@@ -79,9 +79,9 @@ func (r *runner) isAllowed() bool {
 	return r.stop == nil
 }
 
-// mark records replica moves in the cluster-wide settings, so that another run can resume or cancel
-// them. It records the moves that are about to start (next), and up to marksAhead of the queued
-// moves (later). It skips moves that copy no data. It also deletes the settings of finished moves.
+// mark saves replica moves in cluster-wide dynamic settings, so that another run can resume or
+// cancel them. It saves the moves that are about to start, and up to marksAhead queued ones, except
+// those that copy no data. It also deletes the entries of finished moves.
 func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	needsMark := func(m *move) bool { return !m.marked && len(m.receivers()) > 0 }
 	if r.marker.off || !slices.ContainsFunc(next, needsMark) {
@@ -125,8 +125,8 @@ func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	return nil
 }
 
-// obsoleteMarks returns the names of the cluster-wide settings that can be deleted. Each such
-// setting records one replica move, and is obsolete unless that move is in the given list.
+// obsoleteMarks returns the names of the dynamic settings that record replica moves (see
+// runner.mark), except those of the given moves.
 func (r *runner) obsoleteMarks(needed []*move) []string {
 	isNeeded := map[*move]bool{}
 	for _, m := range needed {
@@ -247,7 +247,8 @@ func (r *runner) giveUp(m *move, since time.Time, reason string) {
 	r.retire(m)
 }
 
-// retire removes a move from r.running, and queues its throttle entries for removal.
+// retire removes a move from r.running. It also schedules the removal of the move's entries from
+// the topic's lists of throttled replicas.
 func (r *runner) retire(m *move) {
 	r.running = slices.DeleteFunc(r.running, func(other *move) bool { return other == m })
 	if len(m.leaderEntries)+len(m.followerEntries) > 0 {

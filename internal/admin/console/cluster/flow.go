@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// ActiveWindow is how long a partition counts as written to after its last record.
+	// ActiveWindow is how long a partition counts as active after a record was written to it.
 	ActiveWindow = time.Minute
-	// Rates are averaged over one to two rateWindows, or over the time since the previous State if
-	// that is longer.
+	// rateWindow sets the period over which a partition's write rate is averaged. The period is
+	// between rateWindow and twice that, or longer if the end offsets are sampled less often.
 	rateWindow = 4 * time.Second
 	// firstSampleGap is the pause between the two offset samples taken when there is no previous
 	// State.
@@ -27,8 +27,8 @@ type offsetSample struct {
 	at  time.Time
 }
 
-// Watched returns how long end offsets have been tracked, up to ActiveWindow. Any record written in
-// that period has been noticed. Watched returns 0 if the state is not recent.
+// Watched returns how long the end offsets have been monitored for new records, up to ActiveWindow.
+// It returns 0 if s is stale, that is, older than half of that period.
 func (s *State) Watched() time.Duration {
 	watched := min(s.at.Sub(s.watchedSince), ActiveWindow)
 	if time.Since(s.at) > watched/2 {
@@ -37,9 +37,9 @@ func (s *State) Watched() time.Duration {
 	return watched
 }
 
-// readFlow reads the partitions' end offsets into s. It computes write rates by comparing them with
-// those of the previous state (the before argument), which may be nil. End offsets are used because
-// they grow with every record, whatever the producer's settings and timestamps are.
+// readFlow reads the partitions' end offsets into s, and computes write rates from their growth
+// since the previous State, which may be nil. Unlike timestamps, end offsets do not depend on the
+// producer's settings.
 func (c *Client) readFlow(ctx context.Context, s, before *State) {
 	all := s.AllPartitions()
 	if before == nil || time.Since(before.at) > maxGap {

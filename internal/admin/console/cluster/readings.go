@@ -19,8 +19,8 @@ type batch struct {
 
 func batchOf(g Listing) batch { return batch{g.Coordinator, g.Type, []string{g.Name}} }
 
-// askGroups calls ask for batches of groups. It returns the results received before the timeout,
-// and the first error.
+// askGroups splits the groups into batches, and calls the given function for each batch. It returns
+// the results that arrive within brokerTimeout, and the first error.
 func askGroups[T any](
 	ctx context.Context, s *State, groups []Listing, ask func(context.Context, *State, batch) (map[string]T, error),
 ) (map[string]T, error) {
@@ -43,7 +43,7 @@ func askGroups[T any](
 	return all, failed
 }
 
-// Positions returns the offsets of groups, by their names.
+// Positions returns the offsets of the given groups, keyed by group name.
 func (c *Client) Positions(ctx context.Context, s *State, groups []Listing) (map[string][]Position, error) {
 	return askGroups(ctx, s, groups, c.positions)
 }
@@ -52,9 +52,10 @@ func (c *Client) Positions(ctx context.Context, s *State, groups []Listing) (map
 type Reading struct {
 	Listing
 	Members int
-	Topics  []string // Topics lists, sorted, the topics with offsets or assignments.
-	Lag     int64    // Lag is the sum of the known lags, or -1 if none is known.
-	Trend   []int64
+	// Topics lists the topics for which the group has offsets or assignments. It is sorted.
+	Topics []string
+	Lag    int64 // Lag is the sum of the known lags, or -1 if none is known.
+	Trend  []int64
 }
 
 // Readings records which groups read which topics. All lists are sorted by group name.
@@ -63,8 +64,8 @@ type Readings struct {
 	ByTopic map[string][]*Reading
 }
 
-// Readings returns a summary of all groups, which is fetched once per State. After an error the
-// result still lists every group, but some figures are missing.
+// Readings returns the member count, topics and lag of every group. The result is cached in s. If a
+// request fails, Readings returns the error and still lists every group, with some figures missing.
 func (c *Client) Readings(ctx context.Context, s *State) (Readings, error) {
 	return s.readings.get(func() (Readings, error) {
 		positions, positionsErr := c.Positions(ctx, s, s.Groups)

@@ -9,11 +9,12 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// Route is a page with its actions.
+// Route is one page of the web console, together with the form actions that it accepts.
 type Route struct {
 	Path string
 
-	menu    string // menu names the menu entry, which links to its first route.
+	// menu is the menu entry under which the page appears. The entry links to the first such page.
+	menu    string
 	tab     string // tab names the page's tab under that menu entry, if any.
 	scans   bool   // scans is set if the page reads records.
 	schemas bool   // schemas is set if the page needs a schema registry.
@@ -101,8 +102,9 @@ func Routes() []Route {
 	}
 }
 
-// Frame returns an empty page with the menus. done names the action that has just completed. Its
-// message is looked up by name, so that a crafted link cannot inject text.
+// Frame returns a page that has only the menus and, if the last argument names a completed action,
+// that action's success message. The message is looked up by name, so that a crafted link cannot
+// inject text.
 func Frame(routes []Route, current Route, done string) *view.Page {
 	p := &view.Page{Title: current.menu}
 	for i, r := range routes {
@@ -124,10 +126,9 @@ func Frame(routes []Route, current Route, done string) *view.Page {
 	return p
 }
 
-// IsCostly reports whether a request scans a topic's records or computes a plan for moving
-// replicas. The action argument is empty if the request only views the page. Showing the progress
-// of running moves and cancelling them are not costly, so they never wait behind another user's
-// search.
+// IsCostly reports whether a request scans a topic's records or computes a balancing plan. Viewing
+// or cancelling running moves does not count, so that it never waits behind another user's search.
+// The action argument is empty if the request only views the page.
 func (route Route) IsCostly(r *Request, action string) bool {
 	return route.scans || route.plans && !r.Live && action != cancelAction
 }

@@ -9,8 +9,9 @@ import (
 
 const (
 	// PageRows is the most rows that a table shows.
-	PageRows   = 50
-	tableBytes = 48 << 10 // A page of a table ends once its cells reach tableBytes.
+	PageRows = 50
+	// tableBytes limits the total size of the cells on one page of a table.
+	tableBytes = 48 << 10
 )
 
 // Row is a row of a table.
@@ -51,8 +52,8 @@ func Paged[T any](query url.Values, name, columns string, items []T, row func(T)
 	return t
 }
 
-// Needed returns the items that Paged will display or sort, so that the caller can fetch details
-// for only those items. words must return all the text that the filter can match in an item's row.
+// Needed returns the items that [Paged] will display or sort, so that the caller can fetch details
+// for only those. The function argument must return all searchable text of an item's row.
 func Needed[T any](query url.Values, name string, items []T, words func(T) string) []T {
 	items = Filtered(query, items, words)
 	if query.Get("sort-"+name) != "" {

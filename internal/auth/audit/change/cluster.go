@@ -11,7 +11,8 @@ import (
 
 var cluster = named("cluster", acl.ClusterName)
 
-// Features defines how to audit UpdateFeatures. From version 2 its response has only one result.
+// Features defines how to audit UpdateFeatures. From version 2, the response has a single error
+// code for all features.
 var Features = kind(func(r *Record, req *kmsg.UpdateFeaturesRequest) {
 	if req.ValidateOnly {
 		return

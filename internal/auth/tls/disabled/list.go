@@ -44,8 +44,8 @@ type entry struct {
 	conditions     []func(Use) bool
 }
 
-// Parse reads the value of a property. It skips the entry "include jdk.disabled.namedCurves": the
-// caller adds that list.
+// Parse parses a Java security property such as jdk.tls.disabledAlgorithms. It skips the entry
+// "include jdk.disabled.namedCurves", so the caller must add those curves itself.
 func Parse(property, value string) (List, error) {
 	var list List
 	for _, text := range Split(value) {
@@ -134,7 +134,7 @@ func parseKeySize(operator, number string) (func(Use) bool, error) {
 	}, nil
 }
 
-// Check returns an error that names the entry which forbids the use, if there is one.
+// Check returns an error if the list forbids u. The error names the matching entry.
 func (l List) Check(u Use) error {
 	for _, e := range l {
 		if e.forbids(u) {
@@ -160,6 +160,7 @@ func (e entry) names(name string) bool {
 	if !strings.Contains(e.name, "*") {
 		return strings.EqualFold(e.name, name)
 	}
-	matches, _ := path.Match(e.name, name) // parseEntry allows no other special character
+	// The pattern is always valid, because parseEntry allows no special character except "*".
+	matches, _ := path.Match(e.name, name)
 	return matches
 }

@@ -12,8 +12,8 @@ import (
 // indexes for the same batch; only offsets agree on all nodes. So the sender of a message
 // translates its indexes to offsets, and the receiver translates the offsets to its own indexes.
 
-// Offsets contains the log positions of one Raft message. Each is the offset after the batch that
-// an index in the message refers to.
+// Offsets contains the log offsets that are sent along with a Raft message. Each Raft index in the
+// message is represented by the end offset of its batch.
 type Offsets struct {
 	// End corresponds to the message's Index, or to RejectHint in a rejection.
 	End int64
@@ -180,7 +180,8 @@ func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
 	return e.handle(m)
 }
 
-// numberAppend rewrites the indexes in a leader's append to the indexes of the local log.
+// numberAppend translates the Raft indexes in a leader's MsgApp to this node's indexes. The same
+// batch can have a different index on each node.
 func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 	index, commit := e.appended.index, uint64(0)
 	if e.appended.term != m.GetTerm() || e.appended.offset != at.End {
@@ -228,9 +229,8 @@ func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 // numberSnapshot chooses this node's Raft index for a snapshot received from the leader, and
 // reports whether the local log already contains the snapshot's records.
 //
-// It uses the leader's index where possible, for the sake of voters that still use message format
-// version 1. Their messages carry Raft indexes but no offsets, and so work only if all nodes have
-// the same indexes.
+// It prefers the leader's index, for compatibility with voters that send version 1 of gregor's Raft
+// messages. That version has no offsets, so it works only if all nodes use the same indexes.
 func (e *eventLoop) numberSnapshot(c metalog.Checkpoint) (index uint64, have bool) {
 	if c.End <= e.log.OffsetAfter(e.applied) {
 		return e.applied, true

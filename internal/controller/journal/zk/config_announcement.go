@@ -41,13 +41,11 @@ func (m *Mirror) listChanges(f *fence, open []requestZnode) (w waitingChanges, e
 	return w, err
 }
 
-// overwritten reports whether a pending change by kafka-configs --zookeeper may be outdated,
-// because a controller of an older release has written the same config znode since. Older
-// controllers ignore the tool's change notifications. If one of them wrote the znode after the
-// notification was created, the values in the znode are newer and must win.
+// overwritten reports whether a pending change by kafka-configs --zookeeper may be outdated.
+// Controllers of older gregor releases ignore the tool's change notifications. If one of them wrote
+// the config znode after the notification was created, the znode's values are newer and must win.
 //
-// A controller of this release instead records below /gregor/overtaken which settings it has given
-// newer values.
+// For writes by controllers of this release, see withoutOvertaken.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement requestZnode) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
@@ -126,7 +124,9 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 		return nil, err
 	case change.hasValues():
 		return m.withOwnValues(change, entity, r, waiting)
-	case entity.stat == nil && path.Dir(p) != usersPath: // Apache Kafka's tool deletes only the znodes of users
+	// A missing znode counts as a deletion only for a user, because Apache Kafka's kafka-configs
+	// deletes no other config znodes.
+	case entity.stat == nil && path.Dir(p) != usersPath:
 		return nil, nil
 	}
 	return m.withValuesOfZnode(change, entity, r)

@@ -39,7 +39,8 @@ func (f *fence) stampAnnouncement(ctx context.Context, p string) error {
 
 const wholeAnnouncement = ""
 
-// withoutOvertaken returns change without the settings that a client has changed after zxid.
+// withoutOvertaken filters a pending change by kafka-configs --zookeeper. It drops the settings
+// that a Kafka client has changed after zxid, so that the newer values win.
 func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (configChange, error) {
 	overtaken, _, err := s.splitByStamps(m.ctx, change.path(), change.supportedKeys(), zxid)
 	if len(overtaken) > 0 {
@@ -49,9 +50,8 @@ func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (
 	return change.without(overtaken), err
 }
 
-// splitByStamps splits the setting names in keys into two lists. The first has the settings that a
-// client request has changed after zxid, according to the znodes below overtakenPath. The second
-// has all others.
+// splitByStamps splits the given setting names into two lists: the settings that a Kafka client has
+// changed after zxid, and all others.
 func (s *session) splitByStamps(ctx context.Context, entity string, keys []string, zxid int64) (newer, others []string, err error) {
 	stamps := make([]int64, len(keys))
 	err = parallel(len(keys), window, func(i int) (err error) {

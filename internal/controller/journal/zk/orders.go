@@ -32,8 +32,8 @@ func isOrder(p string) bool {
 // Ask sends a request to the active controller, which is on this node, and waits for the answer.
 type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
-// maxPerRequest is the largest number of topics or partitions in one request to the controller,
-// which refuses a request that needs too many records.
+// maxPerRequest limits the topics or partitions in one request to the controller. The controller
+// refuses a request that would write too many metadata records.
 const maxPerRequest = 1000
 
 // The orders type executes one kind of the admin requests that tools write below /admin, such as
@@ -67,8 +67,8 @@ type orderKind interface {
 	isDue() bool
 }
 
-// isDue reports whether admin requests need more work although their znodes have not changed. This
-// default implementation is for the kinds of requests that are executed in one step.
+// isDue is the default implementation of [orderKind.isDue]. It returns false, because a request
+// that is executed in one step leaves no work for later.
 func (o *orders) isDue() bool { return false }
 
 // RunOrders starts executing the requests that tools write below /admin, until the mirror is
@@ -166,7 +166,8 @@ func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Ev
 }
 
 // ask sends req to the controller, on behalf of a tool that wrote a znode below /admin. It first
-// verifies that /admin itself was not replaced while its children were being read.
+// verifies that /admin has not been re-created, because an unauthorized client could then have
+// written that znode.
 func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	if err := o.root.verify(o.m.ctx, o.f.s); err != nil {
 		return nil, err
@@ -174,9 +175,8 @@ func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	return o.controller(o.m.ctx, req)
 }
 
-// checkTrust checks whether only authorized clients can write admin requests below /admin, and
-// stores the result in o.trusted. The result says nothing about requests that were read before the
-// check.
+// checkTrust sets o.trusted if only authorized clients can write requests below /admin. The result
+// applies only to requests that are read after the check.
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
 	o.trusted = err == nil && !st.ordersOpen

@@ -16,8 +16,8 @@ type TieredStats struct {
 	Tasks  tasks.Stats
 	Reader reader.Stats
 	Feed   feed.Stats
-	// These count the timeouts while waiting for the remote store. ExpiredFetches counts Fetch
-	// requests. ExpiredSearches counts partitions of ListOffsets requests.
+	// ExpiredFetches counts the Fetch requests that timed out waiting for the remote store.
+	// ExpiredSearches counts the same for ListOffsets, once per partition.
 	ExpiredFetches, ExpiredSearches int64
 }
 
@@ -78,8 +78,10 @@ func (s *scrape) remoteReads(stats *reader.Stats) {
 type tieredTopic struct {
 	tasks.Counters
 	reader.TopicStats
-	led    tasks.PartitionStats
-	behind time.Duration // the longest time for which a partition has had a segment waiting to be copied
+	led tasks.PartitionStats
+	// behind is the longest time that any of the topic's partitions has been waiting for a segment
+	// upload.
+	behind time.Duration
 }
 
 func (t *tieredTopic) add(p *tasks.PartitionStats, now time.Time) {

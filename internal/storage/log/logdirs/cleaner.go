@@ -13,12 +13,14 @@ import (
 
 // CleanerConfig configures the log cleaner of a node. A change applies from the next compaction on.
 type CleanerConfig struct {
-	Disabled       bool          // log.cleaner.enable is false
-	Threads        int           // log.cleaner.threads: logs that are compacted at the same time
-	DedupeBytes    int64         // log.cleaner.dedupe.buffer.size: limit for the offset maps of all threads together
-	LoadFactor     float64       // log.cleaner.io.buffer.load.factor
-	IOBytes        int           // log.cleaner.io.buffer.size: write buffers of all threads together
-	BytesPerSecond float64       // log.cleaner.io.max.bytes.per.second, read and written; 0: no limit
+	Disabled    bool    // log.cleaner.enable is false
+	Threads     int     // log.cleaner.threads: logs that are compacted at the same time
+	DedupeBytes int64   // log.cleaner.dedupe.buffer.size: limit for the offset maps of all threads together
+	LoadFactor  float64 // log.cleaner.io.buffer.load.factor
+	IOBytes     int     // log.cleaner.io.buffer.size: write buffers of all threads together
+	// BytesPerSecond is log.cleaner.io.max.bytes.per.second. It limits reads and writes together.
+	// Zero means no limit.
+	BytesPerSecond float64
 	Backoff        time.Duration // log.cleaner.backoff.ms: pause when no log needs cleaning
 }
 
@@ -205,7 +207,7 @@ type cleanFailure struct {
 	config CleanerConfig
 }
 
-// mayRetry reports whether another compaction is worth a try.
+// mayRetry reports whether a failed compaction should be retried now.
 func (f *cleanFailure) mayRetry(now log.CleanConditions, config CleanerConfig, nowMs int64) bool {
 	if f.retryAtMs != 0 {
 		return nowMs >= f.retryAtMs

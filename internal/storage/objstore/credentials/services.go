@@ -91,7 +91,8 @@ func (s *sources) fromWebIdentity(ctx context.Context) (Keys, error) {
 	return s.assumeRole(ctx, role, s.env("AWS_ROLE_SESSION_NAME"), tokenFile)
 }
 
-// assumeRole exchanges the token of a web identity for the keys of a role.
+// assumeRole calls AssumeRoleWithWebIdentity on AWS STS, to exchange the token in tokenFile for
+// temporary credentials of an IAM role.
 func (s *sources) assumeRole(ctx context.Context, role, session, tokenFile string) (Keys, error) {
 	token, err := readToken(tokenFile)
 	if err != nil {

@@ -53,7 +53,7 @@ const (
 // IDOfEnd returns the id of a batch of which only the end offset and the epoch are known.
 func IDOfEnd(end int64, epoch int32) BatchID { return BatchID{Start: end - 1, End: end, Epoch: epoch} }
 
-// IDOfMark returns the id of the batch that a mark names.
+// IDOfMark converts a [journal.Mark] to a BatchID. The result has no checksum.
 func IDOfMark(m journal.Mark) BatchID {
 	return BatchID{Start: m.Offset, End: m.Offset + 1, Epoch: m.Epoch, TimestampMs: m.TimestampMs, Detail: WithTimestamp}
 }
@@ -164,8 +164,8 @@ func (l *Log) HasRecords(from, to int64) bool {
 // HasMetadata reports whether the log has metadata records, or a snapshot beyond offset 0.
 func (l *Log) HasMetadata() bool { return l.snapshot.End > 0 || l.HasRecords(0, l.EndOffset()) }
 
-// IsRecovered reports whether the command "gregor recover" has rebuilt the metadata in c, the
-// leader's snapshot. If so, the snapshot does not continue this node's log.
+// IsRecovered reports whether the leader's snapshot c comes from a metadata log that `gregor
+// recover` has rebuilt. Such a snapshot is not a continuation of this node's log.
 func (l *Log) IsRecovered(c Checkpoint) bool {
 	return int64(c.Epoch)-int64(l.LastEpoch()) >= RecoveryEpochGap
 }
