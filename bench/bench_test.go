@@ -49,8 +49,7 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkRoundTrip waits for the acknowledgement of each record before the next: the time of one
-// produce request.
+// BenchmarkRoundTrip measures the latency of one Produce request, by sending one record at a time.
 func BenchmarkRoundTrip(b *testing.B) {
 	addr := start(b)
 	kit.CreateTopic(b, addr, "written", 1)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// cpuTime returns the processor time of this process, in finer steps than kit.CPU.
+// cpuTime returns the CPU time used by this process. It has a higher resolution than kit.CPU.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for wrong arguments

@@ -58,7 +58,9 @@ func TestLoadOnABroker(t *testing.T) {
 		t.Run(fmt.Sprintf("rate=%d,spin=%v", rate, load.spin), func(t *testing.T) {
 			p := Produce{Addrs: []string{addr, addr}, Topic: "loaded", Acks: -1, Batch: Batch(perBatch, 100, 1), PerBatch: perBatch,
 				Conns: 3, InFlight: 4, PerSecond: rate, Spin: load.spin, Time: 200 * time.Millisecond}
-			if rate == 0 { // a busy machine may answer nothing in that time
+			// Use a fixed count instead of a duration, because a busy machine may not answer any
+			// request within 200 ms.
+			if rate == 0 {
 				p.Count, p.Time = 100, kit.Patience
 			}
 			made, err := p.Run(t.Context())

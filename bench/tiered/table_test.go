@@ -52,7 +52,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// goal is a bound for a figure. The zero value is none.
+// goal is a lower or upper limit that a benchmark result must meet. The zero value sets no limit.
 type goal struct{ atLeast, below float64 }
 
 func (g goal) String() string {
@@ -80,7 +80,8 @@ func (g goal) onlyIf(applies bool) goal {
 // table holds the lines of the report, with tabs between the columns.
 type table struct{ lines []string }
 
-// add notes the median of some measurements.
+// add adds a row with the median and range of the measurements. It fails the test if the median
+// misses the goal g.
 func (tb *table) add(t *testing.T, s system, what string, g goal, measured ...float64) {
 	t.Helper()
 	figure := median(measured)

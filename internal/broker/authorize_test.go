@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An API whose row does not say whether the audit log must record it is not served.
+// Each entry in the broker's API table must declare what the API changes, for the audit log.
+// Building the table must panic if an entry does not.
 func TestEachAPISaysWhatItChanges(t *testing.T) {
 	b := new(Broker)
 	defer func() {

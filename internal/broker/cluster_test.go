@@ -197,7 +197,7 @@ func TestDescribeProducersOfFollower(t *testing.T) {
 
 // A follower that stops fetching is removed from the ISR, so that a waiting acks=all request
 // completes. The healthy follower must end up in the ISR.
-func TestISRShrinksAndGrows(t *testing.T) {
+func TestAStoppedFollowerLeavesTheISR(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 2*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)

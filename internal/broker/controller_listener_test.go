@@ -108,7 +108,7 @@ func startAuthorizedController(t testing.TB, authorizer *acl.Authorizer) *contro
 	return h
 }
 
-// register adds brokers to the image.
+// register adds broker registrations to the controller's metadata.
 func (h *controllerHost) register(ids ...int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -686,7 +686,8 @@ func TestEndedBrokerProcessIsReported(t *testing.T) {
 	}
 }
 
-// Only a refused connection proves that a process has ended.
+// When a broker's heartbeat connection closes, the controller dials the broker. It may declare the
+// broker dead only if that connection is refused.
 func TestOnlyRefusalProvesEnd(t *testing.T) {
 	t.Parallel()
 	h := startController(t)
@@ -733,7 +734,8 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 	}
 }
 
-// A controller that becomes active probes all brokers.
+// A newly active controller dials the unfenced brokers that are not connected to it, to find out
+// which of them have died.
 func TestNewControllerProbesBrokers(t *testing.T) {
 	h := startController(t)
 	var ids []int32

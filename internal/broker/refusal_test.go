@@ -158,8 +158,8 @@ func (s servedVersion) refusedWithoutCode() bool {
 	return s.Key == kmsg.DescribeLogDirs && s.version < 3
 }
 
-// filledRequest returns a request as a server reads it, with two items in each list and guardedName
-// in each text.
+// filledRequest returns a request with two items in every list and guardedName in every string. It
+// encodes and decodes the request, to drop the fields that the version lacks.
 func filledRequest(t *testing.T, key kmsg.Key, version int16) kmsg.Request {
 	t.Helper()
 	req, read := key.Request(), key.Request()
@@ -319,7 +319,7 @@ func TestClusterAPIsNeedTheirOperation(t *testing.T) {
 	}
 }
 
-// The controller APIs that only gregor has require the ClusterAction permission.
+// gregor's private controller APIs must require the ClusterAction permission.
 func TestPrivateRowsNeedClusterAction(t *testing.T) {
 	tb := startGuardedBroker(t)
 	addACLs(t, tb.b.authorizer, allowACL("User:node", toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName))

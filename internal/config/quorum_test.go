@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// combined is one of three nodes that are each broker and controller.
+// combined is the configuration of node 1 in a cluster of three combined broker and controller
+// nodes.
 var combined = map[string]string{
 	"process.roles": "broker,controller", "node.id": "1", "controller.listener.names": "CONTROLLER",
 	"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093", "controller.quorum.voters": "1@a:9093,2@b:9093,3@[::1]:9093",

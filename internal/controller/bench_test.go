@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// benchCluster has three brokers and one topic for every ten partitions. Broker 4 has ten
-// partitions of its own.
+// benchCluster is a controller's state for benchmarks. Brokers 1 to 3 host topics of ten partitions
+// each. Broker 4 hosts only ten partitions in total.
 type benchCluster struct {
 	b testing.TB
 	m *machine

@@ -20,7 +20,7 @@ import (
 type logsWorld struct {
 	*scenario
 	t        *testing.T
-	silent   []int32 // brokers that send no reports
+	silent   []int32 // brokers that do not report their logs to the controller
 	running  map[int32]bool
 	starts   byte
 	warnings []string
@@ -57,8 +57,7 @@ func (w *logsWorld) apply(d decision) kmsg.Response {
 	for _, warning := range append(d.warnings, w.m.electionWarnings(d.records)...) {
 		w.warnings = append(w.warnings, fmt.Sprint(warning.message, " ", warning.attrs))
 	}
-	// The records go through their encoding, which drops what the metadata.version has no field
-	// for.
+	// Encode and decode the records, to drop the fields that the current metadata.version lacks.
 	for i, value := range encode(w.m.hard.image, d.records) {
 		r, err := metadata.Parse(value)
 		if err != nil {

@@ -6,7 +6,8 @@ import (
 	"gregor/internal/base/javahash"
 )
 
-// Java's hash codes, and Kafka's partitions for them with 50 partitions.
+// PartitionOf must choose the same coordinator partition as Kafka. The table lists each key's Java
+// hashCode, and its partition in a topic with 50 partitions.
 func TestPartitionOfAgreesWithKafka(t *testing.T) {
 	for _, c := range []struct {
 		key       string

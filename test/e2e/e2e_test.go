@@ -65,7 +65,7 @@ func TestProduceAndConsume(t *testing.T) {
 	}
 }
 
-// TestLargeRecords sends records at the default limit, and one beyond it.
+// The broker must accept records just below the default message.max.bytes, and refuse a larger one.
 func TestLargeRecords(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "large", 1)
@@ -79,12 +79,12 @@ func TestLargeRecords(t *testing.T) {
 	if !errors.Is(err, kerr.MessageTooLarge) {
 		t.Errorf("a record of 2 MB: %v, want %v", err, kerr.MessageTooLarge)
 	}
-	// A consumer that asks for less than a record still gets it.
+	// A consumer must get a record even if it exceeds the fetch size limits.
 	kit.SameRecords(t, want, kit.ReadPartition(t, s.Addr, "large", 0, -1, kgo.FetchMaxPartitionBytes(1000), kgo.FetchMaxBytes(1000)))
 }
 
-// TestLongPoll checks that a consumer at the end of a log hears of a record at once, not when its
-// wait is over.
+// A fetch that waits at the end of a log must return as soon as a record arrives, and not only
+// after fetch.max.wait.ms.
 func TestLongPoll(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "polled", 1)

@@ -11,9 +11,10 @@ import (
 	"gregor/test/kit"
 )
 
-// TestDirectoryOfFormat1 starts from data that commit 6450c97 wrote as a single node: the topic
-// orders with retention.ms=-1 and the records a, b and c, and the classic group billing, which has
-// read a and b.
+// A broker must start from a directory in gregor's data format 1. A single node at commit 6450c97
+// wrote the test data, which contains:
+//   - the topic "orders", with retention.ms=-1 and the records a, b and c
+//   - the classic group "billing", which has consumed a and b
 func TestDirectoryOfFormat1(t *testing.T) {
 	parallelInGate(t)
 	archive, err := zip.OpenReader("testdata/format1.zip")

@@ -21,7 +21,8 @@ func startUp(t *testing.T, args ...string) *kit.Process {
 	t.Helper()
 	up := kit.StartProcess(t, exec.Command(kit.Binary(t), append([]string{"up"}, args...)...))
 	t.Cleanup(func() {
-		if err := up.Cmd.Process.Signal(os.Interrupt); err == nil { // else it has ended, or the system has no signals
+		// Signal fails if the process has already exited, or if the OS does not support interrupts.
+		if err := up.Cmd.Process.Signal(os.Interrupt); err == nil {
 			up.Wait(t)
 		}
 		if t.Failed() {
@@ -139,7 +140,7 @@ func TestUpSecured(t *testing.T) {
 	}
 }
 
-// onlyHere checks that a port cannot be reached over an address that other machines can use.
+// onlyHere checks that the port of addr is not reachable on this machine's external IP addresses.
 func onlyHere(t *testing.T, addr string) {
 	t.Helper()
 	_, port, _ := net.SplitHostPort(addr)

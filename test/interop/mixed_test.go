@@ -14,9 +14,9 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller,
-// then with theirs. Each follows the other's partitions, takes them over when the other is killed,
-// and gives them back.
+// TestMixedCluster runs a cluster of one gregor node and one Apache Kafka node, once with each as
+// the controller. Each node must replicate the other's partitions, lead them when the other is
+// killed, and hand them back afterwards.
 func TestMixedCluster(t *testing.T) {
 	// The regular test run already covers this scenario, with authentication, in
 	// TestKerberosBetweenNodes and TestSecuredMixedCluster.

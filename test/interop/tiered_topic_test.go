@@ -41,7 +41,8 @@ func (c *tieredCluster) createTopic(name string, broker int32) *tieredTopic {
 	return &tieredTopic{tieredCluster: c, name: name, producer: producer}
 }
 
-// write adds records to the running transaction, or to a new one. A hundred fill a segment.
+// write produces n records in the current transaction, and begins one if none is open. A segment
+// holds about 100 records.
 func (p *tieredTopic) write(n int) {
 	p.t.Helper()
 	if len(p.open) == 0 {
@@ -107,8 +108,8 @@ func (p *tieredTopic) awaitRemote(broker int32) {
 	})
 }
 
-// awaitOffset waits until ListOffsets gives an answer for a timestamp, or for one of its special
-// values.
+// awaitOffset waits until ListOffsets returns the wanted offset for a timestamp, which may be a
+// special value such as -2 (earliest).
 func (p *tieredTopic) awaitOffset(timestamp, want int64) {
 	p.t.Helper()
 	awaitTool(p.t, fmt.Sprintf(`(?m)^%s:0:%d$`, p.name, want), "get-offsets",

@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTLS has Java's tools, librdkafka and our tools connect to a listener that asks for
-// certificates, each with the kind of stores that its users have.
+// TestTLS connects Kafka's Java tools, librdkafka and gregor's tools to a listener that requires
+// client certificates. Each client uses its usual key store format.
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	runner, err := kafka(t).StartRunner(t.Context())

@@ -55,8 +55,8 @@ func TestVerifiableToolsPrintKafkasEvents(t *testing.T) {
 	}
 }
 
-// comparableEvents sorts the keys, whose order in Java varies, and blanks the values that differ
-// between runs or clients.
+// comparableEvents normalizes the JSON lines that a tool has printed. It sorts their keys, and
+// blanks the values that vary between runs or clients, such as timestamps.
 func comparableEvents(t *testing.T, r reference.Result) reference.Result {
 	var out strings.Builder
 	for line := range strings.Lines(r.Stdout) {

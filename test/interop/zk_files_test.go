@@ -152,8 +152,9 @@ func TestZooKeeperDamage(t *testing.T) {
 			}{
 				{"torn log", [2]func(string){tear, tear}},
 				{"empty snapshot", [2]func(string){empty, empty}},
-				// Apache's server keeps parts of a snapshot that it has rejected, and may then fail
-				// to serve some nodes.
+				// Apache ZooKeeper gets an empty snapshot instead of a corrupt one. It would keep
+				// parts of a corrupt snapshot after rejecting it, and might then fail to serve some
+				// znodes.
 				{"snapshot with a wrong byte", [2]func(string){flip, empty}},
 			} {
 				var dumps [2][]string

@@ -35,7 +35,8 @@ func settingsOf(pairs ...string) Settings {
 	}
 }
 
-// summary is the default realm, its KDCs, the permitted types and the clock skew; or the error.
+// summary loads the Kerberos configuration, and formats its default realm, that realm's KDCs, the
+// permitted encryption types and the clock skew. If loading fails, it returns the error text.
 func summary(s Settings) string {
 	c, err := readConfiguration(s)
 	if err != nil {

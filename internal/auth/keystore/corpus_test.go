@@ -36,9 +36,9 @@ func TestCorpusMatchesItsVerdicts(t *testing.T) {
 	}
 }
 
-// beyondRepair lists files that Java opens, but that no conversion makes usable: a key with another
-// key's certificate, which fails in Java's handshake too, and a CA on a curve that Go does not
-// support.
+// beyondRepair lists key stores that Java opens, but that gregor cannot use in any format. The
+// first has a key that does not match its certificate, so Java's handshake fails too. The second
+// uses an elliptic curve that Go does not support.
 var beyondRepair = []string{"key-of-another.pem", "keytool-trust-brainpool.jks"}
 
 // Given the same truststore, gregor must not trust a certificate that Apache Kafka does not trust.

@@ -38,7 +38,8 @@ type fixture struct {
 	image *metadata.Image
 }
 
-// newFixture makes the topic with these replicas, which are all in sync.
+// newFixture creates a fixture whose topic has the given partition count and replicas. All replicas
+// are in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
 	dirs, err := logdirs.Open(logdirs.Options{
 		Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now),
@@ -98,8 +99,8 @@ func (f *fixture) replica(partition int32) *replica.Partition {
 	return p
 }
 
-// fetchBody returns a consumer's request without a session. It asks partition i for offsets[i], and
-// waits for one byte.
+// fetchBody builds a consumer's Fetch request, with MinBytes 1 and no fetch session. It reads
+// partition i from offsets[i].
 func fetchBody(maxWait time.Duration, offsets ...int64) *kmsg.FetchRequest {
 	body := kmsg.NewPtrFetchRequest()
 	body.Version = testVersion
@@ -120,7 +121,7 @@ func fetchBody(maxWait time.Duration, offsets ...int64) *kmsg.FetchRequest {
 	return body
 }
 
-// followerBody returns a request of the follower in a session.
+// followerBody builds a follower's Fetch request with the given session id and session epoch.
 func followerBody(session, epoch int32, maxWait time.Duration, offsets ...int64) *kmsg.FetchRequest {
 	body := fetchBody(maxWait, offsets...)
 	body.ReplicaState.ID = testFollower
@@ -130,7 +131,8 @@ func followerBody(session, epoch int32, maxWait time.Duration, offsets ...int64)
 	return body
 }
 
-// send serves a request, and returns when all that it has caused is done.
+// send passes a Fetch request to the service. It returns once the request is answered or is blocked
+// waiting.
 func (f *fixture) send(body *kmsg.FetchRequest) *testRequest {
 	return f.sendOn(&testRequest{}, body)
 }
@@ -152,7 +154,7 @@ type testRequest struct {
 	connection uint64
 	overQuota  bool
 	denied     bool
-	// beforeWait is called between a read and its long poll.
+	// beforeWait is called after the fetch has read the logs, and before it waits for more records.
 	beforeWait func()
 	// onRegister is called right after a waiting fetch has set the two callbacks below.
 	onRegister       func()

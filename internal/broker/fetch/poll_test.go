@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A connection may close or drain while its request still registers the long poll. The request ends
-// once, and leaves no waiter.
+// A connection closes, or starts to shut down, just as its fetch begins to wait for records. The
+// fetch must complete exactly once, and must not stay registered with the partitions.
 func TestPollEndsDuringItsRegistration(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 2, []int32{1, testFollower}, replica.Options{})

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lines reads all records of a text and prints them.
+// lines parses text as console producer input, and returns the resulting records, formatted one per
+// line.
 func lines(t *testing.T, text string, props map[string]string) (string, error) {
 	t.Helper()
 	prompts := 0
@@ -110,7 +111,7 @@ func TestPartitionerTakesTurns(t *testing.T) {
 	if fmt.Sprint(got) != "[0 1 2 0 1]" {
 		t.Errorf("keyless records go to %v", got)
 	}
-	// murmur2 of Kafka's Java client: hello -> 2132663229, toPositive, mod 3.
+	// Records with the same key must always go to the same partition.
 	keyed := &kgo.Record{Key: []byte("hello")}
 	first := topic.Partition(keyed, 3)
 	for range 3 {

@@ -16,8 +16,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Apache Kafka 4.4.0 has written testdata/apache. apache-tree.txt is what its shell prints for the
-// segment with `tree /image`.
+// testdata/apache is a metadata log written by Apache Kafka 4.4.0. apache-tree.txt is the output of
+// `tree /image` in Kafka's metadata shell for the log segment.
 const (
 	apacheDir    = "testdata/apache"
 	firstSegment = "00000000000000000000.log"

@@ -347,8 +347,8 @@ func TestLargeBatchIsReadOnceForAllItsLetters(t *testing.T) {
 	})
 }
 
-// TestSingleRejectionsShareAReading checks that a large batch is not decoded again for each
-// acknowledgement.
+// A consumer rejects records of a large batch one at a time. The broker copies each to the
+// dead-letter topic, but must not read the batch from disk every time.
 func TestSingleRejectionsShareAReading(t *testing.T) {
 	const records, rejections = 8000, 200
 	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {

@@ -168,8 +168,8 @@ func TestReadCommittedDeliversOnlyCommittedRecords(t *testing.T) {
 	}
 }
 
-// acceptAll accepts what one fetch acquires from t0, and returns the offsets that an application
-// would see.
+// acceptAll fetches once from partition t0, and accepts all acquired records. It returns the
+// offsets of the records that an application would see.
 func (c *consumer) acceptAll() (offsets []int64) {
 	c.f.t.Helper()
 	for _, got := range c.fetch(time.Millisecond) {

@@ -78,7 +78,8 @@ func TestMeterForgetsIdleClients(t *testing.T) {
 	m := NewMeter(kafkas, 0)
 	m.setLimits(ofAll(1))
 	for i := range kit.Size(10_000, 100_000) {
-		m.Count(Client{User: strconv.Itoa(i)}, 1, begin.Add(time.Duration(i)*11*time.Millisecond)) // 1000 in a window
+		// This simulates 1000 different users per quota window of 11 seconds.
+		m.Count(Client{User: strconv.Itoa(i)}, 1, begin.Add(time.Duration(i)*11*time.Millisecond))
 	}
 	if n := len(m.rates); n > 3000 {
 		t.Errorf("%d rates", n)

@@ -107,7 +107,8 @@ func TestHalfOpenConnectionsAreCheapAndTimeOut(t *testing.T) {
 	kit.Until(t, "all are closed", func() bool { return ts.connections() == 0 })
 }
 
-// The memory of all requests together is limited. Requests wait for it, and all are served.
+// Concurrent requests need more memory than queued.max.request.bytes allows. The server must delay
+// them to bound its memory use, but must answer them all.
 func TestRequestMemoryIsBounded(t *testing.T) {
 	ts := start(t, map[string]string{"queued.max.request.bytes": "200000", "socket.request.max.bytes": "200000"})
 	var wg sync.WaitGroup

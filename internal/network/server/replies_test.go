@@ -27,7 +27,8 @@ func reply(s string) outgoing {
 	return outgoing{buf: b, head: b}
 }
 
-// all takes all finished responses and joins their text.
+// all dequeues the responses that are ready to send. It returns their concatenated bytes and their
+// count.
 func (q *replyQueue) all() (sent string, replies int) {
 	for {
 		batch, ok := q.take(make([]outgoing, 0, maxReplies), maxReplyBytes)

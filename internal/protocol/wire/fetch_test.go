@@ -101,7 +101,8 @@ func TestFetchResponseAgreesWithTheCodec(t *testing.T) {
 	}
 }
 
-// asKmsg is the response as a reader of its version sees it.
+// asKmsg converts f to the kmsg response that a client should decode. It omits the fields that f's
+// version lacks.
 func asKmsg(f *FetchResponse) kmsg.FetchResponse {
 	v := f.Version
 	out := kmsg.NewFetchResponse()

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An error message that is too long is cut between characters, and the client gets the error code,
-// in the old and in the flexible encoding.
+// An overlong error message must be truncated at a UTF-8 character boundary, so that the response
+// can still be sent. This is tested with a flexible and a non-flexible version.
 func TestLongErrorMessageIsCut(t *testing.T) {
 	long := "x" + strings.Repeat("é", MaxStringBytes)
 	longest := strings.Repeat("y", MaxStringBytes)
@@ -48,7 +48,7 @@ func TestLongErrorMessageIsCut(t *testing.T) {
 	}
 }
 
-// The encoder for Produce cuts error messages like the one for all other responses.
+// AppendProduceResponse must truncate long error messages exactly as AppendResponse does.
 func TestLongErrorMessageOfProduceIsCut(t *testing.T) {
 	for _, version := range []int16{8, 9} {
 		partition := kmsg.NewProduceResponseTopicPartition()

@@ -18,7 +18,8 @@ func incompatibilities(t failer, reader, writer string) []string {
 	return sentences
 }
 
-// verdict compares two schemas, and returns the error constants of the incompatibilities.
+// verdict compares two schemas, and returns the codes of their incompatibilities, separated by
+// spaces.
 func verdict(t failer, reader, writer string) string {
 	t.Helper()
 	return strings.Join(convert(incompatibilities(t, reader, writer), leadingWord), " ")

@@ -27,7 +27,8 @@ func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// play runs a scenario in which an answer may follow its request on the same line.
+// play runs a script of HTTP requests against a registry, and checks the responses. A line may have
+// the form "request -> expected response".
 func play(t *testing.T, o rest.Options, lines string) {
 	t.Helper()
 	registrytest.Play(t, &http.Client{Transport: direct{rest.New(o)}}, strings.ReplaceAll(lines, " -> ", "\n-> "), "")

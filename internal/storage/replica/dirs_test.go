@@ -322,7 +322,8 @@ func TestReplicaMayBeInFailedDirectory(t *testing.T) {
 	})
 }
 
-// fill appends n batches.
+// fill appends n batches of one record each. Their values are consecutive numbers, starting at the
+// given one.
 func (d *manyDirs) fill(p *Partition, from, n int) {
 	d.t.Helper()
 	for i := range n {
@@ -332,7 +333,7 @@ func (d *manyDirs) fill(p *Partition, from, n int) {
 	}
 }
 
-// other is a directory that a partition's log is not in.
+// other returns a log directory that does not contain p's log.
 func (d *manyDirs) other(p *Partition) string {
 	for _, path := range []string{"/a", "/b", "/c"} {
 		if path != d.pathOf(p) {

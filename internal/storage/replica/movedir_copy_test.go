@@ -23,7 +23,8 @@ func (d *manyDirs) copyOf(p *Partition) *log.Log {
 	return f
 }
 
-// wantMoved finishes the move to /b, and demands that the replica has the same records there.
+// wantMoved finishes a replica's move to the log directory /b, and checks that its records are
+// unchanged.
 func (d *manyDirs) wantMoved(p *Partition) {
 	d.t.Helper()
 	want := logValues(d.t, p.Log())

@@ -24,12 +24,12 @@ func letOthersRun() {
 	}
 }
 
-// duringSwitch moves a replica to the log directory /b, and runs the do function concurrently with
-// the final switch of directories. The at argument is the number of the switch's file operation at
-// which the function starts.
+// duringSwitch moves a replica to the log directory /b, and runs do() concurrently with the move's
+// last step, which switches to the new log. The int argument selects the file operation of that
+// step at which do() starts, counting from 0.
 //
-// duringSwitch returns when both the move and the function have finished. It returns false if the
-// switch has too few file operations to start the function.
+// duringSwitch waits for both to finish. It returns false if do() never started, because the step
+// has fewer file operations.
 func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	d.t.Helper()
 	var doing sync.WaitGroup
@@ -52,7 +52,8 @@ func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	if err := d.manager.MoveReplica(p.topic, p.index, d.dirID("/b")); err != nil {
 		d.t.Fatal(err)
 	}
-	synctest.Wait() // no time passes, so no periodic task can mend what the switch has left wrong
+	// Wait without advancing the fake clock, so that no periodic task can hide a bug in the move.
+	synctest.Wait()
 	d.short.Store(nil)
 	doing.Wait()
 	synctest.Wait()

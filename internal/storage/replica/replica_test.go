@@ -22,7 +22,7 @@ import (
 
 const node int32 = 1
 
-// fixture is a manager over real logs and an image that the test makes.
+// fixture is a replica Manager with real logs. The test supplies the cluster metadata.
 type fixture struct {
 	t       testing.TB
 	manager *Manager
@@ -249,8 +249,8 @@ func TestTopicConfigurationTakesEffectAtOnce(t *testing.T) {
 	}
 }
 
-// The high watermark is the least log end of the ISR, and acks=all waits for it, in the order of
-// offsets.
+// The high watermark is the lowest log end offset in the ISR. Writes with acks=all must complete in
+// offset order, as the high watermark passes them.
 func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node, 2, 3), config("t", "min.insync.replicas", "2"))
@@ -451,7 +451,8 @@ func TestWaitersWakeOnCommitOnly(t *testing.T) {
 	}
 }
 
-// Appends, reads, waits and changes of role at the same time; meant for the race detector.
+// This test appends, reads, waits for commits and changes the leader concurrently, so that the race
+// detector can find data races.
 func TestPartitionIsSafeForConcurrentUse(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))

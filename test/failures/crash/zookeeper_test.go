@@ -23,12 +23,12 @@ type zkWriter struct {
 	password []byte
 	conn     *zookeeper.Conn
 	next     int          // the next node
-	acked    atomic.Int64 // nodes 0 to acked-1 were acknowledged
+	acked    atomic.Int64 // number of znodes whose creation was acknowledged
 }
 
-// TestKillZooKeeper kills our ZooKeeper server with SIGKILL while clients write, again and again.
-// After each restart all that was acknowledged is there, what is there has no gaps, and every
-// client has its session and its ephemeral node.
+// TestKillZooKeeper repeatedly kills gregor's ZooKeeper server with SIGKILL while clients create
+// numbered znodes. After each restart, all acknowledged znodes must exist, and their numbers must
+// have no gaps. Each client must still have its session and its ephemeral znode.
 func TestKillZooKeeper(t *testing.T) {
 	random := newRandom(t, 0)
 	s := zookeeper.Start(t, zookeeper.Options{

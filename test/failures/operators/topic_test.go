@@ -75,7 +75,8 @@ func (tp *topic) partitions(some []int32) []int32 {
 	return all
 }
 
-// write has a new idempotent producer write 20 records to each of the given partitions, or to all.
+// write produces 20 records to each of the given partitions, or to all if none is given. Each call
+// uses a new idempotent producer.
 func (tp *topic) write(via *node, partitions ...int32) {
 	tp.t.Helper()
 	var records []*kgo.Record

@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMetricsOfWhatClientsDo shares one broker among its cases.
+// The broker's metrics must count request errors, rebalances and transactions. The subtests share
+// one broker.
 func TestMetricsOfWhatClientsDo(t *testing.T) {
 	t.Parallel()
 	n := node{kit.Start(t, kit.Options{Ours: true, Extra: []string{

@@ -54,7 +54,8 @@ func smallBatches(topic string) []kgo.Opt {
 	return []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerBatchMaxBytes(1200), kgo.ProducerBatchCompression(kgo.NoCompression())}
 }
 
-// newTopic creates a topic with settings key=value. The first replica leads.
+// newTopic creates a single-partition topic, led by the first of the given replicas. Each setting
+// has the form "key=value".
 func (c *cluster) newTopic(t *testing.T, name string, replicas []int32, settings ...string) *topic {
 	t.Helper()
 	p := &topic{t: t, c: c, name: name, began: time.Now().Add(-time.Hour).Truncate(time.Second)}
@@ -117,8 +118,8 @@ func (p *topic) newRecords(n int, text string) []*kgo.Record {
 	return records
 }
 
-// fill writes batches of two records, one after the other. So the segments end at the same offsets
-// in each run.
+// fill produces n records in batches of two. It sends one batch at a time, so that the segments end
+// at the same offsets in every run.
 func (p *topic) fill(n int) {
 	p.t.Helper()
 	records := p.newRecords(n, p.name)
@@ -248,7 +249,7 @@ func (p *topic) awaitPartition(what string, holds func(kadm.PartitionDetail) boo
 	})
 }
 
-// reassign returns when the new replicas are in sync.
+// reassign moves the partition to the given brokers, and waits until they are all in sync.
 func (p *topic) reassign(replicas ...int32) {
 	p.t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq

@@ -136,7 +136,8 @@ func (s *script) topic(name string, partitions int32, configs ...string) string 
 	create.TimeoutMillis = 10_000
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, partitions, -1
-	configs = append([]string{"retention.ms", "-1"}, configs...) // the records' times are long ago
+	// Disable retention, because the test's records have old timestamps.
+	configs = append([]string{"retention.ms", "-1"}, configs...)
 	for i := 0; i < len(configs); i += 2 {
 		c := kmsg.NewCreateTopicsRequestTopicConfig()
 		c.Name, c.Value = configs[i], &configs[i+1]
@@ -173,7 +174,7 @@ func (s *script) hasLeaders(topic string, partitions int32) bool {
 	return true
 }
 
-// unknownID is the id of no topic.
+// unknownID is a topic id that does not exist.
 var unknownID = [16]byte{0: 7, 15: 7}
 
 // id returns a topic's id, or unknownID if the script did not create the topic.

@@ -54,8 +54,7 @@ func fromReleases(t *testing.T, test func(t *testing.T, old release)) {
 func withTiering(r release) bool    { return r.hasTiering }
 func withoutTiering(r release) bool { return !r.hasTiering }
 
-// fromSomeReleases runs a test for each released version for which the applies function returns
-// true.
+// fromSomeReleases runs a test for each earlier release that satisfies the predicate.
 func fromSomeReleases(t *testing.T, applies func(release) bool, test func(t *testing.T, old release)) {
 	t.Parallel()
 	for _, old := range releases {

@@ -139,7 +139,8 @@ func retake(now int64) uint32 {
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 && !sched.runq.empty() {", "if false {"},
 }
 
-// changedRuntime returns the changed sources by their paths.
+// changedRuntime applies runtimeChanges to the Go standard library's sources in memory. It returns
+// the patched files, keyed by path.
 func changedRuntime(t *testing.T) map[string]string {
 	root, err := exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output()
 	if err != nil {
@@ -167,7 +168,7 @@ var runtimeIsExact = flag.Bool("nodes.runtime-is-exact", false, "set by -nodes.e
 
 // TestSameSeedSameHistory runs each seed twice. With the deterministic runtime of -nodes.exact,
 // both runs must log exactly the same lines. With the standard runtime, they must at least build
-// the same cluster and simulate the same first mistake.
+// the same cluster and begin with the same simulated operator mistake.
 func TestSameSeedSameHistory(t *testing.T) {
 	if ranRebuilt(t) {
 		return

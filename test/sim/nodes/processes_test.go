@@ -14,7 +14,7 @@ import (
 
 var processes = flag.Int("nodes.processes", 1, "how many processes share the seeds; each uses one processor")
 
-// seedsPerProcess is how many seeds a process gets at a time.
+// seedsPerProcess is the maximum number of seeds that one child process simulates.
 const seedsPerProcess = 100
 
 var (

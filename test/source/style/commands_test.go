@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// People paste the commands that the program prints. A path or a name that is not quoted then
-// breaks the command, or changes it.
+// gregor's messages suggest shell commands, which users copy and paste. Paths and names in these
+// commands must be shell-quoted.
 func TestValuesInPrintedCommandsAreQuoted(t *testing.T) {
 	for _, path := range goFiles(t, "internal") {
 		if strings.HasSuffix(path, "_test.go") {

@@ -34,7 +34,8 @@ func cordoned(id int) func(*Cluster) {
 }
 func twoDirs(id int) func(*Cluster) { return func(c *Cluster) { c.Brokers[id-1].Dirs = dirs(2) } }
 
-// onOneFullMachine puts all directories on one file system of which 8 % are free.
+// onOneFullMachine makes all log directories look as if they shared one file system that is 92%
+// full.
 func onOneFullMachine(c *Cluster) {
 	for i, b := range c.Brokers {
 		for j := range b.Dirs {

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// appendRemoval adds a stopped voter's own removal to its log, as a leader that runs Apache Kafka
-// would have sent it.
+// appendRemoval appends a record to a stopped voter's log that removes this voter from the quorum.
+// It mimics what an Apache Kafka leader would send.
 func (p *voterProcess) appendRemoval(t *testing.T) {
 	t.Helper()
 	o := p.o

@@ -53,7 +53,8 @@ func TestTemporaryErrorsLoseNoRecord(t *testing.T) {
 	}
 }
 
-// passingLife uses a log as a broker does, and retries after temporary errors.
+// passingLife is a fixture for tests of temporary disk errors. It operates on a log, and retries
+// the operations that fail with such errors.
 type passingLife struct {
 	t       *testing.T
 	fs      vfs.FS

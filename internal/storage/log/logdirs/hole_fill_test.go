@@ -139,7 +139,7 @@ func TestOldestSegmentIsMissedAfterACrash(t *testing.T) {
 	for _, powerFails := range []bool{false, true} {
 		f := stoppedWithFourSegments(t)
 		f.openWithHole(log.Hole{})
-		f.must(f.disk.SyncDir("/a")) // as each checkpoint does
+		f.must(f.disk.SyncDir("/a")) // a running broker does this at each checkpoint
 		f.disk.Kill()
 		if powerFails {
 			f.powerFails()

@@ -70,7 +70,8 @@ func (x *troubledDirs) addSegment(l *log.Log, timestamp time.Time) {
 	x.must(roll(l))
 }
 
-// restart stops the node, calls meanwhile unless it is nil, and starts the node.
+// restart closes and reopens the log directories. In between, it calls the given function, if not
+// nil.
 func (x *troubledDirs) restart(meanwhile func()) {
 	x.t.Helper()
 	x.close(x.d)

@@ -36,7 +36,7 @@ func (l *tornLog) open() (err error) {
 	return err
 }
 
-// add appends batches with values of the given sizes, as one write if they are small enough.
+// add appends one batch for each given value size, all in one call of Append.
 func (l *tornLog) add(sizes ...int) {
 	l.t.Helper()
 	var batches []record.Batch
@@ -80,8 +80,8 @@ func (l *tornLog) patch(change func(b []byte) []byte) {
 	}
 }
 
-// Power fails while batches are written, and pages of them do not reach the disk. The log ends
-// before the first one that is not whole, and goes on from there.
+// A power failure loses some pages of a write. Opening the log must truncate it at the first
+// incomplete batch, and later appends must work.
 func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 	many := make([]int, 40)
 	for i := range many {
