@@ -146,7 +146,9 @@ func TestBadClusterIsRefused(t *testing.T) {
 func TestCloseLeavesNothing(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // the collector would close forgotten files
-	l, err := net.Listen("tcp", "127.0.0.1:0")       // the runtime opens descriptors of its own with the first socket
+	// Open a socket before counting file descriptors, because the first socket makes the Go runtime
+	// open some of its own.
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	kit.Must(t, err)
 	defer l.Close()
 	descriptors := func() int {

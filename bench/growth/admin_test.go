@@ -79,7 +79,8 @@ func describeProblems(b *broker) func() {
 	return b.repeat(req)
 }
 
-// newTopic has one partition. Its settings are written as key=value.
+// newTopic returns the CreateTopics entry for a topic with one partition. Each setting has the form
+// "key=value".
 func newTopic(name string, settings ...string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 1}
 	for _, setting := range settings {

@@ -65,7 +65,7 @@ func (b *broker) addSegments(topic string, n int) {
 	}
 }
 
-// timeOf returns the timestamp of a record of addSegments.
+// timeOf returns the timestamp that addSegments gives the record at an offset.
 func timeOf(offset int64) int64 { return 1_700_000_000_000 + 1000*offset }
 
 func (b *broker) awaitRemote() {

@@ -24,7 +24,8 @@ const megabyte = 1e6
 
 func scaled(n int) int { return max(int(float64(n)**scale), 1) }
 
-// TestCompare measures everything, one case after the other.
+// TestCompare runs all tiered storage benchmarks on gregor, and optionally on Apache Kafka. It
+// prints a table of the results.
 func TestCompare(t *testing.T) {
 	if os.Getenv("GREGOR_COMPARE") == "" {
 		t.Skip("measures for minutes: make bench-tiered")

@@ -72,9 +72,9 @@ func TestOffsetsAreServedOnlyForTheAuthorizedName(t *testing.T) {
 	}
 }
 
-// While the coordinator collects all offsets of a group, a topic id may come to resolve to another
-// name, or to none. So the response must be filtered by the topic names that are stored with the
-// offsets.
+// An OffsetFetch for all topics must omit those that the client may not describe. The check must
+// use the topic names stored with the offsets, and not look up the topic ids. During the request, a
+// topic may be deleted, or restored under another name.
 func TestAllOffsetsAreFilteredByTheirStoredName(t *testing.T) {
 	tb := startGuardedBroker(t)
 	for _, kind := range []kmsg.ACLResourceType{groups, topics} {

@@ -68,7 +68,7 @@ func TestDenialsAreLogged(t *testing.T) {
 	}
 }
 
-// loaded returns an authorizer that has read metadata without ACLs.
+// loaded returns an authorizer that is ready for use and has no ACLs.
 func loaded(superUsers ...string) *acl.Authorizer {
 	a := acl.New(superUsers, false)
 	d := metadata.NewDelta(metadata.NewImage("cluster"))

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// A killed process resets the connection that reaches it while its listener closes. The controller
-// must probe again, and not wait until the session expires.
+// The controller dials a broker to see whether it has died. If the process is just exiting, the
+// connection may be reset instead of refused. The controller must then dial again, and not wait for
+// the broker's session to expire.
 func TestProbeIsRepeatedAfterReset(t *testing.T) {
 	h := startController(t)
 	h.register(1)

@@ -31,7 +31,9 @@ type controllerHost struct {
 	l           *ControllerListener
 	quorum      *testQuorum
 	ctl         *clusterController
-	dialed      func(addr string) error // result of probes; nil: every connection is refused
+	// dialed fakes the controller's attempts to connect to a broker. If it is nil, every connection
+	// is refused.
+	dialed func(addr string) error
 	// waits counts the responses that were held until the broker on the same node had the new
 	// metadata.
 	waits atomic.Int32
@@ -669,7 +671,8 @@ func TestEndedBrokerProcessIsReported(t *testing.T) {
 	_ = c.Net.Close()
 	h.ctl.mustLose(t, 1)
 
-	// The listener of a killed process accepts connections for a moment.
+	// A killed broker's port may still accept connections for a moment, so the controller must dial
+	// it several times.
 	var times atomic.Int32
 	h.mu.Lock()
 	h.dialed = func(string) error {

@@ -54,7 +54,7 @@ func (v *testValidator) next(t *testing.T) chan<- error {
 	return kit.Receive(t, "a catch-up", v.catchUps)
 }
 
-// validateTopic turns validation on for topic t.
+// validateTopic enables schema validation for the topic "t", and returns the fake validator.
 func (tb *testBroker) validateTopic() *testValidator {
 	v := &testValidator{catchUps: make(chan chan error, 10)}
 	tb.b.validator = v

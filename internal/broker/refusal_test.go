@@ -278,7 +278,9 @@ func TestRefusalHasErrors(t *testing.T) {
 				t.Errorf("%v reaches its handler as %+v, want %s", s, req, want.Message)
 				continue
 			}
-			resp = req.ResponseKind() // the handler's answer to a request without items
+			// Authorization has removed all items from the request, so the handler would return an
+			// empty response.
+			resp = req.ResponseKind()
 			amend(resp)
 		}
 		resp.SetVersion(s.version)
@@ -295,8 +297,8 @@ func TestRefusalHasErrors(t *testing.T) {
 	}
 }
 
-// An API that needs an operation on the cluster is served with that operation or one that implies
-// it, and with no other.
+// A cluster-level API must be allowed only by an ACL for its required operation, or for one that
+// implies it. For example, Alter implies Describe.
 func TestClusterAPIsNeedTheirOperation(t *testing.T) {
 	implies := map[kmsg.ACLOperation]kmsg.ACLOperation{
 		toRead: toDescribe, toWrite: toDescribe, toDelete: toDescribe, toAlter: toDescribe, toAlterConfigs: toDescribeConfigs,
@@ -377,7 +379,8 @@ func TestHandlersRefuseTopics(t *testing.T) {
 	}
 }
 
-// Lists of groups, transactions and topics have only what the client may describe.
+// Responses that list groups, transactions or topics must omit those for which the client lacks the
+// Describe permission.
 func TestListsHideWhatIsDenied(t *testing.T) {
 	tb := startGuardedBroker(t)
 	tb.createTopic("open", 1)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestIneffectiveSecuritySettingsCauseWarnings: Apache Kafka starts with these settings and ignores
-// them. Each gets one warning that says what to do.
+// Apache Kafka ignores security settings that are misspelled or do not apply. gregor must give
+// exactly one warning for each.
 func TestIneffectiveSecuritySettingsCauseWarnings(t *testing.T) {
 	for _, c := range []struct{ protocol, line, want string }{
 		{"PLAINTEXT", "authoriser.class.name=x", "protects nothing (is authorizer.class.name meant?)"},

@@ -14,7 +14,7 @@ var combined = map[string]string{
 	"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093", "controller.quorum.voters": "1@a:9093,2@b:9093,3@[::1]:9093",
 }
 
-// with copies properties and changes some of them. "-" removes one.
+// with returns a copy of props with the given "key=value" changes. "key=-" removes a key.
 func with(props map[string]string, changes ...string) map[string]string {
 	m := maps.Clone(props)
 	if m == nil {

@@ -26,7 +26,8 @@ type logsWorld struct {
 	warnings []string
 }
 
-// restart describes the registration of a new process.
+// restart describes what a restarted broker says about its last shutdown and its disk when it
+// registers.
 type restart struct {
 	clean   bool
 	intact  bool
@@ -155,7 +156,8 @@ func (w *logsWorld) reportOf(id int32, l logreport.Log) *logreport.Request {
 
 func (w *logsWorld) report(id int32, l logreport.Log) { w.ask(w.reportOf(id, l)) }
 
-// start does what a broker does when it starts.
+// start registers a broker, reports its log l to the controller, and unfences the broker. Brokers
+// in w.silent skip the report.
 func (w *logsWorld) start(id int32, how restart, l logreport.Log) {
 	w.t.Helper()
 	w.register(id, how)
@@ -638,7 +640,7 @@ func TestReportedNumbersAreBounded(t *testing.T) {
 	})
 }
 
-// The reports about a deleted topic are dropped.
+// When a topic is deleted, the controller must forget what brokers have reported about its logs.
 func TestReportsOfADeletedTopic(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// stores are the test certificates of internal/auth/tls: for localhost and 127.0.0.1. They are in
-// PEM files, because a store with a password is slow to open.
+// stores returns broker settings and a client TLS configuration, with test certificates for
+// localhost and 127.0.0.1. It uses PEM files, because password-protected stores are slow to open.
 func stores(t *testing.T) (props []string, client *tls.Config) {
 	t.Helper()
 	dir, err := filepath.Abs("../auth/tls/testdata")
@@ -33,7 +33,8 @@ func stores(t *testing.T) (props []string, client *tls.Config) {
 	}, client
 }
 
-// Three nodes whose clients, brokers and controllers all have to show certificates.
+// A cluster of three nodes requires TLS client certificates on all listeners. It must replicate
+// records, and must refuse a client without a certificate.
 func TestClusterReplicatesOverMutualTLS(t *testing.T) {
 	t.Parallel()
 	props, secured := stores(t)
@@ -69,7 +70,7 @@ func TestListenerWithoutCertificateIsRefused(t *testing.T) {
 	}
 }
 
-// A broker's certificate is replaced while it runs. One that cannot be used is refused.
+// A running broker must accept a new key store, and must refuse an unusable one.
 func TestStoreChangesAtRunTime(t *testing.T) {
 	t.Parallel()
 	t.Run("controller", func(t *testing.T) { changeStore(t) })

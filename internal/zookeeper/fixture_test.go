@@ -248,7 +248,8 @@ func (p *peer) must(r proto.Request) []byte {
 	return body
 }
 
-// closed waits until the server has closed the connection, and fails if it sends something before.
+// closed waits until the server closes the connection. It fails the test if the server sends a
+// message instead.
 func (p *peer) closed() {
 	p.t.Helper()
 	if b, err := p.read(); err == nil || errors.Is(err, context.DeadlineExceeded) || isTimeout(err) {

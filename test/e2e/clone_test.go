@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Whatever core.autocrlf is, git checks out batch files with CRLF, and scripts, sources and samples
-// without it.
+// git must check out Windows batch files with CRLF, and shell scripts, sources and sample configs
+// with LF, regardless of core.autocrlf.
 func TestCloneKeepsLineEnds(t *testing.T) {
 	if err := exec.Command("git", "-C", kit.Root(), "cat-file", "-e", "HEAD:bin/gregor").Run(); err != nil {
 		t.Skip("the test needs git and a clone:", err)

@@ -211,7 +211,7 @@ func (g *gathering) wait(t *testing.T, want int) {
 	})
 }
 
-// TestAutomaticTopic writes to a topic that nobody created.
+// Producing to an unknown topic must create it automatically, with num.partitions partitions.
 func TestAutomaticTopic(t *testing.T) {
 	s := kit.Start(t, kit.Options{Extra: []string{"num.partitions=3"}})
 	c := kit.Client(t, s.Addr, kgo.AllowAutoTopicCreation())

@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// startUp runs gregor up. The end of the test stops it by Ctrl-C, so that its brokers have ended
-// before their files are removed.
+// startUp starts `gregor up`. At cleanup it interrupts the process and waits for it, so that the
+// brokers exit before their files are removed.
 func startUp(t *testing.T, args ...string) *kit.Process {
 	t.Helper()
 	up := kit.StartProcess(t, exec.Command(kit.Binary(t), append([]string{"up"}, args...)...))
@@ -53,7 +53,8 @@ func TestUpCluster(t *testing.T) {
 	data := t.TempDir()
 	up := startUp(t, "--brokers", "3", "--data", data, "--port", "0")
 	seen := 0
-	next := func(pattern string) { // waits for a match behind the last one
+	// next waits until the pattern appears in the output, after the previous match.
+	next := func(pattern string) {
 		t.Helper()
 		seen += len(kit.AwaitMatch(t, func() string { return up.Out.String()[seen:] }, `\A(?s:.*?)`+pattern)[0])
 	}

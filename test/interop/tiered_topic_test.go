@@ -15,7 +15,8 @@ import (
 
 var quickMetadata = kgo.MetadataMinAge(50 * time.Millisecond)
 
-// tieredText is in every value. It can be compressed, and shows whether an object is encrypted.
+// tieredText is part of every record value. It compresses well, and finding it in a remote object
+// shows that the object is not encrypted.
 var tieredText = strings.Repeat("tiered storage ", 700)
 
 // tieredTopic is a single-partition topic that keeps its records only in the remote store. The
@@ -26,7 +27,7 @@ type tieredTopic struct {
 	producer  *kgo.Client
 	all       []*kgo.Record
 	committed []*kgo.Record
-	open      []*kgo.Record // of the running transaction
+	open      []*kgo.Record // the records of the open transaction
 	// marks are the records that the test looks up by timestamp. Each has a higher timestamp than
 	// all records and transaction markers before it.
 	marks []*kgo.Record

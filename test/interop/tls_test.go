@@ -69,7 +69,7 @@ func TestTLS(t *testing.T) {
 	if r.Stdout != want {
 		t.Errorf("our consumer reads %q\n%s", r.Stdout, r.Stderr)
 	}
-	// Without a certificate of its own a client is refused, and told why.
+	// A client that does not use TLS must be refused.
 	if r := kit.Tool(t.Context(), t, "", "topics", "--list", "--bootstrap-server", s.Addr); r.Code == 0 {
 		t.Errorf("a client without TLS is served: %s", r.Stdout)
 	}

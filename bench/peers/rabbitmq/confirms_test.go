@@ -10,7 +10,7 @@ func TestConfirms(t *testing.T) {
 	for i, step := range []struct {
 		tag      uint64
 		multiple bool
-		done     int // requests that are done now
+		done     int // the number of requests that this confirm completes
 	}{
 		{4, false, 0}, {2, false, 0}, {1, false, 1}, {3, true, 1}, {6, true, 1},
 		{7, false, 0}, {8, true, 1}, // a fourth request reuses the slot of the first

@@ -44,7 +44,7 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 		b *broker
 		p *partition
 		d *logDir
-		s settings // of the topic
+		s settings // the topic's settings
 	)
 	addGroup := func(kind, state string, from, to int64) (g *group) {
 		for i, offset := range []int64{from, to} {
@@ -71,7 +71,7 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		change func()
-		want   string // the checks that are not ok
+		want   string // the name and status of each check that reports a problem
 		text   string // a part of the report
 	}{
 		{"healthy", func() {}, "", "No problems found.\n"},

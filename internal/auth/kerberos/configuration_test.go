@@ -152,7 +152,9 @@ func TestJavaPropertiesSetRealmAndKDCs(t *testing.T) {
 }
 
 func TestEnctypeListsSelectOnlyAllowedTypes(t *testing.T) {
-	for list, want := range map[string]string{ // without and with allow_weak_crypto
+	// Each expected value has two lists of encryption types: first without allow_weak_crypto, and
+	// then with it.
+	for list, want := range map[string]string{
 		"":                                 "[18 17 20 19] [18 17 20 19 16 23]",
 		"DEFAULT -aes128-cts -des3":        "[18 20 19] [18 20 19 23]",
 		"rc4,+AES256-SHA2 aes -aes256-cts": "[20 17 19] [23 20 17 19]",
@@ -195,7 +197,8 @@ func TestHostGetsTheRealmOfItsClosestDomain(t *testing.T) {
 	}
 }
 
-// FuzzProfile: no text makes the parser panic, or permits a weak type without allow_weak_crypto.
+// No krb5.conf may make the parser panic, or enable a weak encryption type without
+// allow_weak_crypto.
 func FuzzProfile(f *testing.F) {
 	f.Add(
 		"include x\n[libdefaults]*\nclockskew = \"1d\\t2h\"\npermitted_enctypes* = 'DEFAULT -rc4'\n[realms]\nA =\n{ kdc = [::1] a:1\nx = {\n}*\n}")

@@ -27,7 +27,7 @@ func TestJAASSettingYieldsItsOptions(t *testing.T) {
 	}
 }
 
-// An error says where the mistake is, and shows nothing of a password.
+// A JAAS syntax error must give the line and column, but must not reveal any part of a password.
 func TestJAASErrorsGiveThePositionButNoPassword(t *testing.T) {
 	for text, want := range map[string]string{
 		"":               "no login module",

@@ -58,8 +58,8 @@ func TestSyncReachesTheKernel(t *testing.T) {
 	wantError(t, "SyncDir", vfs.OS{}.SyncDir(name), unix.EINVAL)
 }
 
-// TestDiskSyncReachesTheKernel checks that the sync of a disk makes its system call and reports the
-// error. It uses /proc, since the sync of a real disk would wait for the writes of all other tests.
+// Syncing a whole file system must really make the system call, and report its error. The test uses
+// /proc, because syncing a real disk would wait for the writes of all other tests.
 func TestDiskSyncReachesTheKernel(t *testing.T) {
 	d := must(vfs.OS{}.OpenDisk("/proc"))
 	wantEqual(t, "whether a file system that is not known to report errors is reliable", d.Reliable(), false)

@@ -229,7 +229,7 @@ func (r *testRequest) end(answer string) {
 	close(r.done)
 }
 
-// expect waits for the end of the request, and compares its answer and the time that it took.
+// expect waits for the request to complete, and checks its response and its duration.
 func (r *testRequest) expect(answer string, took time.Duration) {
 	r.t.Helper()
 	<-r.done

@@ -34,7 +34,7 @@ func read(t testing.TB, path ...string) string {
 	return string(content)
 }
 
-// splitAtSnapshot returns the two segments that a roll at the snapshot's offset would have left.
+// splitAtSnapshot splits the bytes of a log segment in two, at the snapshot's end offset.
 func splitAtSnapshot(t *testing.T, log string) (before, after string) {
 	s := record.NewScanner(strings.NewReader(log), len(log))
 	defer s.Close()

@@ -24,8 +24,8 @@ func firstHeartbeatOf(kind Kind) kmsg.Request {
 	return heartbeatOf(kind, "g", "new", joinEpoch, []string{"t"}, assign.Tasks{})
 }
 
-// groupsToRefuseIn returns ways to make the group g: of each type, with and without a member, and
-// with and without offsets.
+// groupsToRefuseIn returns named setup functions for the group "g". They cover each group type,
+// with and without a member, and some empty groups with committed offsets.
 func groupsToRefuseIn() map[string]func(*world) {
 	all := map[string]func(*world){"none": func(*world) {}}
 	all["classic"] = func(w *world) {
@@ -58,7 +58,8 @@ func groupsToRefuseIn() map[string]func(*world) {
 	return all
 }
 
-// doubtfulRequests returns requests that some groups refuse, each for another reason.
+// doubtfulRequests returns named requests that may be refused, depending on the group's type and
+// state.
 func doubtfulRequests(tooLong []string) map[string]kmsg.Request {
 	streams := func(change func(*kmsg.StreamsGroupHeartbeatRequestTopologySubtopology)) kmsg.Request {
 		req := firstHeartbeatOf(Streams).(*kmsg.StreamsGroupHeartbeatRequest)

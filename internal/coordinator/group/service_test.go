@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// slowLog is a log that cannot be read yet, or whose appends fail.
+// slowLog is a fake log whose reads can block and whose appends can fail.
 type slowLog struct {
 	endlessLog
 	reads   chan struct{}
@@ -187,8 +187,8 @@ func TestServiceReportsFailedAppends(t *testing.T) {
 	})
 }
 
-// TestServiceEndsWaitingRequests: a member that waits for others gets an error when this broker
-// loses the partition.
+// A JoinGroup that is waiting for other members must fail with NOT_COORDINATOR when the coordinator
+// shuts down.
 func TestServiceEndsWaitingRequests(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
@@ -208,8 +208,8 @@ func TestServiceEndsWaitingRequests(t *testing.T) {
 	})
 }
 
-// TestServiceAnswersRepeatedItemsOnce names the same items repeatedly. A short request must not
-// cause a huge answer.
+// If a request names the same group or partition many times, the response must not repeat its data.
+// Otherwise a short request could cause a huge response.
 func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})

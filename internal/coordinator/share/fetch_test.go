@@ -58,8 +58,8 @@ func TestPartitionsTakeTurns(t *testing.T) {
 	}
 }
 
-// TestFetchWaitsForCommittedRecords checks that a waiting fetch is answered when the high watermark
-// moves, and then stops watching.
+// A waiting share fetch must be answered when the high watermark advances. It must then no longer
+// be registered as a waiter on the replica.
 func TestFetchWaitsForCommittedRecords(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.setISR("t", here, elsewhere)
@@ -187,8 +187,8 @@ func (c *consumer) acceptAll() (offsets []int64) {
 	return offsets
 }
 
-// TestFetchReadsPastAbortedRecords checks that a read with only aborted records does not end a
-// fetch, and that the progress is stored.
+// If a share fetch reads only aborted records, it must keep reading until it finds one to deliver.
+// The stored start offset must move past the aborted records.
 func TestFetchReadsPastAbortedRecords(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.ReadCommitted = true })

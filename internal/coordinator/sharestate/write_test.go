@@ -72,7 +72,8 @@ func (l *loggedMachine) wantBatches(when string, want []Batch) {
 	}
 }
 
-// alternating returns a batch for each of n offsets.
+// alternating returns n batches of one offset each. Their states alternate, so that they cannot be
+// merged.
 func alternating(n int) (batches []Batch) {
 	for i := range int64(n) {
 		batches = append(batches, Batch{First: i, Last: i, State: []int8{Available, Acknowledged}[i%2], Deliveries: 1})

@@ -59,7 +59,8 @@ func TestRandomHistoriesKeepTransactionsAtomic(t *testing.T) {
 	})
 }
 
-// producer is a client with the state that it knows from its answers.
+// producer is a simulated transactional client. It knows only what the coordinator's responses have
+// told it.
 type producer struct {
 	id         string
 	version    int16
@@ -79,7 +80,7 @@ func (h *trial) draw(t *rapid.T) *producer {
 	return rapid.SampledFrom(h.producers[:]).Draw(t, "producer")
 }
 
-// reply returns the answer to a token, or nil.
+// reply returns the response to the request that the token identifies, or nil if there is none yet.
 func (h *trial) reply(token coordinator.Token) Reply { return h.w.answered[token] }
 
 // given records the producer id and epoch that a transactional id was assigned. It fails the test

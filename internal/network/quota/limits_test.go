@@ -32,7 +32,7 @@ func TestQuotasFollowKafkasPrecedence(t *testing.T) {
 	}
 }
 
-// Quotas of client ids do not hold for a client without one.
+// Client id quotas, including the default, must not apply to a client that has no client id.
 func TestClientWithoutIDHasOnlyUserQuotas(t *testing.T) {
 	all := Part{Default: true}
 	l := Limits{{all, all}: 1, {Client: all}: 2, {Part{Name: "ann"}, all}: 3}

@@ -51,13 +51,14 @@ func TestBadInputClosesOnlyItsConnection(t *testing.T) {
 		{"a TLS hello", []byte{0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc}, "the client speaks TLS"},
 		{"a ZooKeeper client", kit.Frame(make([]byte, 45)...), "the client speaks ZooKeeper's protocol"},
 	} {
-		ts := start(t, nil) // a server logs the same mistake only once
+		// Use a new server for each case, because a server does not log repeated errors.
+		ts := start(t, nil)
 		other := ts.dial()
 		c := ts.dial()
 		c.Write(tc.bytes)
 		c.Ended()
 		kit.Until(t, tc.name+" is logged: "+tc.log, func() bool { return strings.Contains(ts.logged.String(), tc.log) })
-		ask(other) // still works
+		ask(other) // the other connection must still work
 	}
 }
 
@@ -78,11 +79,12 @@ func TestBadInputIsLoggedOnce(t *testing.T) {
 	}
 }
 
-// Half-open connections, in the middle of a length or of a frame, use little memory and are closed
-// when they were idle for too long.
+// Many clients connect, and send nothing or only part of a request. Their connections must use
+// little memory, and must be closed after connections.max.idle.ms.
 func TestHalfOpenConnectionsAreCheapAndTimeOut(t *testing.T) {
 	n := kit.Size(300, 2000)
-	ts := start(t, map[string]string{"connections.max.idle.ms": "20000"}) // enough time to open all of them
+	// The idle timeout is long enough to open all connections before the first expires.
+	ts := start(t, map[string]string{"connections.max.idle.ms": "20000"})
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -171,7 +173,8 @@ func TestHalfFramesReleaseTheBudget(t *testing.T) {
 	}
 }
 
-// The system sizes the receive buffer, unless socket.receive.buffer.bytes is set.
+// The operating system chooses the size of a socket's receive buffer, unless
+// socket.receive.buffer.bytes is set.
 func TestSystemSizesTheReceiveBufferByDefault(t *testing.T) {
 	b := start(t, nil)
 	for _, want := range []int{-1, 65536} {

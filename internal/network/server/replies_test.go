@@ -151,7 +151,7 @@ func TestWaitUntilClosedWaitsForTheWriter(t *testing.T) {
 	})
 }
 
-// The reader of a socket behaves like net.Conn.
+// The reader that frameSource returns for a socket must behave like net.Conn.Read.
 func TestFrameSourceBehavesLikeNetConn(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

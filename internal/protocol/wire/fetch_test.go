@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// memory is a Range without a file.
+// memory is a Range backed by a byte slice.
 type memory struct {
 	b      []byte
 	closed int
@@ -22,7 +22,8 @@ func (m *memory) Close()                                  { m.closed++ }
 func (m *memory) InMemory() bool                          { return true }
 func (m *memory) WriteTo(w io.Writer) (int64, error)      { n, err := w.Write(m.b); return int64(n), err }
 
-// assemble puts a response together as the connection's writer does.
+// assemble concatenates the pieces of a response into the bytes that a client would receive, and
+// closes the ranges.
 func assemble(t testing.TB, head []byte, parts []Part) []byte {
 	var out bytes.Buffer
 	out.Write(head)
@@ -36,7 +37,8 @@ func assemble(t testing.TB, head []byte, parts []Part) []byte {
 	return out.Bytes()
 }
 
-// Each version reads as kmsg reads it, and no byte is left over.
+// In every version, kmsg must decode an encoded FetchResponse to the same values, with no bytes
+// left over.
 func TestFetchResponseAgreesWithTheCodec(t *testing.T) {
 	rack := "r1"
 	first, second := &memory{b: bytes.Repeat([]byte("ab"), 500)}, &memory{b: []byte("xyz")}

@@ -64,7 +64,8 @@ func TestLongErrorMessageOfProduceIsCut(t *testing.T) {
 	}
 }
 
-// A name that is too long is not cut: nothing is encoded, and the error names the field.
+// An overlong topic name must not be truncated. Encoding must fail, with an error that names the
+// field.
 func TestLongNameIsAnError(t *testing.T) {
 	long := strings.Repeat("x", MaxStringBytes+1)
 	resp := &kmsg.CreateTopicsResponse{Version: 7, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: long}}}

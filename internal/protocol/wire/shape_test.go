@@ -23,8 +23,8 @@ func served(s *Shapes) map[int16][2]int16 {
 	return m
 }
 
-// fill gives every field of a kmsg value something random; empty says that arrays stay empty and
-// pointers nil.
+// fill sets the fields of a kmsg value to random values. If the last argument is true, it leaves
+// slices empty and pointers nil.
 func fill(r *rand.Rand, v reflect.Value, empty bool) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -176,7 +176,9 @@ func FuzzRequest(f *testing.F) {
 			f.Add(key, v, req.AppendTo(nil))
 		}
 	}
-	f.Add(int16(kmsg.DescribeTopicPartitions), int16(0), []byte("\x010000\xf4\x00")) // a cursor that begins with neither 1 nor -1
+	// In this seed, the nullable Cursor field starts with a byte that is neither 1 (present) nor -1
+	// (null).
+	f.Add(int16(kmsg.DescribeTopicPartitions), int16(0), []byte("\x010000\xf4\x00"))
 	all := served(shapes)
 	laterTags := map[int16]bool{1: true, 62: true, 63: true} // APIs that got a tagged field after their first flexible version
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {

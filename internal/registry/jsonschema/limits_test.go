@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// repeated joins n copies of a text, in which THIS and NEXT are the number of the copy and of the
-// next one.
+// repeated joins n copies of a text with commas. In copy i, it replaces THIS with i, and NEXT with
+// i+1.
 func repeated(n int, text string) string {
 	copies := make([]string, n)
 	for i := range copies {

@@ -27,7 +27,8 @@ func TestFormatSurvivesPowerFailure(t *testing.T) {
 	}
 }
 
-// A repaired range is still intact after a power failure.
+// A corrupt batch is replaced with a good copy from another replica. The repair must survive a
+// power failure.
 func TestRepairSurvivesPowerFailure(t *testing.T) {
 	const batches = 10
 	whole := damagedLog(t, batches, func(vfs.FS, string) {})

@@ -44,7 +44,8 @@ type manyDirs struct {
 	refuse *kerr.Error
 }
 
-// withDirs runs a test with fake time, and ends what it started.
+// withDirs runs a test with a new manyDirs fixture in a synctest bubble, and closes the fixture
+// afterwards.
 func withDirs(t *testing.T, do func(d *manyDirs)) {
 	kit.Bubble(t, func(t *testing.T) {
 		d := &manyDirs{t: t, mem: vfstest.NewMem(nil), told: make(map[ident.TopicIDPartition]metadata.UUID)}
@@ -500,7 +501,7 @@ func TestMoveFollowsTheLog(t *testing.T) {
 		put(7, 6)
 		same("truncated once more")
 		l.SetHighWatermark(l.EndOffset())
-		if _, err := l.DeleteRecordsBefore(9); err != nil { // inside a batch
+		if _, err := l.DeleteRecordsBefore(9); err != nil { // offset 9 is inside a batch
 			t.Fatal(err)
 		}
 		same("the start has moved")

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// copyOf returns a complete future log in /b, for which no move runs yet.
+// copyOf copies p's whole log into a new future log in the directory /b, without starting a move.
 func (d *manyDirs) copyOf(p *Partition) *log.Log {
 	d.t.Helper()
 	f, err := d.dirs.CreateFuture(p.topic, p.index, d.dirID("/b"))
@@ -76,8 +76,8 @@ func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
 }
 
 // A replica has lost its log, and its empty replacement is moved to another log directory. The
-// broker must not report the new directory before a leader has answered a fetch. Until then, the
-// old directory in the metadata is how a restarted broker knows of the loss.
+// broker must not tell the controller the new directory until a leader has answered a fetch. If the
+// broker restarts before then, it needs the old directory in the metadata to detect the loss.
 func TestMoveOfAnUnansweredRefillIsNotReported(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

@@ -130,7 +130,8 @@ var switchCases = map[string]switchCase{
 	},
 	"the leader epoch has no records": func(d *manyDirs, p *Partition) (during, after func() error) {
 		d.beginEpoch(5)
-		// Send the query of a follower that was the leader in epoch 3, which this log has skipped.
+		// Ask for the end offset of epoch 3, which this log has skipped. The former leader of that
+		// epoch would ask this when it becomes a follower.
 		return nothing, func() error {
 			found, err := p.EndOffsetForEpoch(3, NoEpoch)
 			return errors.Join(err, wantOffset("end of epoch 3", found.EndOffset, 20))
@@ -184,9 +185,9 @@ func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
 	}
 }
 
-// requestAt moves a replica to another log directory, and runs a test case during the final switch
-// to the new directory. The at argument is the number of the file operation at which the case
-// starts. requestAt returns false if the case fails, or if the switch has fewer operations.
+// requestAt runs a test case during a move between log directories, starting at the given file
+// operation; see duringSwitch. It returns false if the case fails, or if there is no such
+// operation.
 func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

@@ -26,7 +26,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	s := tiered.Segment{Partition: p, ID: metadata.UUID{1: 2}, Last: 9, Epochs: []logfile.EpochStart{{}}}
 	for _, c := range []struct {
 		name      string
-		writtenAt string // prefix of the segment; the check runs on prefix "x"
+		writtenAt string // the segment's object key prefix; the checked cluster uses "x"
 		change    func(*Check)
 		deleted   bool
 	}{

@@ -38,7 +38,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkTail reads a log of which 64 MiB were allocated and nearly nothing was written.
+// BenchmarkTail loads an almost empty transaction log that is preallocated to 64 MiB.
 func BenchmarkTail(b *testing.B) {
 	dir := b.TempDir()
 	path := filepath.Join(dir, versionDir, logName(1))

@@ -16,12 +16,14 @@ import (
 //   - $DIR is the directory with the input files.
 //   - $NAME is a name that is unique to this run.
 type row struct {
-	line    string
-	timeout string // the options that limit the wait to a second, if the settings in $DIR/client do not
+	line string
+	// timeout contains the options that give the tool a one-second timeout. It is empty if the
+	// settings in $DIR/client already do that.
+	timeout string
 	// outlastsOutages is set for a tool that, after its first response, must keep running while
 	// brokers restart.
 	outlastsOutages bool
-	hasNoTimeout    bool // as in Kafka
+	hasNoTimeout    bool // the tool waits forever, as Kafka's does
 	// failure is the error output of a tool that, like Kafka's, exits with code 0 when it fails.
 	failure string
 }
@@ -108,8 +110,8 @@ var rows = []row{
 	{line: "zookeeper-shell $PEER -timeout $TIMEOUT ls /"},
 }
 
-// withoutServer are the tools that only work on files. TestBlockedToolEnds in internal/cli covers a
-// file that blocks.
+// withoutServer lists the tools that never connect to a server. TestBlockedToolEnds in internal/cli
+// tests interrupting a tool that is blocked on a file.
 var withoutServer = []string{"check", "dump-log", "links", "metadata-shell", "storage", "version"}
 
 // inputFiles holds the contents of the files that the tested command lines refer to, by file name.

@@ -12,7 +12,7 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// inFlight is how many requests of a client wait for their answers.
+// inFlight is the number of requests that each client pipelines.
 const inFlight = 20
 
 // zkWriter creates the znodes 0, 1, 2 and so on under its root znode, and keeps a counter in the
@@ -22,7 +22,7 @@ type zkWriter struct {
 	session  int64
 	password []byte
 	conn     *zookeeper.Conn
-	next     int          // the next node
+	next     int          // number of the next znode to create
 	acked    atomic.Int64 // number of znodes whose creation was acknowledged
 }
 

@@ -156,7 +156,8 @@ func (s *scene) other(id int) int {
 // wait lets time pass with the fault in place.
 func (s *scene) wait(d time.Duration) { <-time.After(d) }
 
-// killed kills a node, waits until the others have gone on, and starts it again.
+// killed kills a node, waits until the cluster has acknowledged 50 more records, and restarts the
+// node. An id of 0 selects a random node.
 func (s *scene) killed(id int) {
 	if id == 0 {
 		id = s.any()

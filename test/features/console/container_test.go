@@ -7,8 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Nothing listens at the advertised port, as in a container that publishes its port under another
-// number.
+// The web console must work even if it cannot reach the broker's advertised port. That happens
+// inside a container whose port is mapped to a different port on the host.
 func TestInsecureConsoleWorksBehindAPublishedPort(t *testing.T) {
 	b := newBrowser(t)
 	port, published := kit.FreePort(t), kit.FreePort(t)

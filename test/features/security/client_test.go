@@ -26,7 +26,8 @@ func (b *broker) connect(listener string, secure *tls.Config) *kit.Conn {
 	return kit.Over(b.t, conn)
 }
 
-// ask is kit.Do for a request that the node may answer by closing the connection.
+// ask sends a request and returns the response. Unlike kit.Do, it returns an error if the node
+// closes the connection.
 func ask[R kmsg.Response](c *kit.Conn, req kmsg.Request) (answer R, err error) {
 	if _, err := c.Net.Write(c.Encode(req)); err != nil {
 		return answer, err
@@ -61,7 +62,7 @@ func logIn(c *kit.Conn, mechanism sasl.Mechanism) error {
 	return err
 }
 
-// password is a login with PLAIN.
+// password returns a SASL/PLAIN mechanism with the given credentials.
 func password(user, password string) sasl.Mechanism {
 	return plain.Auth{User: user, Pass: password}.AsMechanism()
 }
@@ -76,8 +77,8 @@ func (b *broker) as(listener, user string) *kit.Conn {
 	return c
 }
 
-// enter connects, logs in unless mechanism is nil, and asks for metadata. It returns why that
-// fails.
+// enter connects to a listener, logs in if a SASL mechanism is given, and sends a Metadata request.
+// It returns the first error.
 func (b *broker) enter(listener string, secure *tls.Config, mechanism sasl.Mechanism) error {
 	c := b.connect(listener, secure)
 	defer c.Net.Close()

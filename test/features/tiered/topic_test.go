@@ -46,7 +46,7 @@ type topic struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 	began   time.Time     // the timestamp of the first record; each later one is a second newer
-	records []*kgo.Record // all that fill has written
+	records []*kgo.Record // all records that topic.fill has produced
 }
 
 // smallBatches are the options of a producer with two records in a batch.
@@ -102,7 +102,7 @@ func (p *topic) create(replicas []int32, settings ...string) error {
 	return kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// alter changes settings: key=value, or only the key to delete one.
+// alter changes the topic's settings. "key=value" sets a key, and a bare "key" deletes it.
 func (p *topic) alter(settings ...string) error {
 	return alterationError(p.admin.AlterTopicConfigs(kit.Context(p.t), alterations(settings), p.name))
 }
@@ -146,7 +146,7 @@ func (p *topic) awaitOffloaded() int64 {
 	return p.awaitOffset("the local start", earliestLocal, p.offset(latest)-perSegment)
 }
 
-// lookUp asks the leader for an offset and its epoch.
+// lookUp sends ListOffsets for a timestamp to the partition's leader.
 func (p *topic) lookUp(timestamp int64) (kmsg.ListOffsetsResponseTopicPartition, error) {
 	wanted := kmsg.NewListOffsetsRequestTopicPartition()
 	wanted.Timestamp = timestamp
@@ -165,7 +165,8 @@ func (p *topic) offset(timestamp int64) int64 {
 	return p.awaitOffset("an offset", timestamp, -1)
 }
 
-// awaitOffset waits until the offset for a timestamp has reached a minimum, and returns it.
+// awaitOffset polls ListOffsets for a timestamp until the offset is at least the given minimum, and
+// returns that offset.
 func (p *topic) awaitOffset(what string, timestamp, minimum int64) (offset int64) {
 	p.t.Helper()
 	kit.Eventually(p.t, func() error {
@@ -192,7 +193,8 @@ func (p *topic) read(options ...kgo.Opt) []*kgo.Record {
 	return kit.ReadPartition(p.t, p.c.seed(), p.name, 0, end, slices.Concat(p.c.login, options)...)
 }
 
-// wantRecordsFrom demands that a consumer gets all records from an offset on, and no others.
+// wantRecordsFrom consumes the topic, and checks that it contains exactly the records from the
+// given offset on.
 func (p *topic) wantRecordsFrom(start int64) {
 	p.t.Helper()
 	kit.SameRecords(p.t, p.records[start:], p.read())
@@ -289,9 +291,8 @@ func (p *topic) baseOffset(path string) int64 {
 	return base
 }
 
-// awaitObjects waits until every segment of the topic in the bucket has all three of its objects,
-// and the fits function accepts the base offset of the oldest segment. If the topic has no objects,
-// fits is called with -1.
+// awaitObjects waits until the bucket has three objects per segment of the topic, and the oldest
+// segment's base offset satisfies the predicate. That offset is -1 if there are no objects.
 func (p *topic) awaitObjects(what string, fits func(first int64) bool) {
 	p.t.Helper()
 	kit.Eventually(p.t, func() error {

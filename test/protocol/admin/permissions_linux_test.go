@@ -20,7 +20,8 @@ import (
 // 127.0.0.0/8 to loopback.
 const clientHost = "127.0.0.2"
 
-// The first ACLs are created while there are none, when everybody may do everything.
+// withAuthorizer contains broker settings that enable ACLs. allow.everyone.if.no.acl.found lets the
+// test create the first ACLs.
 var withAuthorizer = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true",
 	"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
@@ -45,7 +46,7 @@ func TestSamePermissionsAsKafka(t *testing.T) {
 //	GREGOR_INTEROP=1 go test ./test/protocol/admin -run PermissionRecordings -rewrite
 func TestPermissionRecordings(t *testing.T) {
 	if !*rewrite {
-		kit.SoakOnly(t) // it compares Apache Kafka only with itself
+		kit.SoakOnly(t) // this test does not exercise gregor
 	}
 	t.Parallel() // Java takes its time to start
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -77,7 +78,8 @@ func TestPermissionRecordings(t *testing.T) {
 	compare(t, string(want), got)
 }
 
-// grant is an ACL for the client: "TOPIC pm-t READ".
+// grant describes an ACL that allows the test client an operation. It has the form "RESOURCE_TYPE
+// NAME OPERATION", such as "TOPIC pm-t READ".
 type grant string
 
 func (g grant) binding(host string) kmsg.CreateACLsRequestCreation {

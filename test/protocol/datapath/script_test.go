@@ -23,8 +23,8 @@ type script struct {
 	text  *strings.Builder
 
 	ids       map[string][16]byte // topic ids by topic
-	sessions  map[int32]string    // names of fetch sessions
-	producers map[int64]string    // names of producer ids
+	sessions  map[int32]string    // labels that replace fetch session ids in the transcript
+	producers map[int64]string    // labels that replace producer ids in the transcript
 	own       int32               // the transcript shows this partition number as "p"; -1 for none
 }
 
@@ -36,14 +36,15 @@ func newScript(t *testing.T, addr, scene, run string) *script {
 // errClosed appears in the transcript when the broker closes the connection instead of responding.
 var errClosed = errors.New("closes the connection")
 
-// send sends a request in a version.
+// send sends req with the given API version, and does not wait for the response.
 func (s *script) send(version int16, req kmsg.Request) {
 	s.t.Helper()
 	req.SetVersion(version)
 	s.Send(req)
 }
 
-// receive reads the answer to the last request. After errClosed there is a new connection.
+// receive reads the response to the last request. If the broker closes the connection instead,
+// receive reconnects and returns errClosed.
 func (s *script) receive(req kmsg.Request) (kmsg.Response, error) {
 	s.t.Helper()
 	resp, err := s.TryReceive(req, s.Corr)
@@ -128,7 +129,8 @@ func (s *script) say(format string, args ...any) {
 	s.text.WriteString(line + "\n")
 }
 
-// topic makes a topic; configs are key, value, key, value.
+// topic creates a topic, waits for its leaders, and returns its name with the test's prefix.
+// configs contains alternating keys and values.
 func (s *script) topic(name string, partitions int32, configs ...string) string {
 	s.t.Helper()
 	name = s.run + s.scene + "-" + name

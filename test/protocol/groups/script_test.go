@@ -62,7 +62,7 @@ func (s *script) join(o joinOptions) *kmsg.JoinGroupRequest {
 	if o.kind != "" {
 		req.ProtocolType = o.kind
 	}
-	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 300_000, 300_000 // longer than any scene
+	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 300_000, 300_000 // longer than any test
 	if o.session != 0 {
 		req.SessionTimeoutMillis = o.session
 	}
@@ -132,7 +132,8 @@ func (s *script) commit(
 	return req
 }
 
-// fetch asks for offsets in whatever form the version has. No partitions means all.
+// fetch builds an OffsetFetch request for the given version. Without partitions, it asks for all of
+// the group's offsets.
 func (s *script) fetch(version int16, topic string, id [16]byte, partitions ...int32) *kmsg.OffsetFetchRequest {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	if version < 8 {
@@ -208,12 +209,13 @@ func (s *script) joinWaits(join call) {
 	s.note("b waits: %v", join.waits())
 }
 
-// state is that of the scene's group.
+// state returns the state of the test's group, as DescribeGroups reports it.
 func (s *script) state() string {
 	return quietly[*kmsg.DescribeGroupsResponse](s, 5, s.describe(s.group)).Groups[0].State
 }
 
-// stable brings about a stable generation 1 of one member.
+// stable makes the named client join and sync as the group's only member, so that the group is
+// Stable in generation 1. It returns the member id.
 func (s *script) stable(actor string) string {
 	p, id := s.member(actor)
 	s.finish("join "+actor, p)

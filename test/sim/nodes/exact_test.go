@@ -126,9 +126,9 @@ type hchan struct {`},
 	// goroutine that is scheduled to run next.
 	{"runtime/proc.go", "if !haveSysmon && next {", "if gp.bubble == nil {"},
 
-	// A goroutine runs until it blocks, however slow the machine is. Only after many seconds is it
-	// preempted, so that the watchdog can report a busy loop. A goroutine that has yielded runs
-	// when all others have blocked.
+	// These patches make scheduling independent of the machine's speed. A goroutine runs until it
+	// blocks, and one that yields resumes only when all others have blocked. Preemption happens
+	// only after many seconds, so that the test can still report a busy loop.
 	{"runtime/proc.go", "func retake(now int64) uint32 {", `var lastRetake int64
 
 func retake(now int64) uint32 {

@@ -11,7 +11,7 @@ import (
 // because any one of them would keep the simulation passing.
 type mutation struct {
 	name     string
-	mistakes string // for -nodes.mistakes
+	mistakes string // the operator mistakes to simulate, as a value for -nodes.mistakes
 	layouts  string // for -nodes.layouts
 	changes  []mutants.Change
 }

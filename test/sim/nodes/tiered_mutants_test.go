@@ -11,7 +11,7 @@ import (
 type tieredMutation struct {
 	name     string
 	troubles string   // the faults to simulate, as a value for -nodes.mistakes
-	findings []string // the failure has one of these texts
+	findings []string // the failure message must contain one of these
 	changes  []mutants.Change
 }
 

@@ -53,7 +53,7 @@ func TestEachGoalGivesTheExpectedPlanOrRefusal(t *testing.T) {
 		goal     Goal
 		copies   int
 		replicas []int    // the expected replica count of each broker; nil: not checked
-		result   []string // the partitions afterwards, if given
+		result   []string // each partition's expected replicas; nil: not checked
 		note     string
 	}{
 		{name: "a cluster without anything gets an empty plan", cluster: &Cluster{}, goal: even},

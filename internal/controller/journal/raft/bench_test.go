@@ -18,8 +18,8 @@ func (c counter) Lead(_ int32, next int64)             { c.lead <- next }
 func (counter) Follow(int32, int32)                    {}
 func (counter) Fail(err error)                         { panic(err) }
 
-// The benchmark appends batches of 100 bytes, with as many in flight as a busy controller has, so
-// that they share writes and syncs.
+// BenchmarkAppend appends batches of 100 bytes. It keeps up to 100 in flight, so that they share
+// writes and syncs.
 func BenchmarkAppend(b *testing.B) {
 	e, err := Open(Options{Dir: b.TempDir(), NodeID: 1})
 	if err != nil {

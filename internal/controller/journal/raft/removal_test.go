@@ -63,8 +63,8 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	if err := e.Start(new(keeper)); err != nil {
 		t.Fatal(err)
 	}
-	// Voter 0 reports a removal at offset 0. Its voter set is outdated, so the report must be
-	// ignored.
+	// Voter 0 claims that this node was removed, based on the voter set at offset 0. That set is
+	// outdated, so the claim must be ignored.
 	e.reportRemoval(0, 0)
 	for range 10 * electionTicks {
 		e.Tick()

@@ -18,7 +18,8 @@ func (w *world) succeeds(err error) {
 	}
 }
 
-// apacheWorld has the znodes of a cluster whose controller has just stopped.
+// apacheWorld returns a fixture with the znodes of an Apache Kafka cluster whose controller has
+// just stopped.
 func apacheWorld(t *testing.T) *world {
 	w := newWorld(t)
 	for _, n := range [][2]string{{""}, {"/cluster"}, {clusterIDPath, string(zkdata.ClusterIDJSON("abc"))}, {controllerEpochPath, "7"}} {
@@ -36,7 +37,7 @@ func (w *world) migration(l *link) *Migration {
 	return m
 }
 
-// manyRecords fill several znodes.
+// manyRecords returns enough metadata records to fill several znodes.
 func manyRecords() (records []metadata.Versioned) {
 	for range 60 {
 		records = append(records, metadata.Versioned{Record: &metadata.ConfigRecord{Name: strings.Repeat("x", 10_000)}})

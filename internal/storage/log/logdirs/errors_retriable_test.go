@@ -15,9 +15,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Each disk access in the life of a log fails in turn with a temporary error, as do the next few
-// attempts. The directory must stay online, no acknowledged record may be lost, and a restart must
-// find the same records.
+// This test runs a log workload many times. Each run makes a different pair of consecutive disk
+// operations fail with a temporary error. The directory must stay online, no acknowledged record
+// may be lost, and a restart must find the same records.
 func TestTemporaryErrorsLoseNoRecord(t *testing.T) {
 	for _, c := range []struct {
 		errno syscall.Errno
@@ -165,7 +165,7 @@ func (h *passingLife) run() {
 	if err := h.d.Dirs()[0].Err; err != nil {
 		h.t.Error("the directory went offline:", err)
 	}
-	_ = h.d.Close() // if it fails the next start recovers
+	_ = h.d.Close() // if Close fails, Open recovers the log
 	h.serving = false
 	if h.d, err = Open(h.options()); err != nil {
 		h.t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// batchesOfLog returns all batches of a log, as its leader would have them.
+// batchesOfLog reads all batches from a log's segment files.
 func batchesOfLog(f *dirsFixture, l *log.Log) (all []record.Batch) {
 	list, _ := l.Maintenance().ListSegments()
 	for _, base := range list.Bases {

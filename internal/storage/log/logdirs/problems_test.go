@@ -21,7 +21,8 @@ import (
 	"gregor/test/kit/problems"
 )
 
-// troubledDirs is a node with the log t-0 in /a, on a disk that can fail, with fake time.
+// troubledDirs is a fixture with log directories on a disk that can be made to fail. The directory
+// /a contains partition t-0. It runs on a fake clock.
 type troubledDirs struct {
 	*dirsFixture
 	d       *Dirs
@@ -84,12 +85,13 @@ func (x *troubledDirs) restart(meanwhile func()) {
 	}
 }
 
-// flipFirstSegment damages the batch at offset 2, or makes it whole again.
+// flipFirstSegment corrupts the batch at offset 2 by flipping a bit. A second call undoes the
+// damage.
 func (x *troubledDirs) flipFirstSegment() {
 	logtest.Flip(x.t, x.disk, logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix), 220, 1)
 }
 
-// firstSegment returns the batches from offset 2 on, as another replica would.
+// firstSegment returns the raw batches at offsets 2 to 9, for use as another replica's intact copy.
 func (x *troubledDirs) firstSegment() []byte {
 	x.t.Helper()
 	s, err := x.log().Read(2, 10, 1<<20, true)

@@ -66,7 +66,7 @@ func startMock(t *testing.T, o Options) (*store, *mock) {
 	t.Cleanup(func() {
 		s.Close()
 		server.Close()
-		time.Sleep(time.Minute) // for handlers that sleep
+		time.Sleep(time.Minute) // advance the fake clock, so that sleeping handlers finish
 	})
 	return s, m
 }

@@ -15,7 +15,8 @@ import (
 
 var errDisk = errors.New("the disk has failed")
 
-// An observer keeps appending after a failed snapshot, and must be able to restart afterwards.
+// After a snapshot, the log fails to create a new segment. It must still accept appends, because a
+// quorum observer carries on after this error. Reopening the log must find the appended records.
 func TestLogReopensAfterACompactionThatCouldNotStartASegment(t *testing.T) {
 	l := newTornLog(t)
 	l.add(10, 10)

@@ -90,7 +90,7 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		write []int
-		lost  []int64 // pages, counted from the one in which the write begins
+		lost  []int64 // the lost pages; the write begins in page 0
 		end   int64   // if nonzero, the file is truncated after this many pages
 		whole int64   // whole is the number of batches that survive.
 	}{
@@ -164,8 +164,8 @@ func TestWriteWithALostFirstPageIsCut(t *testing.T) {
 	}
 }
 
-// A flipped bit in a batch that is not the last batch is reported as damage, wherever in a sector
-// the batch begins.
+// A flipped bit in the middle of the log must be reported as corruption, regardless of how its
+// batch is aligned to disk sectors.
 func TestFlippedBitIsDamage(t *testing.T) {
 	if kit.Race {
 		t.Skip("this is slow under the race detector, and has one goroutine; the gate runs this package without it too")
