@@ -221,6 +221,20 @@ func TestDamagedSnapshotIsReported(t *testing.T) {
 	}
 }
 
+func TestSanityCheckRefusesAnOffsetBelowTheBase(t *testing.T) {
+	for suffix, entry := range map[string][]byte{
+		".index":     {0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1},
+		".timeindex": {0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff},
+	} {
+		file := filepath.Join(t.TempDir(), "00000000000000000100"+suffix)
+		writeFile(t, file, entry)
+		const want = "the last offset is 99 which is less than"
+		if _, errs, code := runDumpLog(t, "--index-sanity-check", "--files", file); code != 1 || !strings.Contains(errs, want) {
+			t.Errorf("%s: got exit code %d and %q, want 1 and %q", suffix, code, errs, want)
+		}
+	}
+}
+
 func TestDumpCanBePrintedAsJSON(t *testing.T) {
 	stem := writeSegment(t)
 	out, errs, code := runDumpLog(t, "--output", "json", "--print-data-log", "--files",

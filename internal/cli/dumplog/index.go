@@ -34,7 +34,7 @@ func (x offsetIndex) entries() int { return len(x.b) / logfile.OffsetEntrySize }
 
 func (x offsetIndex) entry(i int) (offset, position int64) {
 	e := logfile.DecodeOffsetEntry(x.b[i*logfile.OffsetEntrySize:])
-	return x.base + int64(uint32(e.Offset)), int64(uint32(e.Position))
+	return x.base + int64(e.Offset), int64(uint32(e.Position))
 }
 
 // lookup returns the file position of the last index entry at or before offset.
@@ -50,8 +50,6 @@ func (x offsetIndex) lookup(offset int64) int64 {
 // sanityCheck performs the checks that a Kafka broker applies to an offset index at startup.
 func (x offsetIndex) sanityCheck(file string) error {
 	if n := x.entries(); n > 0 {
-		// This mirrors a check in Kafka. It can fail only on overflow, because an entry is read as
-		// an unsigned distance from the base offset.
 		if last, _ := x.entry(n - 1); last < x.base {
 			//nolint:staticcheck // Kafka's words
 			return fmt.Errorf(
@@ -143,7 +141,7 @@ func (d *dumper) dumpTimeIndex(file string) error {
 	}
 	entry := func(i int) (timestamp, offset int64) {
 		e := logfile.DecodeTimeEntry(b[i*logfile.TimeEntrySize:])
-		return e.TimestampMs, base + int64(uint32(e.Offset))
+		return e.TimestampMs, base + int64(e.Offset)
 	}
 	entries := len(b) / logfile.TimeEntrySize
 	if d.sanityOnly {
@@ -154,6 +152,12 @@ func (d *dumper) dumpTimeIndex(file string) error {
 				return fmt.Errorf(
 					"Corrupt time index found, time index file (%s) has non-zero size but the last timestamp is %d which is less than the first timestamp %d",
 					file, last, first)
+			}
+			if _, last := entry(entries - 1); last < base {
+				//nolint:staticcheck // Kafka's words
+				return fmt.Errorf(
+					"Corrupt time index found, time index file (%s) has non-zero size but the last offset is %d which is less than the first offset %d",
+					file, last, base)
 			}
 		}
 		if len(b)%logfile.TimeEntrySize != 0 {
