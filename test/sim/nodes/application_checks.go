@@ -25,13 +25,18 @@ func (a *application) mustWork() bool {
 			return false
 		}
 	}
+	return !slices.ContainsFunc(a.neededPartitions(), func(name partitionName) bool {
+		return !a.world.mustServe(name, a.topic.replicas[0], a.topic.minISR)
+	})
+}
+
+// neededPartitions returns the partitions of the output topic and of the coordinators.
+func (a *application) neededPartitions() []partitionName {
 	names := a.partitions()
 	for _, topic := range coordinatorTopics {
 		names = append(names, partitionName{topic, 0})
 	}
-	return !slices.ContainsFunc(names, func(name partitionName) bool {
-		return !a.world.mustServe(name, a.topic.replicas[0], a.topic.minISR)
-	})
+	return names
 }
 
 // awaitCommit waits until one more transaction is committed.

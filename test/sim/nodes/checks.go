@@ -193,7 +193,11 @@ func (w *world) checkView(v view) error {
 			return fmt.Errorf("broker %d has the address %q, want %s", m.id, v.brokers[m.id], m.brokerAddress())
 		}
 	}
-	for _, name := range w.ledger.partitions() {
+	names := w.ledger.partitions()
+	if w.application != nil {
+		names = slices.Concat(names, w.application.neededPartitions())
+	}
+	for _, name := range names {
 		if _, _, err := v.leader(name); err != nil {
 			return err
 		}

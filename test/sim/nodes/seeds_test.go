@@ -144,6 +144,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 503823833390, Options{})
 	// False alarm: a check started while the brokers still disagreed on which disks were full.
 	checkSeed(t, 1514, Options{})
+	// False alarm: the checks assumed a full ISR for the topic of the transactional application,
+	// without verifying it. They then expected a failover to a replica that was not in the ISR.
+	checkSeed(t, 177654495656, Options{})
 	// A coordinator's partition had only two replicas, and the leader's disk was completely full.
 	// The controller did not move the leadership, so groups and transactions stalled.
 	checkSeed(t, 7763, Options{})
