@@ -31,9 +31,9 @@ func (m *Machine) topicsDeleted(topics []string, trashed map[string]metadata.UUI
 	running := len(m.deletedTopics) > 0
 	for _, topic := range topics {
 		d, isRepeated := m.deletedTopics[topic]
-		// The topic may have been recreated and deleted again while the offsets of its first
-		// deletion are still being cleaned up. Keep the first topic's id then, because the
-		// remaining offsets are the first topic's.
+		// A second topic of the same name may be deleted while the committed offsets of the first
+		// topic are still being cleaned up. Then leave the first topic's id in d.trashed, because
+		// the remaining offsets belong to that topic.
 		if !isRepeated {
 			d.trashed = trashed[topic]
 		}

@@ -398,8 +398,8 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 // gap is a range of offsets without records.
 type gap struct{ from, to int64 }
 
-// noteGap records that a truncated log has no records in [from, to), just below its end offset. It
-// must be called before the truncation lowers the recovery point. mu is held.
+// noteGap records that a truncated log ends in the range [from, to), which compaction had emptied.
+// It must be called before the truncation lowers the recovery point. mu is held.
 func (l *Log) noteGap(from, to int64) {
 	if g := l.gap.Load(); g != nil && l.RecoveryPoint() <= g.to {
 		from = min(from, g.from)

@@ -199,7 +199,7 @@ func (ls *losses) forget(p *Partition) {
 	p.lost.Store(false)
 }
 
-// report queues a lost replica for the error message of reviewLosses, unless it was queued before.
+// report adds a lost replica to those that will be logged next. Each replica is logged only once.
 func (ls *losses) report(p *Partition) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

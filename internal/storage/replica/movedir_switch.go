@@ -39,9 +39,9 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	// Tell the controller the replica's new directory. Do not tell it yet if the replica has lost
-	// its log, and no leader has answered its fetches since. Until a leader answers, the metadata
-	// must show the replica as lost. noteAnswer reports the directory at that point.
+	// Report the new directory to the controller. The exception is a replica that has lost its log.
+	// Its directory in the metadata must stay LOST until a leader has answered one of its fetches,
+	// so noteAnswer sends the report later.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}

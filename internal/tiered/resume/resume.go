@@ -138,8 +138,8 @@ type attempt struct {
 	hasNamedUnreadable bool
 }
 
-// answer compares the log of the replica that q names with the remote store. It retries until the
-// comparison succeeds or ctx ends.
+// answer compares q.Log with the remote store. After an error it retries, until the comparison has
+// a result or ctx ends.
 func (r *Resumer) answer(ctx context.Context, q Question) {
 	a := &attempt{Resumer: r, Question: q, name: tiered.PartitionOf(q.Log), syncWait: shortWait, manifests: &sync.Map{}}
 	defer a.report(nil)

@@ -414,9 +414,9 @@ func (e *eventLoop) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	epoch := int32(m.GetLogTerm())
 	behind := epoch < e.log.LastEpoch() || epoch == e.log.LastEpoch() && at.End >= 0 && at.End < e.log.EndOffset()
 	// Raft compares the candidate's log only with the local log. That is not enough if this voter
-	// has lost records that it acknowledged. So mayVoteFor also requires the batches that this node
-	// remembers as committed, or that other nodes report as committed. Two cases need no such
-	// check:
+	// has lost records that it acknowledged. So mayVoteFor also checks that the candidate has the
+	// batches that this node remembers as committed, or that other nodes report as committed. Two
+	// cases need no such check:
 	//   - The candidate's log is behind the local log, so Raft rejects the request.
 	//   - This voter is still joining the quorum, so mayHandle drops the request.
 	if behind || e.join != nil || e.mayVoteFor(m, at) {

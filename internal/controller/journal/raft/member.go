@@ -96,7 +96,7 @@ func (m *Member) change(vote bool) {
 		return
 	}
 	if m.observer != nil && (m.observer.lacksSeenRecords.Load() || m.observer.lacksRemoval()) {
-		// It is too early to become a voter. The observer asks again once it has caught up.
+		// It is too early to become a voter. The observer calls this again when it has caught up.
 		return
 	}
 	old := journal.Journal(m.observer)

@@ -40,8 +40,8 @@ type protector struct {
 	brokers <-chan gozk.Event
 	// walked identifies the controller term in which this node last checked the ACLs of all znodes.
 	walked *fence
-	// idle is when this broker began to wait for the active controller, another node, to restrict
-	// the znodes' ACLs.
+	// Only the active controller restricts the ACLs of znodes. On other brokers, idle is the time
+	// at which they began to wait for that.
 	idle     time.Time
 	warning  string
 	warnedAt time.Time
