@@ -34,7 +34,8 @@ var ownRange = sync.OnceValues(func() (int, error) {
 		}
 		return base, nil
 	}
-	dir := filepath.Join(os.TempDir(), "gregor-test-ports")
+	// Each user needs a separate directory, because only its owner can open the lock files.
+	dir := filepath.Join(os.TempDir(), fmt.Sprint("gregor-test-ports-", os.Getuid()))
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return 0, err
 	}
