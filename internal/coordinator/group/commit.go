@@ -22,7 +22,10 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 		return
 	}
 	moving := m.movingTopics(req.Group)
-	if moving != nil && slices.ContainsFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return moving[t.Topic] }) {
+	mustRetry := func(t kmsg.OffsetCommitRequestTopic) bool {
+		return moving[t.Topic] || m.hasLeftName(t.Topic, t.TopicID)
+	}
+	if slices.ContainsFunc(req.Topics, mustRetry) {
 		m.out.ReplyNow(t, refuseCommit(req, kerr.CoordinatorLoadInProgress))
 		return
 	}
@@ -36,9 +39,6 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
-		if m.cluster.trashedTopic(topic.TopicID) != nil { // the topic was deleted after the broker checked the request
-			m.noteMisplaced(req.Group)
-		}
 		rt := &r.Topics[i]
 		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 		rt.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(topic.Partitions))

@@ -147,6 +147,6 @@ func (m *Machine) namesDeletedTopic(req *kmsg.TxnOffsetCommitRequest) bool {
 	moving := m.movingTopics(req.Group)
 	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool {
 		_, deleted := m.deletedTopics[t.Topic]
-		return deleted || moving[t.Topic]
+		return deleted || moving[t.Topic] || m.hasLeftName(t.Topic, t.TopicID)
 	})
 }

@@ -174,6 +174,10 @@ func (m *Machine) moveOffsets(group string) (work int) {
 			// The offset cannot move to its topic's name yet. That name still holds an offset of an
 			// earlier topic, which must be moved away first.
 			continue
+		case len(m.inTransactions[group][home]) > 0:
+			// Wait for the open transaction that has an offset under the topic's name. The later
+			// record wins, so a copy written now would override that offset even after a commit.
+			continue
 		case home.topic != "" && !m.hasOffsetOf(home, o.topicID):
 			m.copyOffset(p, *o, home.topic, o.topicID)
 		}
@@ -224,6 +228,13 @@ func (m *Machine) movingTopics(group string) (names map[string]bool) {
 		}
 	}
 	return names
+}
+
+// hasLeftName reports whether the topic of a commit has entered the trash, or has been restored
+// under another name, since the broker checked the request. Such a commit must be refused. The
+// group's previous offset has moved already, and could override the new one in the restored topic.
+func (m *Machine) hasLeftName(name string, id metadata.UUID) bool {
+	return m.isKeptByTrash(name, &offset{topicID: id})
 }
 
 // fetchMustWait reports whether an OffsetFetch must be retried, because it asks for offsets that

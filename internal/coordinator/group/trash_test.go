@@ -179,6 +179,50 @@ func TestTransactionThatEndsInTheTrashDecidesTheOffset(t *testing.T) {
 	}
 }
 
+// The broker has checked the request before the deletion, and the coordinator gets it afterwards.
+func TestLateCommitIsRefusedUnlessItsTopicIsBackUnderThatName(t *testing.T) {
+	for restoredAs, want := range map[string]bool{"": false, "u": false, "t": true} {
+		w := newTrashWorld()
+		w.create("t", idOf("t"))
+		w.commit("t", idOf("t"), 7)
+		w.remove("t", true)
+		w.notify(1000)
+		if restoredAs != "" {
+			w.create(restoredAs, idOf("t"))
+			w.notify(1000)
+		}
+		req := &kmsg.TxnOffsetCommitRequest{Version: 5, Group: "g", ProducerID: 1, Generation: -1}
+		req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
+			{Topic: "t", TopicID: idOf("t"), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 9}}},
+		}
+		code := w.answered[w.ask(Caller{}, req)].(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode
+		if accepted := code == 0; accepted != want {
+			t.Errorf("restored as %q: got the error code %d, want accepted=%t", restoredAs, code, want)
+		}
+		if accepted := w.commit("t", idOf("t"), 9); accepted != want {
+			t.Errorf("restored as %q, without a transaction: got accepted=%t, want %t", restoredAs, accepted, want)
+		}
+	}
+}
+
+// A coordinator without support for the trash may have accepted the transaction's offset.
+func TestRestoredOffsetDoesNotOverrideThatOfAnOpenTransaction(t *testing.T) {
+	for commits, want := range map[bool]string{true: "g( t-0=9 )", false: "g( t-0=7 )"} {
+		w := newTrashWorld()
+		w.create("t", idOf("t"))
+		w.commit("t", idOf("t"), 7)
+		w.remove("t", true)
+		w.notify(1000)
+		w.create("t", idOf("t"))
+		r := offsetRecord("g", "t", 0, &offset{at: 9, leaderEpoch: -1, expiresMs: -1, topicID: idOf("t")})
+		r.ProducerID = 1
+		w.apply(r)
+		w.notify(1000)
+		w.mark(coordinator.Marker{ProducerID: 1, Commit: commits})
+		w.wantOffsets(t, want)
+	}
+}
+
 func TestShareGroupKeepsATopicInTheTrashUntilTheGroupIsDeleted(t *testing.T) {
 	w := newTrashWorld()
 	w.create("t", idOf("t"))

@@ -23,9 +23,6 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
-		if m.cluster.trashedTopic(topic.TopicID) != nil { // the topic was deleted after the broker checked the request
-			m.noteMisplaced(req.Group)
-		}
 		rt := &r.Topics[i]
 		rt.Topic = topic.Topic
 		rt.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(topic.Partitions))

@@ -147,6 +147,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	// False alarm: the checks assumed a full ISR for the topic of the transactional application,
 	// without verifying it. They then expected a failover to a replica that was not in the ISR.
 	checkSeed(t, 177654495656, Options{})
+	// A transaction's offset reached the group coordinator just after its topic had entered the
+	// trash. The restore then replaced it with the group's previous offset.
+	checkSeed(t, 22103691952, Options{})
 	// A coordinator's partition had only two replicas, and the leader's disk was completely full.
 	// The controller did not move the leadership, so groups and transactions stalled.
 	checkSeed(t, 7763, Options{})
