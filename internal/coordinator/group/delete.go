@@ -128,7 +128,7 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 			case read:
 				rp.ErrorCode = kerr.GroupSubscribedToTopic.Code
 			case deleted[p]:
-			case s != nil && s.latest != nil || m.inOpenTxn(g, topic.Topic, rp.Partition):
+			case s != nil && s.latest != nil || m.inOpenTxn(place{g.id, topic.Topic, rp.Partition}):
 				deleted[p] = true
 				m.out.Append(offsetTombstone(g.id, topic.Topic, rp.Partition))
 			}

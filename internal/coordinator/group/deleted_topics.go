@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -15,8 +16,8 @@ import (
 // learned of the deletion. Offsets that were committed up to that point belong to the old topic:
 // they are hidden from clients, and get a tombstone. Later offsets stay.
 //
-// The cleanup misses an offset if the coordinator was loading, lost its leadership halfway, or
-// received the commit after the deletion. isOutdated recognizes a missed offset by its topic id.
+// The cleanup misses an offset if the coordinator was loading, or lost its leadership halfway.
+// isOutdated recognizes a missed offset by its topic id.
 
 // topicDeletion describes a deleted topic whose offsets are still being deleted.
 type topicDeletion struct {
@@ -81,32 +82,30 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 	})
 }
 
+// deleteOffsetOfDeletedTopic writes a tombstone, unless one of the partition's offsets is still
+// needed. A tombstone deletes them all, also those in open transactions.
 func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
-	latest := m.offsets[p.group].get(p.topic, p.partition).seen(true)
-	// Keep the latest committed offset if it does not belong to the deleted topic. An open
-	// transaction may still hold an older offset for the deleted topic. The older offset needs no
-	// tombstone, because committing a transaction never replaces a newer offset.
-	if latest != nil && !m.isOfDeletedTopic(p.topic, latest) {
-		return
-	}
-	for producer := range m.inTransactions[p.group][p] {
-		if latest == nil && m.cluster.keptTopic(m.transactions[producer][p].topicID) != nil {
-			return
+	trashed := m.deletedTopics[p.topic].trashed
+	isNeeded := false
+	m.eachOffsetAt(p, func(_ place, o *offset) {
+		// Old versions of Apache Kafka store no topic id. Fill it in while the deleted topic is
+		// known, so that sweepTrash parks the offset, and no later topic of this name inherits it.
+		// OneUUID is reserved, and so stands for a topic that is gone.
+		//
+		// The id is set only in memory, because a record would override an open transaction.
+		if o.topicID == metadata.ZeroUUID && m.isOfDeletedTopic(p.topic, o) {
+			o.topicID = cmp.Or(trashed, metadata.OneUUID)
 		}
+		isNeeded = isNeeded || !m.isOfDeletedTopic(p.topic, o)
+	})
+	switch {
+	case !isNeeded:
+		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
+	case !trashed.IsZero():
+		// The last sweep may have seen the offset without its topic id.
+		addTo(&m.trashSweep.pending, p.group)
+		m.sweepSoon()
 	}
-	// While a deleted topic is in the trash, its committed offsets are kept under a name derived
-	// from the topic id. Normally sweepTrash moves them to that name. But it cannot move an offset
-	// without a topic id, as stored by old clients or old versions of Apache Kafka. If this offset
-	// has no topic id, copy it now, while the deleted topic's id is known.
-	id := m.deletedTopics[p.topic].trashed
-	if latest != nil && latest.topicID == metadata.ZeroUUID && !id.IsZero() {
-		m.copyOffset(p, *latest, parkedName(id), id)
-		// The offset is now stored under the name that the deleted topic has in the trash. If the
-		// topic has already been restored, the offset belongs under the original name, so schedule
-		// a check that moves it back.
-		m.noteMisplaced(p.group)
-	}
-	m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
 }
 
 // isOfDeletedTopic reports whether an offset belongs to a deleted topic, and is about to get a
@@ -129,14 +128,20 @@ func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
 // from a backup. So the offset is only hidden and not deleted. It stays until it is overwritten or
 // expires.
 func (m *Machine) isOutdated(topic string, o *offset) bool {
-	if m.isOfDeletedTopic(topic, o) {
-		return true
-	}
-	if o.topicID == [16]byte{} || m.cluster == nil {
+	return m.isOfDeletedTopic(topic, o) || m.hasLeftName(topic, o.topicID)
+}
+
+// hasLeftName reports whether the topic with the given id no longer has the given name, because it
+// was deleted, and perhaps restored under another name. It returns false if the id is zero.
+//
+// This can happen after the broker has checked a commit. The coordinator then refuses the commit,
+// which could overwrite the offset of another topic. The broker checks the client's retry anew.
+func (m *Machine) hasLeftName(name string, id metadata.UUID) bool {
+	if id.IsZero() || m.cluster == nil {
 		return false
 	}
-	current := m.cluster.Topics.Topic(topic)
-	return current == nil || current.ID != o.topicID
+	current := m.cluster.Topics.Topic(name)
+	return current == nil || current.ID != id
 }
 
 // namesDeletedTopic reports whether a TxnOffsetCommit includes a topic whose committed offsets the

@@ -32,7 +32,7 @@ func (m *Machine) expireGroup(g *group) {
 				continue
 			}
 			if !s.latest.expired(m.retentionNowMs(), retentionMs, since) || reads(topic) ||
-				m.inOpenTxn(g, topic, p) || m.isKeptByTrash(topic, s.latest) {
+				m.inOpenTxn(place{g.id, topic, p}) || m.isKeptByTrash(topic, s.latest) {
 				kept = true
 				continue
 			}

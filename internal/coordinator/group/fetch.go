@@ -130,7 +130,7 @@ func (m *offsetFetch) fetchPartition(p place, s *slot, id [16]byte) kmsg.OffsetF
 	r := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	none := ""
 	r.Partition, r.Offset, r.LeaderEpoch, r.Metadata = p.partition, -1, -1, &none
-	if m.stable && len(m.inTransactions[p.group][p]) > 0 {
+	if m.stable && m.inOpenTxn(p) {
 		// An open transaction has a newer offset for this partition, and may still commit. A
 		// consumer that started from the older offset would process the transaction's input a
 		// second time. So make the consumer retry until the transaction has ended.

@@ -180,8 +180,36 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 }
 
 // inOpenTxn reports whether an open transaction has an offset for the partition.
-func (m *Machine) inOpenTxn(g *group, topic string, partition int32) bool {
-	return len(m.inTransactions[g.id][place{g.id, topic, partition}]) > 0
+func (m *Machine) inOpenTxn(p place) bool { return len(m.inTransactions[p.group][p]) > 0 }
+
+// eachOffset calls visit for each offset of a group. A partition may have several: the visible
+// offset, the latest one, and those in open transactions.
+func (m *Machine) eachOffset(group string, visit func(place, *offset)) {
+	for topic, partitions := range m.offsets[group] {
+		for partition := range partitions {
+			m.eachOffsetAt(place{group, topic, partition}, visit)
+		}
+	}
+	for p := range m.inTransactions[group] {
+		if m.offsets[group].get(p.topic, p.partition) == nil {
+			m.eachOffsetAt(p, visit)
+		}
+	}
+}
+
+// eachOffsetAt is like eachOffset, for a single partition.
+func (m *Machine) eachOffsetAt(p place, visit func(place, *offset)) {
+	s := m.offsets[p.group].get(p.topic, p.partition)
+	visible, latest := s.seen(false), s.seen(true)
+	if visible != nil && visible != latest {
+		visit(p, visible)
+	}
+	if latest != nil {
+		visit(p, latest)
+	}
+	for producer := range m.inTransactions[p.group][p] {
+		visit(p, m.transactions[producer][p])
+	}
 }
 
 // producers is a set of producer ids.

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // A topic in the trash keeps its committed offsets. They cannot stay under the topic's name, which
@@ -86,24 +87,11 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 // until the records that move it are committed, because OffsetFetch sees the move only then.
 func (m *Machine) misplaced(group string) map[place]string {
 	found := map[place]string{}
-	check := func(p place, o *offset) {
+	m.eachOffset(group, func(p place, o *offset) {
 		if home := m.homeOf(p.topic, o); home != p.topic {
 			found[p] = home
 		}
-	}
-	for topic, partitions := range m.offsets[group] {
-		for partition, s := range partitions {
-			check(place{group, topic, partition}, s.visible)
-			if s.latest != s.visible {
-				check(place{group, topic, partition}, s.latest)
-			}
-		}
-	}
-	for p, producers := range m.inTransactions[group] {
-		for producer := range producers {
-			check(p, m.transactions[producer][p])
-		}
-	}
+	})
 	return found
 }
 
@@ -139,14 +127,6 @@ func (m *Machine) sweepSoon() {
 	}
 }
 
-// noteMisplaced makes sweepTrash check a group again. It is called when the group stores an offset
-// for a topic that has just entered or left the trash. That offset may have to move to another
-// topic name, and the last sweep may have missed it.
-func (m *Machine) noteMisplaced(group string) {
-	addTo(&m.trashSweep.pending, group)
-	m.sweepSoon()
-}
-
 // moveOffsets moves a group's committed offsets to the right topic name, after topics have entered
 // or left the trash.
 //
@@ -156,59 +136,92 @@ func (m *Machine) noteMisplaced(group string) {
 func (m *Machine) moveOffsets(group string) (work int) {
 	delete(m.trashSweep.pending, group)
 	misplaced := m.misplaced(group)
-	for _, p := range slices.SortedFunc(maps.Keys(misplaced), place.compare) {
+	if len(misplaced) > 0 {
 		addTo(&m.trashSweep.pending, group)
-		o := m.offsets[group].get(p.topic, p.partition).seen(true)
-		home := place{group, m.homeOf(p.topic, o), p.partition}
-		// Do not move an offset while an open transaction has a pending commit for it. The move
-		// writes a tombstone, which would delete the pending offset too, although the transaction
-		// may still commit.
-		if home == p || len(m.inTransactions[group][p]) > 0 {
-			continue
+		newest := m.newestOffsets(group)
+		for _, p := range slices.SortedFunc(maps.Keys(misplaced), place.compare) {
+			m.moveOffset(p, misplaced, newest)
 		}
-		_, isTaken := misplaced[home]
-		switch parked := parkedName(o.topicID); {
-		case p.topic != parked:
-			m.copyOffset(p, *o, parked, o.topicID)
-		case isTaken:
-			// The offset cannot move to its topic's name yet. That name still holds an offset of an
-			// earlier topic, which must be moved away first.
-			continue
-		case len(m.inTransactions[group][home]) > 0:
-			// Wait for the open transaction that has an offset under the topic's name. The later
-			// record wins, so a copy written now would override that offset even after a commit.
-			continue
-		case home.topic != "" && !m.hasOffsetOf(home, o.topicID):
-			m.copyOffset(p, *o, home.topic, o.topicID)
-		}
-		// Delete the offset under its old name only after writing it under the new name. If a
-		// failover loses the tombstone, the offset exists twice, and the next coordinator finishes
-		// the move. The opposite order could lose the offset.
-		m.out.Divisible = true
-		m.out.Append(offsetTombstone(group, p.topic, p.partition))
 	}
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether the group, topic name and partition in p have a committed offset with
-// the given topic id.
+// moveOffset moves the offset at p one step towards its home, unless it must wait.
 //
-// If so, restoring the topic from the trash must not overwrite that offset with the one saved at
-// the deletion. The existing offset is at least as new, because it is one of these:
-//   - the same offset, left by a move that a failover interrupted
-//   - a new commit, accepted by a coordinator without support for the trash
-func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {
+// A partition can have offsets under several names: a failover may interrupt a move, and a
+// coordinator without support for the trash accepts commits in the middle of one. Only the newest
+// of these offsets is ever copied. So the last record in the log always has the group's real
+// position.
+func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ident.PartitionKey]newestOffset) {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
-	return o != nil && o.topicID == id
+	to := place{p.group, m.homeOf(p.topic, o), p.partition}
+	// Do not move an offset while an open transaction has a pending commit for it. The move writes
+	// a tombstone, which would delete the pending offset too, although the transaction may still
+	// commit.
+	if to == p || m.inOpenTxn(p) {
+		return
+	}
+	if parked := parkedName(o.topicID); p.topic != parked {
+		to.topic = parked
+	}
+	_, isTaken := misplaced[to]
+	switch last := newest[ident.PartitionKey{TopicID: o.topicID, Partition: p.partition}]; {
+	case last.isUndecided:
+		// Wait, because this offset is still needed if the newer one does not take effect.
+		return
+	case last.offset != o, to.topic == "":
+		// The offset is obsolete, so it needs no copy.
+	case isTaken:
+		// The new name still holds another offset, which must be moved away or deleted first.
+		return
+	default:
+		// The copy's retention period starts anew, because consumers cannot refresh an offset while
+		// its topic is in the trash.
+		moved := *o
+		moved.committedMs = m.wallMs
+		moved.expiresMs = -1
+		m.out.Append(offsetRecord(to.group, to.topic, to.partition, &moved))
+	}
+	// Delete the offset under its old name only after writing it under the new name. If a failover
+	// loses the tombstone, the offset exists twice, and the next coordinator finishes the move. The
+	// opposite order could lose the offset.
+	m.out.Divisible = true
+	m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
 }
 
-// copyOffset stores a copy of an offset under another topic name. The copy's retention period
-// starts anew, because consumers cannot refresh an offset while its topic is in the trash.
-func (m *Machine) copyOffset(from place, o offset, name string, id metadata.UUID) {
-	o.topicID = id
-	o.committedMs = m.wallMs
-	o.expiresMs = -1
-	m.out.Append(offsetRecord(from.group, name, from.partition, &o))
+// newestOffset is the offset that a group has stored last for a partition, under any topic name.
+type newestOffset struct {
+	*offset
+	// isUndecided is set if the offset is in an open transaction, or has a tombstone that is not
+	// replicated yet.
+	isUndecided bool
+}
+
+// newestOffsets returns a group's newest offsets, by topic id and partition.
+func (m *Machine) newestOffsets(group string) map[ident.PartitionKey]newestOffset {
+	newest := map[ident.PartitionKey]newestOffset{}
+	m.eachOffset(group, func(p place, o *offset) {
+		key := ident.PartitionKey{TopicID: m.topicIDOf(p.topic, o), Partition: p.partition}
+		if other, found := newest[key]; !found || other.position < o.position {
+			latest := m.offsets[group].get(p.topic, p.partition).seen(true)
+			newest[key] = newestOffset{offset: o, isUndecided: o != latest}
+		}
+	})
+	return newest
+}
+
+// topicIDOf returns the id of an offset's topic, or zero if it is unknown. Old versions of Apache
+// Kafka store no id. Such an offset belongs to a restored topic if it was committed after the
+// restore. An earlier one may be left from another topic of the same name.
+func (m *Machine) topicIDOf(name string, o *offset) metadata.UUID {
+	if o.topicID != metadata.ZeroUUID {
+		return o.topicID
+	}
+	topic := m.cluster.Topics.Topic(name)
+	if topic != nil && topic.Comeback != nil && o.committedMs > topic.Comeback.RestoredMs {
+		return topic.ID
+	}
+	return metadata.ZeroUUID
 }
 
 // movingTopics returns the topic names for which a group's offsets are about to move, because a
@@ -228,13 +241,6 @@ func (m *Machine) movingTopics(group string) (names map[string]bool) {
 		}
 	}
 	return names
-}
-
-// hasLeftName reports whether the topic of a commit has entered the trash, or has been restored
-// under another name, since the broker checked the request. Such a commit must be refused. The
-// group's previous offset has moved already, and could override the new one in the restored topic.
-func (m *Machine) hasLeftName(name string, id metadata.UUID) bool {
-	return m.isKeptByTrash(name, &offset{topicID: id})
 }
 
 // fetchMustWait reports whether an OffsetFetch must be retried, because it asks for offsets that

@@ -88,6 +88,37 @@ func (w *trashWorld) commit(name string, id metadata.UUID, at int64) bool {
 	return w.answered[w.ask(Caller{}, req)].(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
 }
 
+// commitInTransaction sends a TxnOffsetCommit of producer 1, and reports whether it is accepted.
+func (w *trashWorld) commitInTransaction(name string, id metadata.UUID, at int64) bool {
+	w.release()
+	req := &kmsg.TxnOffsetCommitRequest{Version: 5, Group: "g", ProducerID: 1, Generation: -1}
+	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
+		{Topic: name, TopicID: id, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: at}}},
+	}
+	return w.answered[w.ask(Caller{}, req)].(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
+}
+
+// commitUnchecked stores an offset as a coordinator without support for the trash would. Afterwards
+// a new coordinator takes over.
+func (w *trashWorld) commitUnchecked(name string, id metadata.UUID, at, producer int64) {
+	w.release()
+	r := offsetRecord("g", name, 0, &offset{at: at, leaderEpoch: -1, committedMs: w.time().WallMs, expiresMs: -1, topicID: id})
+	r.ProducerID = producer
+	w.apply(r)
+	w.events = nil
+	w.elect()
+}
+
+func (w *trashWorld) endTransaction(commits bool) {
+	w.release()
+	w.mark(coordinator.Marker{ProducerID: 1, Commit: commits})
+}
+
+// isUnused reports whether the group has no offset under a topic name.
+func (w *trashWorld) isUnused(name string) bool {
+	return w.m.offsets["g"][name] == nil && w.m.inTransactions["g"][place{"g", name, 0}] == nil
+}
+
 func (w *trashWorld) wantOffsets(t *testing.T, want string) {
 	t.Helper()
 	w.notify(1000)
@@ -101,6 +132,30 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTrashWorld()
 		want := map[metadata.UUID]int64{}
+		inTransaction := map[metadata.UUID]int64{}
+		endTransaction := func() {
+			commits := rapid.Bool().Draw(t, "commits")
+			w.endTransaction(commits)
+			if commits {
+				maps.Copy(want, inTransaction)
+			}
+			clear(inTransaction)
+		}
+		commit := func(name string, id metadata.UUID, at int64, unchecked bool) {
+			producer := rapid.SampledFrom([]int64{coordinator.NoProducer, 1}).Draw(t, "producer")
+			switch {
+			case unchecked:
+				w.commitUnchecked(name, id, at, producer)
+			case producer == 1 && !w.commitInTransaction(name, id, at), producer != 1 && !w.commit(name, id, at):
+				return
+			}
+			if producer == 1 {
+				inTransaction[id] = at
+				return
+			}
+			want[id] = at
+			delete(inTransaction, id)
+		}
 		check := func(mayWait bool) {
 			for name, topic := range w.live {
 				req := fetchOfAll("g")
@@ -112,8 +167,14 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 			}
 		}
 		for step := range int64(200) {
-			name := rapid.SampledFrom([]string{"a", "b"}).Draw(t, "topic")
-			switch action := rapid.IntRange(0, 7).Draw(t, "action"); {
+			// One name sorts before the names of parked offsets, and the other after them.
+			name := rapid.SampledFrom([]string{"A", "b"}).Draw(t, "topic")
+			switch action := rapid.IntRange(0, 9).Draw(t, "action"); {
+			// A commit arrives late: its topic may have been deleted or renamed on the way.
+			case action == 9 && len(want) > 0:
+				commit(name, rapid.SampledFrom(slices.SortedFunc(maps.Keys(want), compareIDs)).Draw(t, "late"), step, false)
+			case action == 8:
+				endTransaction()
 			// Simulate a coordinator failover. Some uncommitted records are lost, and so are all
 			// pending notifications about topics.
 			case action == 7:
@@ -131,12 +192,12 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 				want[w.live[name].ID] = -1
 			case action >= 2:
 				w.remove(name, action != 4)
-			case w.commit(name, w.live[name].ID, step):
-				want[w.live[name].ID] = step
+			default:
+				commit(name, w.live[name].ID, step, action == 1 && w.isUnused(name))
 			}
 			check(true)
 		}
-		w.release()
+		endTransaction()
 		for id := range w.trash {
 			w.takeOut(id)
 		}
@@ -163,18 +224,52 @@ func TestOffsetWithoutTopicIDComesBackAfterMoreThanItsRetention(t *testing.T) {
 	w.wantOffsets(t, "g( u-0=7 )")
 }
 
+// Apache Kafka stored offsets without a topic id before version 4.1.
 func TestTransactionThatEndsInTheTrashDecidesTheOffset(t *testing.T) {
-	for commits, want := range map[bool]string{true: "g( u-0=9 )", false: "g( u-0=7 )"} {
+	id, none := idOf("t"), metadata.ZeroUUID
+	for _, ids := range [][2]metadata.UUID{{id, id}, {none, id}, {id, none}, {none, none}} {
+		for commits, want := range map[bool]string{true: "g( u-0=9 )", false: "g( u-0=7 )"} {
+			w := newTrashWorld()
+			w.create("t", id)
+			w.commit("t", ids[0], 7)
+			w.commitInTransaction("t", ids[1], 9)
+			w.remove("t", true)
+			w.notify(1000)
+			w.endTransaction(commits)
+			w.create("t", idOf("other"))
+			w.create("u", id)
+			w.wantOffsets(t, want)
+		}
+	}
+}
+
+// The transaction's offset arrives before the coordinator is told about the deletion.
+func TestCleanupOfADeletedTopicSparesATransactionOfItsSuccessor(t *testing.T) {
+	for _, id := range []metadata.UUID{idOf("t"), metadata.ZeroUUID} {
+		for commits, want := range map[bool]string{true: "g( t-0=9 )", false: "g( )"} {
+			w := newTrashWorld()
+			w.create("t", idOf("t"))
+			w.commit("t", id, 7)
+			w.remove("t", false)
+			w.create("t", idOf("other"))
+			w.commitInTransaction("t", idOf("other"), 9)
+			w.notify(1000)
+			w.endTransaction(commits)
+			w.wantOffsets(t, want)
+		}
+	}
+}
+
+func TestOffsetWithoutTopicIDBelongsToARestoredTopicOnlyIfItFollowsTheRestore(t *testing.T) {
+	for restoredInMs, want := range map[int64]string{-1: "g( t-0=9 )", 1: "g( t-0=7 )"} {
 		w := newTrashWorld()
 		w.create("t", idOf("t"))
 		w.commit("t", idOf("t"), 7)
-		r := offsetRecord("g", "t", 0, &offset{at: 9, leaderEpoch: -1, expiresMs: -1, topicID: idOf("t")})
-		r.ProducerID = 1
-		w.apply(r)
 		w.remove("t", true)
 		w.notify(1000)
-		w.mark(coordinator.Marker{ProducerID: 1, Commit: commits})
-		w.create("u", idOf("t"))
+		w.create("t", idOf("t"))
+		w.live["t"].Comeback = &metadata.Comeback{RestoredMs: w.time().WallMs + restoredInMs}
+		w.commitUnchecked("t", metadata.ZeroUUID, 9, coordinator.NoProducer)
 		w.wantOffsets(t, want)
 	}
 }
@@ -191,13 +286,8 @@ func TestLateCommitIsRefusedUnlessItsTopicIsBackUnderThatName(t *testing.T) {
 			w.create(restoredAs, idOf("t"))
 			w.notify(1000)
 		}
-		req := &kmsg.TxnOffsetCommitRequest{Version: 5, Group: "g", ProducerID: 1, Generation: -1}
-		req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
-			{Topic: "t", TopicID: idOf("t"), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 9}}},
-		}
-		code := w.answered[w.ask(Caller{}, req)].(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode
-		if accepted := code == 0; accepted != want {
-			t.Errorf("restored as %q: got the error code %d, want accepted=%t", restoredAs, code, want)
+		if accepted := w.commitInTransaction("t", idOf("t"), 9); accepted != want {
+			t.Errorf("restored as %q: got accepted=%t, want %t", restoredAs, accepted, want)
 		}
 		if accepted := w.commit("t", idOf("t"), 9); accepted != want {
 			t.Errorf("restored as %q, without a transaction: got accepted=%t, want %t", restoredAs, accepted, want)
@@ -207,20 +297,32 @@ func TestLateCommitIsRefusedUnlessItsTopicIsBackUnderThatName(t *testing.T) {
 
 // A coordinator without support for the trash may have accepted the transaction's offset.
 func TestRestoredOffsetDoesNotOverrideThatOfAnOpenTransaction(t *testing.T) {
-	for commits, want := range map[bool]string{true: "g( t-0=9 )", false: "g( t-0=7 )"} {
-		w := newTrashWorld()
-		w.create("t", idOf("t"))
-		w.commit("t", idOf("t"), 7)
-		w.remove("t", true)
-		w.notify(1000)
-		w.create("t", idOf("t"))
-		r := offsetRecord("g", "t", 0, &offset{at: 9, leaderEpoch: -1, expiresMs: -1, topicID: idOf("t")})
-		r.ProducerID = 1
-		w.apply(r)
-		w.notify(1000)
-		w.mark(coordinator.Marker{ProducerID: 1, Commit: commits})
-		w.wantOffsets(t, want)
+	for _, restoredAs := range []string{"t", "u"} {
+		for commits, want := range map[bool]int{true: 9, false: 7} {
+			w := newTrashWorld()
+			w.create("t", idOf("t"))
+			w.commit("t", idOf("t"), 7)
+			w.remove("t", true)
+			w.notify(1000)
+			w.create(restoredAs, idOf("t"))
+			w.commitUnchecked("t", idOf("t"), 9, 1)
+			w.notify(1000)
+			w.endTransaction(commits)
+			w.wantOffsets(t, fmt.Sprintf("g( %s-0=%d )", restoredAs, want))
+		}
 	}
+}
+
+func TestParkingSparesATransactionOfTheNextTopicOfThatName(t *testing.T) {
+	w := newTrashWorld()
+	w.create("t", idOf("t"))
+	w.commit("t", idOf("t"), 7)
+	w.remove("t", true)
+	w.create("t", idOf("other"))
+	w.commitUnchecked("t", idOf("other"), 9, 1)
+	w.notify(1000)
+	w.endTransaction(true)
+	w.wantOffsets(t, "g( t-0=9 )")
 }
 
 func TestShareGroupKeepsATopicInTheTrashUntilTheGroupIsDeleted(t *testing.T) {
