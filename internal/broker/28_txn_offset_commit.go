@@ -54,11 +54,8 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 	}
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return len(t.Partitions) == 0 })
 	fail := func(code int16) {
-		if code == kerr.CoordinatorLoadInProgress.Code && r.Version < 2 {
-			code = kerr.CoordinatorNotAvailable.Code
-		}
 		for _, w := range codes {
-			*w = code
+			*w = txnCommitCode(code, r.Version)
 		}
 		r.Reply(resp)
 	}
@@ -78,7 +75,7 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 			}
 			for i := range answer.Topics {
 				for j := range answer.Topics[i].Partitions {
-					*codes[0] = answer.Topics[i].Partitions[j].ErrorCode
+					*codes[0] = txnCommitCode(answer.Topics[i].Partitions[j].ErrorCode, r.Version)
 					codes = codes[1:]
 				}
 			}
@@ -101,6 +98,15 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 			commit(guard)
 		},
 	}})
+}
+
+// txnCommitCode adapts an error code to the client's version. Producers that use version 0 or 1
+// take COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296).
+func txnCommitCode(code, version int16) int16 {
+	if code == kerr.CoordinatorLoadInProgress.Code && version < 2 {
+		return kerr.CoordinatorNotAvailable.Code
+	}
+	return code
 }
 
 // offsetsNotVerified returns the error code for the client when the broker could not confirm that

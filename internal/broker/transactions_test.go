@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"errors"
 	"testing"
 	"time"
 
+	"gregor/internal/coordinator/group"
+	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
@@ -94,4 +97,28 @@ func TestManyPartitionsInATransaction(t *testing.T) {
 		return kit.Do[*kmsg.DescribeTransactionsResponse](c.Conn, describe).TransactionStates[0].State == "CompleteAbort"
 	})
 	kit.AtMost(t, "the transaction", time.Since(began), time.Minute)
+}
+
+func TestOldProducerGetsARetriableErrorFromABusyGroupCoordinator(t *testing.T) {
+	tb, c, p := transactional(t, 1)
+	tb.createTopic(ident.OffsetsTopic, 1)
+	// For the coordinator the topic is already deleted, so it asks for a retry.
+	config := group.DefaultConfig()
+	config.Cluster = &group.Cluster{Topics: metadata.NewImage("cluster")}
+	tb.b.groups = group.NewService(group.Options{Config: func() group.Config { return config }})
+	t.Cleanup(tb.b.groups.Close)
+	tb.b.groups.SetPartitions(1)
+	tb.b.groups.Elected(0, 1, &nullLog{})
+	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "app", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Group: "g"}
+	kit.Must(t, kerr.ErrorForCode(kit.Do[*kmsg.AddOffsetsToTxnResponse](c.Conn, add).ErrorCode))
+	for version, want := range map[int16]error{1: kerr.CoordinatorNotAvailable, 2: kerr.CoordinatorLoadInProgress} {
+		req := &kmsg.TxnOffsetCommitRequest{
+			Version: version, TransactionalID: "app", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Group: "g",
+			Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)}},
+		}
+		got := kerr.ErrorForCode(kit.Do[*kmsg.TxnOffsetCommitResponse](c.Conn, req).Topics[0].Partitions[0].ErrorCode)
+		if !errors.Is(got, want) {
+			t.Errorf("version %d: got %v, want %v", version, got, want)
+		}
+	}
 }
