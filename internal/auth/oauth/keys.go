@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
 )
 
 const (
@@ -61,10 +61,10 @@ type keys struct {
 	hadKeys atomic.Bool            // a usable key has been loaded at least once
 	reading sync.Mutex             // one read at a time, so that an old answer never replaces a newer one
 
-	mu          sync.Mutex  // guards the fields below, and is never held during a request
-	failed      error       // why the last read gave no usable key
-	failedSince time.Time   // zero unless reads fail
-	file        os.FileInfo // the JWKS file's state just before the last read
+	mu          sync.Mutex // guards the fields below, and is never held during a request
+	failed      error      // why the last read gave no usable key
+	failedSince time.Time  // zero unless reads fail
+	file        vfs.Stamp  // the JWKS file's state just before the last read
 	// A token with an unknown key triggers an on-demand read of the keys. The demanded channel is
 	// closed when that read ends, and is nil if none is running.
 	demanded      chan struct{}
@@ -160,13 +160,10 @@ func (k *keys) latest() *keySet {
 }
 
 func (k *keys) fileHasChanged() bool {
-	now, _ := os.Stat(filePath(k.address))
+	now, _ := vfs.StampOf(filePath(k.address))
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if now == nil || k.file == nil {
-		return now != nil || k.file != nil
-	}
-	return !os.SameFile(now, k.file) || !now.ModTime().Equal(k.file.ModTime()) || now.Size() != k.file.Size() || now.Mode() != k.file.Mode()
+	return !now.Equal(k.file)
 }
 
 // newerThan tries to fetch a newer key set after the set old has failed to verify a token. It
@@ -241,8 +238,7 @@ func (k *keys) text() (string, error) {
 		}
 		return ask(k.client, req)
 	}
-	info, err := os.Stat(filePath(k.address))
-	_ = os.SameFile(info, info) // Record the file's identity now. On Windows, Stat leaves that to the first comparison.
+	info, err := vfs.StampOf(filePath(k.address))
 	k.mu.Lock()
 	k.file = info
 	k.mu.Unlock()

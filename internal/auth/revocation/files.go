@@ -3,7 +3,6 @@ package revocation
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/vfs"
 )
 
 // scanEvery is the minimum interval between two checks of the CRL files for changes.
@@ -38,7 +38,7 @@ type files struct {
 
 // file is the cached result of reading one CRL file.
 type file struct {
-	info  fs.FileInfo
+	info  vfs.Stamp
 	lists []*list // if err is set, the CRLs from the last successful read
 	err   error
 }
@@ -181,12 +181,11 @@ func readFile(path string, before *file, inDirectory bool) *file {
 	if before == nil {
 		before = &file{}
 	}
-	info, err := os.Stat(path)
-	_ = os.SameFile(info, info) // Record the file's identity now. On Windows, Stat leaves that to the first comparison.
+	info, err := vfs.StampOf(path)
 	if err != nil {
 		return &file{lists: before.lists, err: err}
 	}
-	if unchanged(before.info, info) {
+	if info.Equal(before.info) {
 		return before
 	}
 	mayBeOther := inDirectory && before.lists == nil && !strings.EqualFold(filepath.Ext(path), ".crl")
@@ -208,8 +207,4 @@ func readFile(path string, before *file, inDirectory bool) *file {
 		return &file{info: info}
 	}
 	return &file{info: info, lists: before.lists, err: fmt.Errorf("%s: %w", path, err)}
-}
-
-func unchanged(a, b fs.FileInfo) bool {
-	return a != nil && os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }

@@ -80,7 +80,7 @@ func (c *Client) latest() *clientConfig {
 	defer c.mu.Unlock()
 	current := c.current.Load()
 	now := c.settings.state()
-	if now == c.tried {
+	if now.equal(&c.tried) {
 		return current
 	}
 	c.tried = now

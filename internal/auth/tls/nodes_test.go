@@ -3,6 +3,7 @@ package tls
 import (
 	"crypto/x509"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -117,4 +118,21 @@ func TestFilesThatWorkWithEachOtherAreUsed(t *testing.T) {
 	if !strings.Contains(log.String(), "until all nodes have them") {
 		t.Errorf("the log has no warning:\n%s", log.String())
 	}
+}
+
+func TestStoreThatIsReplacedWithTheSameSizeAndTimeIsReloaded(t *testing.T) {
+	old, next := newIdentity(nil, "node"), newIdentity(nil, "node")
+	path := filepath.Join(t.TempDir(), "node.pem")
+	deploy := func(text string) {
+		writeStore(t, path+".new", text+strings.Repeat("\n", 8192-len(text)))
+		kit.Must(t, os.Chtimes(path+".new", time.Unix(1, 0), time.Unix(1, 0)))
+		kit.Must(t, os.Rename(path+".new", path))
+	}
+	deploy(old.storePEM())
+	server := mustServer(t, &kit.Buffer{}, props("ssl.client.auth", "required",
+		"ssl.keystore.type", "PEM", "ssl.keystore.location", path, "ssl.truststore.type", "PEM", "ssl.truststore.location", path))
+	deploy(next.storePEM())
+	server.Reload()
+	_, err := visit(t, server, showing(old))
+	wantError(t, "a client whose certificate was removed", err, "not trusted")
 }

@@ -188,7 +188,7 @@ func (s *Server) Reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.settings.state()
-	changed := now != s.tried
+	changed := !now.equal(&s.tried)
 	if !changed && (s.retry.IsZero() || time.Now().Before(s.retry)) {
 		return
 	}

@@ -2,7 +2,10 @@ package tls
 
 import (
 	"cmp"
+	"slices"
 	"strings"
+
+	"gregor/internal/base/vfs"
 )
 
 // Settings looks up one of Kafka's ssl.* settings or a Java property, and reports whether it is
@@ -27,11 +30,15 @@ var keys = [...]string{
 	"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
 }
 
-// state is a comparable snapshot of the settings and the store files, used to detect changes.
+// state is a snapshot of the settings and the store files, used to detect changes.
 type state struct {
 	values     [len(keys)]string
-	stamps     [4]stamp
+	stamps     []vfs.Stamp
 	revocation string
+}
+
+func (st *state) equal(other *state) bool {
+	return st.values == other.values && st.revocation == other.revocation && slices.EqualFunc(st.stamps, other.stamps, vfs.Stamp.Equal)
 }
 
 func (s Settings) state() (st state) {
@@ -40,7 +47,7 @@ func (s Settings) state() (st state) {
 			st.values[i] = "=" + value
 		}
 	}
-	st.stamps = [4]stamp{
+	st.stamps = []vfs.Stamp{
 		s.keyStore().stamp(), s.trustStore().stamp(), s.javaStore(javaKeyStore).stamp(), s.javaStore(javaTrustStore).stamp(),
 	}
 	st.revocation = s.revocationState()

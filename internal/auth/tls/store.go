@@ -5,11 +5,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
-	"time"
 
 	"gregor/internal/auth/keystore"
+	"gregor/internal/base/vfs"
 )
 
 // store holds the settings of a key store or a trust store.
@@ -107,18 +106,9 @@ func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
 	return nil
 }
 
-// stamp is the size and modification time of a store's file, used to detect changes.
-type stamp struct {
-	size     int64
-	modified time.Time
-}
-
-func (s *store) stamp() (st stamp) {
-	if s.path == "" {
-		return st
-	}
-	if info, err := os.Stat(s.path); err == nil {
-		st = stamp{info.Size(), info.ModTime()}
+func (s *store) stamp() (st vfs.Stamp) {
+	if s.path != "" {
+		st, _ = vfs.StampOf(s.path) // loading the store reports the error
 	}
 	return st
 }

@@ -1,0 +1,34 @@
+package vfs
+
+import (
+	"io/fs"
+	"os"
+)
+
+// Stamp records the state of a file, so that a reader can tell later whether to read the file
+// again. The zero Stamp stands for a file that is missing or inaccessible.
+type Stamp struct{ fs.FileInfo }
+
+// StampOf returns the Stamp of a file of the operating system. Call it before reading the file, so
+// that a change during the read is noticed the next time.
+func StampOf(path string) (Stamp, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Stamp{}, err
+	}
+	// Windows looks up a file's identity only at the first comparison, when the path may already
+	// lead to another file. So compare now.
+	_ = os.SameFile(info, info)
+	return Stamp{info}, nil
+}
+
+// Equal reports whether the file is unchanged. Size and time are not enough for that, because some
+// deployment tools give all files the same time. The permissions count too, because correcting them
+// can make a file readable.
+func (s Stamp) Equal(other Stamp) bool {
+	if s.FileInfo == nil || other.FileInfo == nil {
+		return s.FileInfo == nil && other.FileInfo == nil
+	}
+	return os.SameFile(s.FileInfo, other.FileInfo) &&
+		s.Size() == other.Size() && s.ModTime().Equal(other.ModTime()) && s.Mode() == other.Mode()
+}
