@@ -57,14 +57,14 @@ func (r *Result) Add(o Result) {
 	r.Bytes += o.Bytes
 	r.Elapsed = max(r.Elapsed, o.Elapsed)
 	if r.Latency == nil {
-		r.Latency = newHistogram()
+		r.Latency = NewHistogram()
 	}
 	r.Latency.Merge(o.Latency)
 }
 
-// newHistogram returns a histogram for times from a microsecond to a minute, with three significant
+// NewHistogram returns a histogram for times from a microsecond to a minute, with three significant
 // digits.
-func newHistogram() *hdrhistogram.Histogram {
+func NewHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(int64(time.Microsecond), int64(time.Minute), 3)
 }
 

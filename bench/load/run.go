@@ -92,9 +92,9 @@ type work struct {
 }
 
 func newWork(ctx context.Context, l *loop, p *Produce, f *Fetch) (*work, error) {
-	w := &work{p: p, f: f, made: Result{Latency: newHistogram()}, read: Result{Latency: newHistogram()}}
+	w := &work{p: p, f: f, made: Result{Latency: NewHistogram()}, read: Result{Latency: NewHistogram()}}
 	if p != nil && f != nil {
-		w.delivered = newHistogram()
+		w.delivered = NewHistogram()
 		// Track deliveries only at a fixed rate. At full speed, their latency would be mostly
 		// queueing, and tracking each batch would be expensive.
 		if p.PerSecond > 0 {

@@ -41,7 +41,7 @@ type ledger struct {
 
 func newLedger(groups int) *ledger {
 	return &ledger{groups: groups, producers: map[int64]bool{}, undelivered: map[delivery]time.Time{},
-		latencies: Latencies{newHistogram(), newHistogram()}}
+		latencies: Latencies{NewHistogram(), NewHistogram()}}
 }
 
 func (l *ledger) released() {
@@ -98,6 +98,6 @@ func (l *ledger) take() Latencies {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	taken := l.latencies
-	l.latencies = Latencies{newHistogram(), newHistogram()}
+	l.latencies = Latencies{NewHistogram(), NewHistogram()}
 	return taken
 }

@@ -55,7 +55,7 @@ const grace = 20 * time.Second
 func (l Load) Run(ctx context.Context, open func(ctx context.Context, conn int) (Writer, error)) (load.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	total := load.Result{Latency: newHistogram(), Elapsed: l.Time}
+	total := load.Result{Latency: load.NewHistogram(), Elapsed: l.Time}
 	var writers []*driven
 	defer func() {
 		for _, w := range writers {
@@ -67,7 +67,7 @@ func (l Load) Run(ctx context.Context, open func(ctx context.Context, conn int) 
 		if err != nil {
 			return total, err
 		}
-		writers = append(writers, &driven{Writer: w, latency: newHistogram()})
+		writers = append(writers, &driven{Writer: w, latency: load.NewHistogram()})
 	}
 	defer context.AfterFunc(ctx, func() {
 		for _, w := range writers {
@@ -120,10 +120,6 @@ func (l Load) tell(ctx context.Context, start time.Time) {
 		}
 		at = at.Add(l.Time)
 	}
-}
-
-func newHistogram() *hdrhistogram.Histogram {
-	return hdrhistogram.New(int64(time.Microsecond), int64(time.Minute), 3)
 }
 
 // driven is a writer and what was measured on it.
