@@ -22,13 +22,13 @@ func StampOf(path string) (Stamp, error) {
 	return Stamp{info}, nil
 }
 
-// Equal reports whether the file is unchanged. Size and time are not enough for that, because some
-// deployment tools give all files the same time. The permissions count too, because correcting them
-// can make a file readable.
+// Equal reports whether the path still leads to the same file, and that file is unchanged. Size and
+// modification time are not enough for that, because some deployment tools give all files the same
+// time. On Linux, Identity also reveals a new owner, and a write that has preserved the time.
 func (s Stamp) Equal(other Stamp) bool {
 	if s.FileInfo == nil || other.FileInfo == nil {
 		return s.FileInfo == nil && other.FileInfo == nil
 	}
-	return os.SameFile(s.FileInfo, other.FileInfo) &&
+	return os.SameFile(s.FileInfo, other.FileInfo) && Identity(s) == Identity(other) &&
 		s.Size() == other.Size() && s.ModTime().Equal(other.ModTime()) && s.Mode() == other.Mode()
 }
