@@ -21,9 +21,12 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 		m.out.ReplyNow(t, refuseCommit(req, err))
 		return
 	}
+	// Refuse a commit that could overwrite the offset of another topic of the same name. Either
+	// that topic's offset is still to be parked, or the commit's own topic was deleted after the
+	// broker checked the request. The broker checks the client's retry anew.
 	moving := m.movingTopics(req.Group)
 	mustRetry := func(t kmsg.OffsetCommitRequestTopic) bool {
-		return moving[t.Topic] || m.hasLeftName(t.Topic, t.TopicID)
+		return moving[t.Topic] || !m.deletedTopics[t.Topic].trashed.IsZero() || m.hasLeftName(t.Topic, t.TopicID)
 	}
 	if slices.ContainsFunc(req.Topics, mustRetry) {
 		m.out.ReplyNow(t, refuseCommit(req, kerr.CoordinatorLoadInProgress))

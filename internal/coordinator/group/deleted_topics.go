@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -63,10 +62,17 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 			return 0
 		}
 		m.out.Divisible = true
+		mustPark := false
 		for _, p := range m.places(g, inRound) {
-			m.deleteOffsetOfDeletedTopic(p)
+			mustPark = m.deleteOffsetOfDeletedTopic(p) || mustPark
 		}
-		return len(m.offsets[id]) + len(m.inTransactions[id])
+		work := len(m.offsets[id]) + len(m.inTransactions[id])
+		// Park in this step, because a failover loses the topic ids that were just inferred.
+		if mustPark {
+			work += m.moveOffsets(id)
+			m.sweepSoon()
+		}
+		return work
 	}
 	ids := slices.Collect(maps.Keys(m.inTransactions))
 	for topic := range round {
@@ -83,29 +89,22 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 }
 
 // deleteOffsetOfDeletedTopic writes a tombstone, unless one of the partition's offsets is still
-// needed. A tombstone deletes them all, also those in open transactions.
-func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
+// needed. A tombstone deletes them all, also those in open transactions. The result says whether
+// an offset may have to be parked.
+func (m *Machine) deleteOffsetOfDeletedTopic(p place) (mustPark bool) {
 	trashed := m.deletedTopics[p.topic].trashed
 	isNeeded := false
 	m.eachOffsetAt(p, func(_ place, o *offset) {
-		// Old versions of Apache Kafka store no topic id. Fill it in while the deleted topic is
-		// known, so that sweepTrash parks the offset, and no later topic of this name inherits it.
-		// OneUUID is reserved, and so stands for a topic that is gone.
-		//
-		// The id is set only in memory, because a record would override an open transaction.
-		if o.topicID == metadata.ZeroUUID && m.isOfDeletedTopic(p.topic, o) {
-			o.topicID = cmp.Or(trashed, metadata.OneUUID)
+		// Only an offset with a topic id can be parked.
+		if m.isOfDeletedTopic(p.topic, o) {
+			o.inferTopicID(trashed)
 		}
 		isNeeded = isNeeded || !m.isOfDeletedTopic(p.topic, o)
 	})
-	switch {
-	case !isNeeded:
+	if !isNeeded {
 		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
-	case !trashed.IsZero():
-		// The last sweep may have seen the offset without its topic id.
-		addTo(&m.trashSweep.pending, p.group)
-		m.sweepSoon()
 	}
+	return isNeeded && !trashed.IsZero()
 }
 
 // isOfDeletedTopic reports whether an offset belongs to a deleted topic, and is about to get a
@@ -133,9 +132,6 @@ func (m *Machine) isOutdated(topic string, o *offset) bool {
 
 // hasLeftName reports whether the topic with the given id no longer has the given name, because it
 // was deleted, and perhaps restored under another name. It returns false if the id is zero.
-//
-// This can happen after the broker has checked a commit. The coordinator then refuses the commit,
-// which could overwrite the offset of another topic. The broker checks the client's retry anew.
 func (m *Machine) hasLeftName(name string, id metadata.UUID) bool {
 	if id.IsZero() || m.cluster == nil {
 		return false

@@ -5,17 +5,28 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/metadata"
 )
 
 // offset is a committed offset.
 type offset struct {
-	at          int64
-	leaderEpoch int32 // -1 if unknown
-	metadata    string
-	committedMs int64
-	expiresMs   int64    // -1: the retention time of the broker applies
-	topicID     [16]byte // zero if unknown
-	position    int64    // position of the offset's record; the higher position is the newer offset
+	at           int64
+	leaderEpoch  int32 // -1 if unknown
+	idIsInferred bool  // topicID is known only in memory, and the offset's record lacks it
+	metadata     string
+	committedMs  int64
+	expiresMs    int64    // -1: the retention time of the broker applies
+	topicID      [16]byte // zero if unknown
+	position     int64    // position of the offset's record; the higher position is the newer offset
+}
+
+// inferTopicID sets the offset's topic id, if its record has none. That is the case for records of
+// older versions of Apache Kafka, and for commits with their own retention time. o may be nil.
+func (o *offset) inferTopicID(id metadata.UUID) {
+	if o != nil && o.topicID == metadata.ZeroUUID && !id.IsZero() {
+		o.topicID = id
+		o.idIsInferred = true
+	}
 }
 
 // slot holds two versions of a group's offset for one partition:
@@ -181,6 +192,17 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 
 // inOpenTxn reports whether an open transaction has an offset for the partition.
 func (m *Machine) inOpenTxn(p place) bool { return len(m.inTransactions[p.group][p]) > 0 }
+
+// mayBeReplaced reports whether an open transaction has a newer offset than o for the partition. An
+// older one has no effect, even if its transaction commits.
+func (m *Machine) mayBeReplaced(p place, o *offset) bool {
+	for producer := range m.inTransactions[p.group][p] {
+		if m.transactions[producer][p].position > o.position {
+			return true
+		}
+	}
+	return false
+}
 
 // eachOffset calls visit for each offset of a group. A partition may have several: the visible
 // offset, the latest one, and those in open transactions.

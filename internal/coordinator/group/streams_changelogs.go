@@ -121,7 +121,7 @@ func (m *Machine) noteCommitted(g *epochGroup, t assign.Task, c *Measurement) {
 			continue
 		}
 		committed := int64(0)
-		if s := m.offsets[g.id].get(topic, t.Partition); s != nil && s.latest != nil {
+		if s := m.offsets[g.id].get(topic, t.Partition); s != nil && s.latest != nil && !m.isOutdated(topic, s.latest) {
 			committed = max(s.latest.at, 0)
 		}
 		c.committed[ident.TopicPartition{Topic: topic, Partition: t.Partition}] = committed

@@ -188,6 +188,15 @@ func TestAWarmupOfASourceTableEndsAtTheCommittedOffset(t *testing.T) {
 	a.expect("at the committed offset", b, "[t/1]")
 }
 
+func TestAWarmupDoesNotWaitForTheOffsetOfAnEarlierTopic(t *testing.T) {
+	a, b := warmingUp(t, "t", "empty")
+	a.setChangelog("t", 0, 9000)
+	a.apply(offsetRecord("g", "t", 1, &offset{at: 500, expiresMs: -1, topicID: idOf("earlier")}))
+	b.report(1, 0, unknownEnd)
+	a.run(4)
+	a.expect("without a committed offset", b, "[t/1]")
+}
+
 func TestTasksWithLittleStateDoNotWaitTheirTurn(t *testing.T) {
 	a := newStreamsApp(t, 40, "log")
 	a.join("a")

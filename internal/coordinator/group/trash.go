@@ -74,7 +74,7 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	// topic's permanent deletion. A topic that is merely missing may still come back, because the
 	// metadata snapshots of older releases omit the trash. The offset of such a topic is left to
 	// expire.
-	case topic == parked && m.cluster.WasDeleted(o.topicID):
+	case (topic == parked || o.idIsInferred) && m.cluster.WasDeleted(o.topicID):
 		return ""
 	}
 	// The metadata has no topic with this id. The offset can stay under its current name, because
@@ -150,18 +150,17 @@ func (m *Machine) moveOffsets(group string) (work int) {
 //
 // A partition can have offsets under several names: a failover may interrupt a move, and a
 // coordinator without support for the trash accepts commits in the middle of one. Only the newest
-// of these offsets is ever copied. So the last record in the log always has the group's real
-// position.
+// of these offsets is ever copied. So the last record in the log always has the offset that
+// the group committed last.
 func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ident.PartitionKey]newestOffset) {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 	to := place{p.group, m.homeOf(p.topic, o), p.partition}
-	// Do not move an offset while an open transaction has a pending commit for it. The move writes
-	// a tombstone, which would delete the pending offset too, although the transaction may still
-	// commit.
-	if to == p || m.inOpenTxn(p) {
+	// Do not move an offset while an open transaction may still replace it. The move writes
+	// a tombstone, which would delete the transaction's offset too.
+	if to == p || m.mayBeReplaced(p, o) {
 		return
 	}
-	if parked := parkedName(o.topicID); p.topic != parked {
+	if parked := parkedName(o.topicID); p.topic != parked && to.topic != "" {
 		to.topic = parked
 	}
 	_, isTaken := misplaced[to]
@@ -198,30 +197,19 @@ type newestOffset struct {
 }
 
 // newestOffsets returns a group's newest offsets, by topic id and partition.
+//
+// An offset without a topic id never counts for a restored topic. It may be left from another topic
+// of the same name, and would make the group skip records.
 func (m *Machine) newestOffsets(group string) map[ident.PartitionKey]newestOffset {
 	newest := map[ident.PartitionKey]newestOffset{}
 	m.eachOffset(group, func(p place, o *offset) {
-		key := ident.PartitionKey{TopicID: m.topicIDOf(p.topic, o), Partition: p.partition}
+		key := ident.PartitionKey{TopicID: o.topicID, Partition: p.partition}
 		if other, found := newest[key]; !found || other.position < o.position {
 			latest := m.offsets[group].get(p.topic, p.partition).seen(true)
 			newest[key] = newestOffset{offset: o, isUndecided: o != latest}
 		}
 	})
 	return newest
-}
-
-// topicIDOf returns the id of an offset's topic, or zero if it is unknown. Old versions of Apache
-// Kafka store no id. Such an offset belongs to a restored topic if it was committed after the
-// restore. An earlier one may be left from another topic of the same name.
-func (m *Machine) topicIDOf(name string, o *offset) metadata.UUID {
-	if o.topicID != metadata.ZeroUUID {
-		return o.topicID
-	}
-	topic := m.cluster.Topics.Topic(name)
-	if topic != nil && topic.Comeback != nil && o.committedMs > topic.Comeback.RestoredMs {
-		return topic.ID
-	}
-	return metadata.ZeroUUID
 }
 
 // movingTopics returns the topic names for which a group's offsets are about to move, because a
@@ -241,6 +229,21 @@ func (m *Machine) movingTopics(group string) (names map[string]bool) {
 		}
 	}
 	return names
+}
+
+// holdsUpMove reports whether the sender's own open transaction keeps the offsets of a requested
+// topic from moving. A retry of the request could then never succeed.
+func (m *Machine) holdsUpMove(req *kmsg.TxnOffsetCommitRequest) bool {
+	for p, o := range m.transactions[req.ProducerID] {
+		if p.group != req.Group || !m.isKeptByTrash(p.topic, o) {
+			continue
+		}
+		isAffected := func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.Topic == p.topic || t.TopicID == o.topicID }
+		if slices.ContainsFunc(req.Topics, isAffected) {
+			return true
+		}
+	}
+	return false
 }
 
 // fetchMustWait reports whether an OffsetFetch must be retried, because it asks for offsets that

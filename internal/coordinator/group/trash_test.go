@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
@@ -73,12 +74,17 @@ func (w *trashWorld) remove(name string, toTrash bool) {
 }
 
 func (w *trashWorld) notify(thenMs int64) {
+	w.deliver()
+	w.pass(thenMs)
+}
+
+// deliver tells the coordinator about the changes of topics, and runs no timer.
+func (w *trashWorld) deliver() {
 	for _, e := range w.events {
 		w.token++
 		w.decide(e)
 	}
 	w.events = nil
-	w.pass(thenMs)
 }
 
 func (w *trashWorld) commit(name string, id metadata.UUID, at int64) bool {
@@ -90,12 +96,16 @@ func (w *trashWorld) commit(name string, id metadata.UUID, at int64) bool {
 
 // commitInTransaction sends a TxnOffsetCommit of producer 1, and reports whether it is accepted.
 func (w *trashWorld) commitInTransaction(name string, id metadata.UUID, at int64) bool {
+	return w.txnCommitCode(name, id, at, 1) == 0
+}
+
+func (w *trashWorld) txnCommitCode(name string, id metadata.UUID, at, producer int64) int16 {
 	w.release()
-	req := &kmsg.TxnOffsetCommitRequest{Version: 5, Group: "g", ProducerID: 1, Generation: -1}
+	req := &kmsg.TxnOffsetCommitRequest{Version: 5, Group: "g", ProducerID: producer, Generation: -1}
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
 		{Topic: name, TopicID: id, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: at}}},
 	}
-	return w.answered[w.ask(Caller{}, req)].(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
+	return w.answered[w.ask(Caller{}, req)].(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode
 }
 
 // commitUnchecked stores an offset as a coordinator without support for the trash would. Afterwards
@@ -132,6 +142,8 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTrashWorld()
 		want := map[metadata.UUID]int64{}
+		// Offsets without a topic id are safe only if the coordinator sees each deletion.
+		withoutIDs := rapid.Bool().Draw(t, "without ids")
 		inTransaction := map[metadata.UUID]int64{}
 		endTransaction := func() {
 			commits := rapid.Bool().Draw(t, "commits")
@@ -192,6 +204,15 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 				want[w.live[name].ID] = -1
 			case action >= 2:
 				w.remove(name, action != 4)
+				if withoutIDs {
+					w.deliver()
+					w.release()
+				}
+			case action == 1 && withoutIDs:
+				if id := w.live[name].ID; w.commit(name, metadata.ZeroUUID, step) {
+					want[id] = step
+					delete(inTransaction, id)
+				}
 			default:
 				commit(name, w.live[name].ID, step, action == 1 && w.isUnused(name))
 			}
@@ -214,9 +235,7 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 func compareIDs(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) }
 
 func TestOffsetWithoutTopicIDComesBackAfterMoreThanItsRetention(t *testing.T) {
-	w := newTrashWorld()
-	w.create("t", idOf("t"))
-	w.commit("t", metadata.ZeroUUID, 7)
+	w := withOffsetWithoutID()
 	w.remove("t", true)
 	w.notify(2 * w.config.OffsetsRetentionMs)
 	w.create("t", idOf("other"))
@@ -224,7 +243,6 @@ func TestOffsetWithoutTopicIDComesBackAfterMoreThanItsRetention(t *testing.T) {
 	w.wantOffsets(t, "g( u-0=7 )")
 }
 
-// Apache Kafka stored offsets without a topic id before version 4.1.
 func TestTransactionThatEndsInTheTrashDecidesTheOffset(t *testing.T) {
 	id, none := idOf("t"), metadata.ZeroUUID
 	for _, ids := range [][2]metadata.UUID{{id, id}, {none, id}, {id, none}, {none, none}} {
@@ -243,34 +261,93 @@ func TestTransactionThatEndsInTheTrashDecidesTheOffset(t *testing.T) {
 	}
 }
 
-// The transaction's offset arrives before the coordinator is told about the deletion.
 func TestCleanupOfADeletedTopicSparesATransactionOfItsSuccessor(t *testing.T) {
-	for _, id := range []metadata.UUID{idOf("t"), metadata.ZeroUUID} {
-		for commits, want := range map[bool]string{true: "g( t-0=9 )", false: "g( )"} {
-			w := newTrashWorld()
-			w.create("t", idOf("t"))
-			w.commit("t", id, 7)
-			w.remove("t", false)
-			w.create("t", idOf("other"))
-			w.commitInTransaction("t", idOf("other"), 9)
-			w.notify(1000)
-			w.endTransaction(commits)
-			w.wantOffsets(t, want)
+	w := newTrashWorld()
+	w.create("t", idOf("t"))
+	w.commit("t", idOf("t"), 7)
+	w.remove("t", false)
+	w.create("t", idOf("other"))
+	w.commitInTransaction("t", idOf("other"), 9)
+	w.notify(1000)
+	w.endTransaction(true)
+	w.wantOffsets(t, "g( t-0=9 )")
+}
+
+// withOffsetWithoutID returns a world in which the topic t has the offset 7, stored without an id.
+func withOffsetWithoutID() *trashWorld {
+	w := newTrashWorld()
+	w.create("t", idOf("t"))
+	w.commit("t", metadata.ZeroUUID, 7)
+	return w
+}
+
+func TestOffsetWithoutTopicIDFollowsItsTopicThroughAFailover(t *testing.T) {
+	for _, inTransaction := range []bool{true, false} {
+		w := withOffsetWithoutID()
+		if inTransaction {
+			w.commitInTransaction("t", idOf("t"), 9)
 		}
+		w.remove("t", true)
+		w.deliver()
+		w.elect()
+		w.endTransaction(false)
+		w.create("t", idOf("other"))
+		w.create("u", idOf("t"))
+		w.wantOffsets(t, "g( u-0=7 )")
 	}
 }
 
-func TestOffsetWithoutTopicIDBelongsToARestoredTopicOnlyIfItFollowsTheRestore(t *testing.T) {
-	for restoredInMs, want := range map[int64]string{-1: "g( t-0=9 )", 1: "g( t-0=7 )"} {
-		w := newTrashWorld()
-		w.create("t", idOf("t"))
-		w.commit("t", idOf("t"), 7)
-		w.remove("t", true)
-		w.notify(1000)
-		w.create("t", idOf("t"))
-		w.live["t"].Comeback = &metadata.Comeback{RestoredMs: w.time().WallMs + restoredInMs}
-		w.commitUnchecked("t", metadata.ZeroUUID, 9, coordinator.NoProducer)
-		w.wantOffsets(t, want)
+func TestOffsetWithoutTopicIDIsDeletedIfItsTopicIsPurgedDuringATransaction(t *testing.T) {
+	w := withOffsetWithoutID()
+	w.commitInTransaction("t", metadata.ZeroUUID, 9)
+	w.remove("t", true)
+	w.notify(1000)
+	w.takeOut(idOf("t"))
+	w.notify(1000)
+	w.endTransaction(false)
+	w.create("t", idOf("other"))
+	w.notify(1000)
+	w.elect()
+	w.wantOffsets(t, "g( )")
+}
+
+func TestSuccessorDoesNotOverwriteAnOffsetWithoutTopicIDDuringALongCleanup(t *testing.T) {
+	w := withOffsetWithoutID()
+	for i := range stepWork {
+		w.ask(Caller{}, unmanagedCommit(fmt.Sprint("before-g-", i), "t/0=1"))
+	}
+	w.remove("t", true)
+	w.deliver()
+	w.create("t", idOf("other"))
+	w.commit("t", idOf("other"), 1)
+	w.create("u", idOf("t"))
+	w.wantOffsets(t, "u-0=7")
+}
+
+func TestRestoredTopicDoesNotTakeAnOffsetThatMayBeOfAnotherTopic(t *testing.T) {
+	w := withOffsetWithoutID()
+	w.remove("t", true)
+	w.notify(1000)
+	w.create("t", idOf("t"))
+	w.live["t"].Comeback = &metadata.Comeback{}
+	w.commitUnchecked("t", metadata.ZeroUUID, 500, coordinator.NoProducer)
+	w.wantOffsets(t, "g( t-0=7 )")
+}
+
+func TestTransactionThatWouldWaitForItselfIsToldToAbort(t *testing.T) {
+	w := newTrashWorld()
+	w.create("t", idOf("t"))
+	w.commitInTransaction("t", idOf("t"), 9)
+	w.remove("t", true)
+	w.create("t", idOf("other"))
+	w.create("u", idOf("t"))
+	w.notify(1000)
+	for name, topic := range w.live {
+		for producer, want := range map[int64]*kerr.Error{1: kerr.IllegalGeneration, 2: kerr.CoordinatorLoadInProgress} {
+			if got := w.txnCommitCode(name, topic.ID, 1, producer); got != want.Code {
+				t.Errorf("topic %s, producer %d: got %v, want %v", name, producer, kerr.ErrorForCode(got), want)
+			}
+		}
 	}
 }
 

@@ -14,7 +14,12 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 		return
 	}
 	if m.namesDeletedTopic(req) {
-		m.out.ReplyNow(t, refuseTxnCommit(req, kerr.CoordinatorLoadInProgress))
+		err := kerr.CoordinatorLoadInProgress
+		// From version 3, producers abort their transaction after ILLEGAL_GENERATION, and go on.
+		if req.Version >= 3 && m.holdsUpMove(req) {
+			err = kerr.IllegalGeneration
+		}
+		m.out.ReplyNow(t, refuseTxnCommit(req, err))
 		return
 	}
 	config := m.config()

@@ -13,7 +13,7 @@ var protection = []mutation{
 		"case isTaken:", "case isTaken && false:",
 		"internal/coordinator/group", "TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers"},
 	{"park an offset that a transaction may still replace", "coordinator/group/trash.go",
-		" || m.inOpenTxn(p)", "",
+		" || m.mayBeReplaced(p, o)", "",
 		"internal/coordinator/group", "TestParkingSparesATransactionOfTheNextTopicOfThatName"},
 	{"drop an offset whose successor may still abort", "coordinator/group/trash.go",
 		"case last.isUndecided:", "case false:",
