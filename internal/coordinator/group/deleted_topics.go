@@ -62,17 +62,11 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 			return 0
 		}
 		m.out.Divisible = true
-		mustPark := false
 		for _, p := range m.places(g, inRound) {
-			mustPark = m.deleteOffsetOfDeletedTopic(p) || mustPark
+			m.parkIfWithoutID(p)
+			m.deleteOffsetOfDeletedTopic(p)
 		}
-		work := len(m.offsets[id]) + len(m.inTransactions[id])
-		// Park in this step, because a failover loses the topic ids that were just inferred.
-		if mustPark {
-			work += m.moveOffsets(id)
-			m.sweepSoon()
-		}
-		return work
+		return len(m.offsets[id]) + len(m.inTransactions[id])
 	}
 	ids := slices.Collect(maps.Keys(m.inTransactions))
 	for topic := range round {
@@ -88,23 +82,39 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 	})
 }
 
-// deleteOffsetOfDeletedTopic writes a tombstone, unless one of the partition's offsets is still
-// needed. A tombstone deletes them all, also those in open transactions. The result says whether
-// an offset may have to be parked.
-func (m *Machine) deleteOffsetOfDeletedTopic(p place) (mustPark bool) {
+// parkIfWithoutID handles the offsets of a topic in the trash that have no topic id, and that
+// sweepTrash therefore cannot recognize. It fills in the id, and parks them in the same step,
+// because a failover would lose that id.
+func (m *Machine) parkIfWithoutID(p place) {
 	trashed := m.deletedTopics[p.topic].trashed
-	isNeeded := false
+	if m.cluster.keptTopic(trashed) == nil {
+		return
+	}
+	misplaced := map[place]string{}
 	m.eachOffsetAt(p, func(_ place, o *offset) {
-		// Only an offset with a topic id can be parked.
 		if m.isOfDeletedTopic(p.topic, o) {
 			o.inferTopicID(trashed)
 		}
+		if o.idIsInferred {
+			misplaced[p] = m.homeOf(p.topic, o)
+		}
+	})
+	if len(misplaced) > 0 {
+		m.moveEach(misplaced)
+		m.sweepSoon()
+	}
+}
+
+// deleteOffsetOfDeletedTopic writes a tombstone, unless one of the partition's offsets is still
+// needed. A tombstone deletes them all, also those in open transactions.
+func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
+	isNeeded := false
+	m.eachOffsetAt(p, func(_ place, o *offset) {
 		isNeeded = isNeeded || !m.isOfDeletedTopic(p.topic, o)
 	})
 	if !isNeeded {
 		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
 	}
-	return isNeeded && !trashed.IsZero()
 }
 
 // isOfDeletedTopic reports whether an offset belongs to a deleted topic, and is about to get a

@@ -118,9 +118,9 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 		o.position = position
 		t[p] = o
 		m.addToIndex(p, producer)
-		// The partition's current offset belongs to the same topic. If that topic enters the trash,
-		// the offset cannot be parked until the transaction ends. Inferring its topic id from the
-		// log lets a later coordinator park it too.
+		// Clients have used the partition's current offset for this topic, so give it the same id.
+		// If that topic enters the trash, the offset cannot be parked until the transaction ends.
+		// Inferring its topic id from the log lets a later coordinator park it too.
 		m.offsets[p.group].get(p.topic, p.partition).seen(true).inferTopicID(o.topicID)
 		if m.groups[p.group] == nil {
 			m.create(p.group)

@@ -194,43 +194,35 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 func (m *Machine) inOpenTxn(p place) bool { return len(m.inTransactions[p.group][p]) > 0 }
 
 // mayBeReplaced reports whether an open transaction has a newer offset than o for the partition. An
-// older one has no effect, even if its transaction commits.
+// older one has no effect, even if its transaction commits. Nor has one whose topic is gone.
 func (m *Machine) mayBeReplaced(p place, o *offset) bool {
 	for producer := range m.inTransactions[p.group][p] {
-		if m.transactions[producer][p].position > o.position {
+		pending := m.transactions[producer][p]
+		isOfGoneTopic := pending.topicID != metadata.ZeroUUID && m.cluster.keptTopic(pending.topicID) == nil
+		if pending.position > o.position && !isOfGoneTopic {
 			return true
 		}
 	}
 	return false
 }
 
-// eachOffset calls visit for each offset of a group. A partition may have several: the visible
-// offset, the latest one, and those in open transactions.
-func (m *Machine) eachOffset(group string, visit func(place, *offset)) {
-	for topic, partitions := range m.offsets[group] {
-		for partition := range partitions {
-			m.eachOffsetAt(place{group, topic, partition}, visit)
-		}
-	}
-	for p := range m.inTransactions[group] {
-		if m.offsets[group].get(p.topic, p.partition) == nil {
-			m.eachOffsetAt(p, visit)
-		}
+// eachOffsetAt calls visit for each offset that a group has for a partition: the visible offset,
+// the latest one, and those in open transactions.
+func (m *Machine) eachOffsetAt(p place, visit func(place, *offset)) {
+	m.offsets[p.group].get(p.topic, p.partition).each(p, visit)
+	for producer := range m.inTransactions[p.group][p] {
+		visit(p, m.transactions[producer][p])
 	}
 }
 
-// eachOffsetAt is like eachOffset, for a single partition.
-func (m *Machine) eachOffsetAt(p place, visit func(place, *offset)) {
-	s := m.offsets[p.group].get(p.topic, p.partition)
+// each calls visit for the visible and the latest offset. s may be nil.
+func (s *slot) each(p place, visit func(place, *offset)) {
 	visible, latest := s.seen(false), s.seen(true)
 	if visible != nil && visible != latest {
 		visit(p, visible)
 	}
 	if latest != nil {
 		visit(p, latest)
-	}
-	for producer := range m.inTransactions[p.group][p] {
-		visit(p, m.transactions[producer][p])
 	}
 }
 

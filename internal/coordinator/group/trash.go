@@ -15,7 +15,7 @@ import (
 // Parked offsets are ordinary records, so Apache Kafka and older releases can load and expire them.
 //
 // The topic name under which an offset should be stored is called its home. The home depends only
-// on the offset's topic id and the current metadata. So a coordinator can find it without having
+// on the offset itself and the current metadata. So a coordinator can find it without having
 // seen the topic's deletion or restore. The coordinator checks the offsets of all groups after its
 // election, and after each change of the trash.
 
@@ -57,8 +57,7 @@ func (c *Cluster) trashedTopic(id metadata.UUID) *metadata.Topic {
 }
 
 // homeOf returns the topic name under which o should be stored. topic is the name under which it is
-// stored now. The result is "" if o should be dropped, because its topic was permanently deleted
-// from the trash.
+// stored now. The result is "" if o should be dropped, because its topic was permanently deleted.
 func (m *Machine) homeOf(topic string, o *offset) string {
 	if o == nil || o.topicID == metadata.ZeroUUID {
 		return topic
@@ -70,10 +69,12 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	switch {
 	case m.cluster.trashedTopic(o.topicID) != nil:
 		return parked
-	// The offset belongs to a topic that was in the trash. Drop it only if the metadata records the
-	// topic's permanent deletion. A topic that is merely missing may still come back, because the
-	// metadata snapshots of older releases omit the trash. The offset of such a topic is left to
-	// expire.
+	// Drop a parked offset only if the metadata records the topic's permanent deletion. A topic
+	// that is merely missing may still come back, because the metadata snapshots of older releases
+	// omit the trash. The offset of such a topic is left to expire.
+	//
+	// Also drop an offset whose record lacks the id, or a later topic of that name could inherit
+	// it.
 	case (topic == parked || o.idIsInferred) && m.cluster.WasDeleted(o.topicID):
 		return ""
 	}
@@ -87,11 +88,19 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 // until the records that move it are committed, because OffsetFetch sees the move only then.
 func (m *Machine) misplaced(group string) map[place]string {
 	found := map[place]string{}
-	m.eachOffset(group, func(p place, o *offset) {
+	check := func(p place, o *offset) {
 		if home := m.homeOf(p.topic, o); home != p.topic {
 			found[p] = home
 		}
-	})
+	}
+	for topic, partitions := range m.offsets[group] {
+		for partition, s := range partitions {
+			s.each(place{group, topic, partition}, check)
+		}
+	}
+	for p := range m.inTransactions[group] {
+		m.eachOffsetAt(p, check)
+	}
 	return found
 }
 
@@ -135,15 +144,17 @@ func (m *Machine) sweepSoon() {
 // other.
 func (m *Machine) moveOffsets(group string) (work int) {
 	delete(m.trashSweep.pending, group)
-	misplaced := m.misplaced(group)
-	if len(misplaced) > 0 {
-		addTo(&m.trashSweep.pending, group)
-		newest := m.newestOffsets(group)
-		for _, p := range slices.SortedFunc(maps.Keys(misplaced), place.compare) {
-			m.moveOffset(p, misplaced, newest)
-		}
-	}
+	m.moveEach(m.misplaced(group))
 	return m.offsets[group].count()
+}
+
+// moveEach moves the given offsets one step, and leaves their group pending for the next sweep.
+func (m *Machine) moveEach(misplaced map[place]string) {
+	newest := m.newestOffsets(misplaced)
+	for _, p := range slices.SortedFunc(maps.Keys(misplaced), place.compare) {
+		addTo(&m.trashSweep.pending, p.group)
+		m.moveOffset(p, misplaced, newest)
+	}
 }
 
 // moveOffset moves the offset at p one step towards its home, unless it must wait.
@@ -164,14 +175,17 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		to.topic = parked
 	}
 	_, isTaken := misplaced[to]
+	_, awaitsCleanup := m.deletedTopics[to.topic]
 	switch last := newest[ident.PartitionKey{TopicID: o.topicID, Partition: p.partition}]; {
+	case to.topic == "":
+		// The topic is gone for good, so the offset needs no copy.
 	case last.isUndecided:
 		// Wait, because this offset is still needed if the newer one does not take effect.
 		return
-	case last.offset != o, to.topic == "":
-		// The offset is obsolete, so it needs no copy.
-	case isTaken:
-		// The new name still holds another offset, which must be moved away or deleted first.
+	case last.offset != o:
+		// A newer offset exists, so this one needs no copy.
+	case isTaken, awaitsCleanup:
+		// The new name may still hold another offset, which must be moved away or deleted first.
 		return
 	default:
 		// The copy's retention period starts anew, because consumers cannot refresh an offset while
@@ -196,19 +210,26 @@ type newestOffset struct {
 	isUndecided bool
 }
 
-// newestOffsets returns a group's newest offsets, by topic id and partition.
+// newestOffsets returns the newest offset for the topic id and partition of each misplaced offset.
 //
-// An offset without a topic id never counts for a restored topic. It may be left from another topic
-// of the same name, and would make the group skip records.
-func (m *Machine) newestOffsets(group string) map[ident.PartitionKey]newestOffset {
+// An offset whose topic id is unknown does not count. It may be left from another topic of the same
+// name, and would make the group skip records.
+func (m *Machine) newestOffsets(misplaced map[place]string) map[ident.PartitionKey]newestOffset {
 	newest := map[ident.PartitionKey]newestOffset{}
-	m.eachOffset(group, func(p place, o *offset) {
+	compare := func(p place, o *offset) {
 		key := ident.PartitionKey{TopicID: o.topicID, Partition: p.partition}
 		if other, found := newest[key]; !found || other.position < o.position {
-			latest := m.offsets[group].get(p.topic, p.partition).seen(true)
+			latest := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 			newest[key] = newestOffset{offset: o, isUndecided: o != latest}
 		}
-	})
+	}
+	for p := range misplaced {
+		m.eachOffsetAt(p, func(_ place, o *offset) {
+			compare(p, o)
+			m.eachOffsetAt(place{p.group, parkedName(o.topicID), p.partition}, compare)
+			m.eachOffsetAt(place{p.group, m.homeOf(p.topic, o), p.partition}, compare)
+		})
+	}
 	return newest
 }
 
@@ -234,16 +255,14 @@ func (m *Machine) movingTopics(group string) (names map[string]bool) {
 // holdsUpMove reports whether the sender's own open transaction keeps the offsets of a requested
 // topic from moving. A retry of the request could then never succeed.
 func (m *Machine) holdsUpMove(req *kmsg.TxnOffsetCommitRequest) bool {
+	var heldUp map[string]bool
 	for p, o := range m.transactions[req.ProducerID] {
-		if p.group != req.Group || !m.isKeptByTrash(p.topic, o) {
-			continue
-		}
-		isAffected := func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.Topic == p.topic || t.TopicID == o.topicID }
-		if slices.ContainsFunc(req.Topics, isAffected) {
-			return true
+		if p.group == req.Group && m.isKeptByTrash(p.topic, o) {
+			addTo(&heldUp, p.topic)
+			addTo(&heldUp, m.homeOf(p.topic, o))
 		}
 	}
-	return false
+	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return heldUp[t.Topic] })
 }
 
 // fetchMustWait reports whether an OffsetFetch must be retried, because it asks for offsets that

@@ -15,7 +15,8 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 	}
 	if m.namesDeletedTopic(req) {
 		err := kerr.CoordinatorLoadInProgress
-		// From version 3, producers abort their transaction after ILLEGAL_GENERATION, and go on.
+		// A transaction must not wait for itself. From version 3, clients treat ILLEGAL_GENERATION
+		// as a reason to abort.
 		if req.Version >= 3 && m.holdsUpMove(req) {
 			err = kerr.IllegalGeneration
 		}

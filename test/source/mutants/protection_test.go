@@ -10,7 +10,7 @@ var protection = []mutation{
 		"if err == nil {", "if false {",
 		"internal/controller", "TestScenarios"},
 	{"restore an offset onto that of another kept topic", "coordinator/group/trash.go",
-		"case isTaken:", "case isTaken && false:",
+		"case isTaken,", "case isTaken && false,",
 		"internal/coordinator/group", "TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers"},
 	{"park an offset that a transaction may still replace", "coordinator/group/trash.go",
 		" || m.mayBeReplaced(p, o)", "",
