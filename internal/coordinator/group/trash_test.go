@@ -85,7 +85,8 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 					w.release()
 				}
 			case action == 1 && withoutIDs:
-				if id := w.live[name].ID; w.commit(name, metadata.ZeroUUID, step) {
+				id := w.live[name].ID
+				if w.commit(name, metadata.ZeroUUID, step) {
 					want[id] = step
 					delete(inTransaction, id)
 				}
