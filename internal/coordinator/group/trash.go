@@ -165,6 +165,11 @@ func (m *Machine) moveEach(misplaced map[place]string) {
 // the group committed last.
 func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ident.PartitionKey]newestOffset) {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
+	// Only a transaction has an offset here, and its topic is gone, so its result does not matter.
+	if o == nil && m.inOpenTxn(p) && misplaced[p] == "" && !m.mayBeReplaced(p, &offset{}) {
+		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
+		return
+	}
 	to := place{p.group, m.homeOf(p.topic, o), p.partition}
 	// Do not move an offset while an open transaction may still replace it. The move writes
 	// a tombstone, which would delete the transaction's offset too.

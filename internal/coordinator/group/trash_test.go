@@ -224,15 +224,18 @@ func TestRestoredOffsetWaitsForTheCleanupOfItsName(t *testing.T) {
 }
 
 func TestTransactionOfAPurgedTopicHoldsUpNoCommit(t *testing.T) {
-	w := withOffsetWithoutID()
-	w.commitInTransaction("t", idOf("t"), 9)
-	w.remove("t", true)
-	w.notify(1000)
-	w.takeOut(idOf("t"))
-	w.create("t", idOf("other"))
-	w.notify(1000)
-	w.commit("t", idOf("other"), 1)
-	w.wantOffsets(t, "g( t-0=1 )")
+	withoutOffset := newTrashWorld()
+	withoutOffset.create("t", idOf("t"))
+	for _, w := range []*trashWorld{withOffsetWithoutID(), withoutOffset} {
+		w.commitInTransaction("t", metadata.ZeroUUID, 9)
+		w.remove("t", true)
+		w.notify(1000)
+		w.takeOut(idOf("t"))
+		w.create("t", idOf("other"))
+		w.notify(1000)
+		w.commit("t", idOf("other"), 1)
+		w.wantOffsets(t, "g( t-0=1 )")
+	}
 }
 
 func TestRestoredTopicDoesNotTakeAnOffsetThatMayBeOfAnotherTopic(t *testing.T) {
