@@ -395,3 +395,15 @@ func TestARestoredTopicIsNotDeletedWithThePermissionForItsFormerName(t *testing.
 		t.Fatalf("the deletion under the current name gives %v, want no error", err)
 	}
 }
+
+func TestOnlyAnEndFromAfterTheDeletionConfirmsALog(t *testing.T) {
+	w := newTrashWorld(t)
+	w.delete("t", nil)
+	w.tell(1, logreport.Kept, 10)
+	earlier := []metadata.Departure{{BrokerID: 2, EndOffset: 10, LastEpoch: 4, LeaderEpoch: 4}}
+	w.write(trashChange(metadata.TrashChange{TopicID: trashedID, ComebackEpoch: 5, Departures: earlier}))
+	image := w.m.hard.image
+	if got := trash.Describe(image, image.Trashed(trashedID)).Unconfirmed[0]; !slices.Equal(got, []int32{3, 2}) {
+		t.Errorf("the unconfirmed brokers are %v, want 3 and 2", got)
+	}
+}

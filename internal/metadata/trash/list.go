@@ -26,8 +26,11 @@ type Topic struct {
 	Incomplete []int32 `json:"incomplete"`
 	// Waiting lists the partitions whose complete replicas are all on brokers that are down.
 	Waiting []int32 `json:"waiting"`
-	// Keepers lists, for each partition, the brokers that have all its records.
+	// Keepers lists, for each partition, the brokers that were in sync and still have their log.
 	Keepers [][]int32 `json:"keepers"`
+	// Unconfirmed lists, by partition, the brokers that have not confirmed a complete log since the
+	// deletion. Even one of the Keepers may have lost its last records in a power failure.
+	Unconfirmed map[int32][]int32 `json:"unconfirmed,omitempty"`
 	// Running lists the partitions with transactions that have not ended yet.
 	Running []int32 `json:"running"`
 	// Undecided lists the partitions with transactions for which it is unknown whether they were
@@ -43,6 +46,7 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	topic := Topic{
 		Name: t.Name, ID: t.ID, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, Partitions: len(t.Partitions),
 		Tiered: config.IsTiered(t.Settings), Incomplete: []int32{}, Waiting: []int32{}, Running: []int32{}, Undecided: []int32{},
+		Unconfirmed: map[int32][]int32{},
 	}
 	runs := func(id int32) bool {
 		b := image.Broker(id)
@@ -51,6 +55,13 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	for index, p := range t.Partitions {
 		keepers := image.Keepers(p)
 		topic.Keepers = append(topic.Keepers, keepers)
+		for _, d := range p.Departures {
+			// An end from an earlier leader epoch was recorded before the deletion, and proves
+			// nothing.
+			if !d.HasEnd() || d.LeaderEpoch != p.LeaderEpoch {
+				topic.Unconfirmed[int32(index)] = append(topic.Unconfirmed[int32(index)], d.BrokerID)
+			}
+		}
 		topic.Replicas += len(p.Replicas) - len(p.Removing)
 		if slices.ContainsFunc(keepers, func(id int32) bool { return p.Comeback.HasResult(id, metadata.TxnRunning) }) {
 			topic.Running = append(topic.Running, int32(index))

@@ -12,7 +12,7 @@ import (
 
 func TestBrokerWithTheLastCopyOfADeletedTopicStaysUntilThatIsGivenUp(t *testing.T) {
 	t.Parallel()
-	const cause = "the deleted topic alone is in the trash of broker 2"
+	const cause = "the deleted topic alone may be in the trash of broker 2"
 	c := startCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{"deleted.topic.retention.ms=3600000"}})
 	c.addBroker(t)
 	c.addBroker(t)

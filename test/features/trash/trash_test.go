@@ -199,6 +199,23 @@ func TestTheTrashGivesWayToAFullDisk(t *testing.T) {
 	c.wantRecords("both", "0:a 1:b")
 }
 
+func TestABrokerLeavesOnlyIfAnotherHasConfirmedItsCopyOfTheTrash(t *testing.T) {
+	t.Parallel()
+	c := start(t, 2, nil, keepADay)
+	c.run("topics --create --topic seen --replica-assignment 1:2,2:1") // the second partition stays empty
+	c.run("topics --create --topic missed --replica-assignment 1:2 --config min.insync.replicas=2")
+	c.produce("seen", "a")
+	c.produce("missed", "b")
+	c.run("topics --delete --topic seen")
+	c.awaitTrash("all copies are confirmed", func(list []trash.Topic) bool { return len(list) == 1 && len(list[0].Unconfirmed) == 0 })
+	c.brokers[1].Kill()
+	c.run("topics --delete --topic missed")
+	c.brokers[1].Restart(t)
+	c.ends(1, "decommission --id 1 --execute", "deleted topic missed may be in the trash")
+	c.run("trash empty missed --execute")
+	c.run("decommission --id 1 --execute", "may be stopped")
+}
+
 func TestAShareGroupGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1, nil, keepADay, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",

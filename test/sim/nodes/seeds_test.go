@@ -271,6 +271,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	// A remote segment wrongly appeared damaged, so the leader uploaded a replacement and deleted
 	// the original. Meanwhile it also deleted the replacement as an unfinished upload.
 	checkSeed(t, 480483920690, Options{Tiered: true})
+	// gregor decommission let the last complete replica of a topic in the trash go. It relied on
+	// another replica, which had lost its last records in a power failure just before the deletion.
+	checkSeed(t, 147188543082, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {

@@ -3,6 +3,7 @@ package leave
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -29,13 +30,30 @@ func CheckTrash(ctx context.Context, nodes []int32, brokers ...kmsg.Requestor) e
 	return nil
 }
 
+// needsNodes reports whether the nodes may have the last complete replica of one of t's partitions.
+// A replica on another broker is a substitute only if that broker has confirmed its log. Replicas
+// in the trash do not fetch, so what a power failure has taken from one never comes back.
+func needsNodes(t trash.Topic, nodes []int32) bool {
+	leaves := func(id int32) bool { return slices.Contains(nodes, id) }
+	for partition, keepers := range t.Keepers {
+		unconfirmed := t.Unconfirmed[int32(partition)]
+		isSubstitute := func(id int32) bool { return !leaves(id) && !slices.Contains(unconfirmed, id) }
+		if len(keepers) == 0 || slices.ContainsFunc(keepers, isSubstitute) {
+			continue
+		}
+		// Without a confirmed log, even a replica that was behind may be the longest.
+		if slices.ContainsFunc(slices.Concat(keepers, unconfirmed), leaves) {
+			return true
+		}
+	}
+	return false
+}
+
 func checkKeepers(topics []trash.Topic, nodes []int32) error {
-	stays := func(id int32) bool { return !slices.Contains(nodes, id) }
-	allLeave := func(keepers []int32) bool { return len(keepers) > 0 && !slices.ContainsFunc(keepers, stays) }
 	var names []string
 	var expiresMs int64
 	for _, t := range topics {
-		if slices.ContainsFunc(t.Keepers, allLeave) {
+		if needsNodes(t, nodes) {
 			names = append(names, t.Name)
 			expiresMs = max(expiresMs, t.ExpiresMs)
 		}
@@ -46,10 +64,13 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 	command := func(verb string) string {
 		return words.Command("gregor", "trash", verb, names[0], "--bootstrap-server", "HOST:PORT", "--execute")
 	}
-	return refuse("The last copy of records of the deleted %s is in the trash of %s, from where it cannot be moved. Wait until %s, "+
-		"bring the topic back with `%s`, or give it up with `%s`.",
-		words.SomeNamed("topic", slices.Compact(names), 5), named("broker", nodes),
-		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
+	wait := "Wait until " + time.UnixMilli(expiresMs).UTC().Format(time.RFC3339) + ","
+	if expiresMs == math.MaxInt64 {
+		wait = "The topic does not expire, so"
+	}
+	return refuse("The last copy of records of the deleted %s may be in the trash of %s, from where it cannot be moved. "+
+		"No other broker has confirmed a complete copy. %s bring the topic back with `%s`, or give it up with `%s`.",
+		words.SomeNamed("topic", slices.Compact(names), 5), named("broker", nodes), wait, command("restore"), command("empty"))
 }
 
 // checkTrash is like CheckTrash, but retries after errors.

@@ -15,3 +15,12 @@ func TestOnlyTheLastCopyInTheTrashHoldsANodeBack(t *testing.T) {
 		t.Errorf("got %v, want a refusal for both copies of a partition", err)
 	}
 }
+
+func TestAnUnconfirmedCopyInTheTrashIsNoSubstitute(t *testing.T) {
+	topics := []trash.Topic{{Name: "t", Keepers: [][]int32{{1, 2}, {3, 4}}, Unconfirmed: map[int32][]int32{0: {2, 5}, 1: {3, 4, 6}}}}
+	for node, want := range map[int32]bool{1: true, 2: false, 3: true, 5: false, 6: true} {
+		if err := checkKeepers(topics, []int32{node}); isRefused(err) != want {
+			t.Errorf("node %d: got %v, want refused=%t", node, err, want)
+		}
+	}
+}
