@@ -246,6 +246,10 @@ func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 	if _, err := offsets.RequestWith(kit.Context(t), c.client); err != nil {
 		t.Fatal(err)
 	}
+	// The broker creates its logs after the response, and would avoid a disk that is full by then.
+	kit.Until(t, "the offsets have a log on the disk that will fill", func() bool {
+		return vfs.Exists(c.disk, "/data/a/__consumer_offsets-0") || vfs.Exists(c.disk, "/data/a/__consumer_offsets-1")
+	})
 	c.used.Store(1<<30 - 5<<20)
 	c.await("leads-a", 1, 1)
 	c.await("follows-a", 1, 1)
