@@ -150,10 +150,10 @@ func (m *Machine) hasLeftName(name string, id metadata.UUID) bool {
 	return current == nil || current.ID != id
 }
 
-// namesDeletedTopic reports whether a TxnOffsetCommit includes a topic whose committed offsets the
-// coordinator is still cleaning up, after the topic was deleted or restored from the trash. If so,
-// the client must retry later. The cleanup writes a tombstone for each old offset, and the
-// tombstone would also erase a new offset in an open transaction.
+// namesDeletedTopic reports whether a TxnOffsetCommit must be refused for one of its topics:
+//   - The topic was deleted after the broker checked the request.
+//   - The offsets under the topic's name are still being deleted or moved. That writes tombstones,
+//     which would also erase a new offset in an open transaction.
 func (m *Machine) namesDeletedTopic(req *kmsg.TxnOffsetCommitRequest) bool {
 	moving := m.movingTopics(req.Group)
 	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool {

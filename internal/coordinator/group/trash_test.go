@@ -243,7 +243,6 @@ func TestRestoredTopicDoesNotTakeAnOffsetThatMayBeOfAnotherTopic(t *testing.T) {
 	w.remove("t", true)
 	w.notify(1000)
 	w.create("t", idOf("t"))
-	w.live["t"].Comeback = &metadata.Comeback{}
 	w.commitUnchecked("t", metadata.ZeroUUID, 500, coordinator.NoProducer)
 	w.wantOffsets(t, "g( t-0=7 )")
 }
