@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"gregor/internal/config"
@@ -83,21 +84,27 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 // was in sync at the deletion, and the broker has not restarted since. If the broker restarts
 // later, the stored offset shows whether the log has lost records.
 //
-// If the log of an in-sync replica goes missing, d.Behind is set, and the partition's leader epoch
-// is saved in d.LeaderEpoch. If the operator puts the log back, the saved epoch proves that the
-// replica was in sync, so d.Behind is cleared.
+// If the log of an in-sync replica goes missing, d.Behind is set, and d is marked. If the operator
+// puts the log back, the mark proves that the replica was in sync, so d.Behind is cleared.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
 	case l.Fate == logreport.GivenUp:
 		return neverInSync(b.ID)
 	case l.Fate == logreport.NotFound && !d.Behind:
-		d.Behind, d.LeaderEpoch, d.Incarnation = true, l.LeaderEpoch, metadata.ZeroUUID
-	case l.Fate == logreport.Found && d.LeaderEpoch == l.LeaderEpoch:
-		d.Behind = false
+		d.Behind, d.Incarnation = true, missingLogMark(l.LeaderEpoch)
+	case l.Fate == logreport.Found && d.Incarnation == missingLogMark(l.LeaderEpoch):
+		d.Behind, d.Incarnation = false, metadata.ZeroUUID
 	case l.Fate == logreport.Kept && !d.Behind && d.Incarnation == b.Incarnation:
 		return metadata.Departure{BrokerID: b.ID, EndOffset: l.EndOffset, LastEpoch: l.LastEpoch, LeaderEpoch: l.LeaderEpoch}
 	}
 	return d
+}
+
+// missingLogMark returns the Departure.Incarnation of a replica that was in sync until its log went
+// missing in the trash. A replica that is behind has no other use for that field. The mark contains
+// the leader epoch, so it proves nothing once the partition has had a leader again.
+func missingLogMark(leaderEpoch int32) metadata.UUID {
+	return metadata.UUID(binary.BigEndian.AppendUint32([]byte("log missing "), uint32(leaderEpoch)))
 }
 
 // mayHaveRecords reports whether any records of a topic in the trash may still exist after a broker

@@ -402,7 +402,15 @@ func TestOnlyAnEndFromAfterTheDeletionConfirmsALog(t *testing.T) {
 	w.tell(1, logreport.Kept, 10)
 	earlier := []metadata.Departure{{BrokerID: 2, EndOffset: 10, LastEpoch: 4, LeaderEpoch: 4}}
 	w.write(trashChange(metadata.TrashChange{TopicID: trashedID, ComebackEpoch: 5, Departures: earlier}))
+	// A log that is taken away and put back is neither more nor less certain than before.
+	for _, fate := range []logreport.Fate{logreport.NotFound, logreport.Found} {
+		w.tell(1, fate, 0)
+		w.tell(2, fate, 0)
+	}
 	image := w.m.hard.image
+	if got, _ := image.KeptPartition(trashedID, 0).Departure(2); got != earlier[0] {
+		t.Errorf("the departure is %+v, want %+v", got, earlier[0])
+	}
 	if got := trash.Describe(image, image.Trashed(trashedID)).Unconfirmed[0]; !slices.Equal(got, []int32{3, 2}) {
 		t.Errorf("the unconfirmed brokers are %v, want 3 and 2", got)
 	}

@@ -8,7 +8,8 @@ package metadata
 //     before Behind is set.
 //   - Incarnation identifies the broker process whose log has lost nothing since the replica left
 //     the ISR. It is zero if the log may have lost records, or if the ISR or the ELR already shows
-//     that the log is complete.
+//     that the log is complete. If Behind is set, it is zero, or marks a log that has gone missing
+//     in the trash.
 //   - Unregistered is set if the operator has unregistered the broker. It applies only while the
 //     broker has no registration.
 //   - EndOffset is above all records that were committed before the replica fell behind, or -1 if

@@ -48,7 +48,7 @@ var trash = []mutation{
 		"d.isStandby(c.ID)", "false",
 		"internal/controller", "TestADeletionIsRefusedWhileAStandbyControllerHasNoTrash"},
 	{"take any log that is put back for complete", "controller/trash_news.go",
-		" && d.LeaderEpoch == l.LeaderEpoch", "",
+		" && d.Incarnation == missingLogMark(l.LeaderEpoch)", "",
 		"internal/controller", "TestTheFirstLeaderAfterTheTrashHasAllRecords"},
 	{"commit the last transaction of a short log", "metadata/topic.go",
 		"if r.ComesBackShort {", "if false {",
