@@ -33,14 +33,20 @@ const recordOverhead = 32
 // a record header.
 const headerOverhead = 10
 
+// Size returns an upper bound of the bytes that r needs in a batch.
+func (r *Record) Size() int {
+	size := recordOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
 // sizeOf returns an upper bound of the encoded size of records, without the batch header.
 func sizeOf(records []Record) int {
 	size := 0
 	for i := range records {
-		size += recordOverhead + len(records[i].Key) + len(records[i].Value)
-		for _, h := range records[i].Headers {
-			size += headerOverhead + len(h.Key) + len(h.Value)
-		}
+		size += records[i].Size()
 	}
 	return size
 }

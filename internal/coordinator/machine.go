@@ -159,6 +159,14 @@ type Machine[E, R any] interface {
 	Tick(now clock.Time, out *Effects[R])
 }
 
+// FailureListener is an optional interface of a [Machine] that writes records after its election,
+// although no client waits for them. Each failed append leads to a new election. So on a full disk,
+// these records would keep the shard from answering even the requests that only read.
+type FailureListener interface {
+	// AppendHasFailed is called before Elected if the shard's last append has failed.
+	AppendHasFailed()
+}
+
 var (
 	// ErrNotCoordinator means that this broker does not lead the partition, or no longer does.
 	ErrNotCoordinator = errors.New("coordinator: not the coordinator of this partition")

@@ -260,6 +260,9 @@ func (s *Shard[E, R]) serve() error {
 	ctx, cancelJobs := context.WithCancel(context.Background())
 	defer cancelJobs()
 	s.machineContext = ctx
+	if listener, ok := s.machine.(FailureListener); ok && s.problems.failed == appendOp {
+		listener.AppendHasFailed()
+	}
 	var out Effects[R]
 	s.machine.Elected(s.clock.Now(), &out)
 	if err := s.execute(&out); err != nil {

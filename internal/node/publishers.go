@@ -97,13 +97,12 @@ type groupPublisher struct {
 	// groups is a *group.Service, except in tests.
 	groups interface {
 		SetPartitions(n int32)
-		OnTopicsDeleted(names []string, trashed map[string]metadata.UUID)
+		OnTopicsDeleted(names []string)
 	}
 }
 
 func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	var deleted []string
-	trashed := map[string]metadata.UUID{}
 	for td := range delta.Topics() {
 		if td.Old != nil && td.Old.Name == ident.OffsetsTopic || td.New != nil && td.New.Name == ident.OffsetsTopic {
 			n := 0
@@ -116,12 +115,9 @@ func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 		// not inherit the old topic's committed offsets.
 		if td.Deleted() && td.Old.Name != ident.OffsetsTopic {
 			deleted = append(deleted, td.Old.Name)
-			if image.Trashed(td.Old.ID) != nil {
-				trashed[td.Old.Name] = td.Old.ID
-			}
 		}
 	}
 	if len(deleted) > 0 || settings.ChangesTrash(delta) {
-		p.groups.OnTopicsDeleted(deleted, trashed)
+		p.groups.OnTopicsDeleted(deleted)
 	}
 }

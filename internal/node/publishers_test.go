@@ -15,7 +15,7 @@ type topicEvents struct {
 }
 
 func (g *topicEvents) SetPartitions(n int32) { g.partitions = append(g.partitions, n) }
-func (g *topicEvents) OnTopicsDeleted(names []string, _ map[string]metadata.UUID) {
+func (g *topicEvents) OnTopicsDeleted(names []string) {
 	g.deleted = append(g.deleted, names...)
 }
 

@@ -26,7 +26,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	// broker checked the request. The broker checks the client's retry anew.
 	moving := m.movingTopics(req.Group)
 	mustRetry := func(t kmsg.OffsetCommitRequestTopic) bool {
-		return moving[t.Topic] || !m.deletedTopics[t.Topic].trashed.IsZero() || m.hasLeftName(t.Topic, t.TopicID)
+		return moving[t.Topic] || m.hasLeftName(t.Topic, t.TopicID)
 	}
 	if slices.ContainsFunc(req.Topics, mustRetry) {
 		m.out.ReplyNow(t, refuseCommit(req, kerr.CoordinatorLoadInProgress))
@@ -83,7 +83,7 @@ func offsetToStore(
 		return r, 0, false
 	}
 	r = offsetRecord(group, topic, partition, o)
-	return r, len(r.Key) + len(r.Value) + 32, true
+	return r, r.Size(), true
 }
 
 // longerThan reports whether s is longer than limit. Like Kafka, it counts UTF-16 code units and

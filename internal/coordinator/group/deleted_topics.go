@@ -18,27 +18,11 @@ import (
 // The cleanup misses an offset if the coordinator was loading, or lost its leadership halfway.
 // isOutdated recognizes a missed offset by its topic id.
 
-// topicDeletion describes a deleted topic whose offsets are still being deleted.
-type topicDeletion struct {
-	// position is the value of Machine.position when the coordinator learned of the deletion.
-	// Offsets that were committed later are not deleted.
-	position int64
-	trashed  metadata.UUID // the topic's id if it can be restored from the trash, and otherwise zero
-}
-
 // topicsDeleted begins to delete the offsets of deleted topics.
-func (m *Machine) topicsDeleted(topics []string, trashed map[string]metadata.UUID) {
+func (m *Machine) topicsDeleted(topics []string) {
 	running := len(m.deletedTopics) > 0
 	for _, topic := range topics {
-		d, isRepeated := m.deletedTopics[topic]
-		// A second topic of the same name may be deleted while the committed offsets of the first
-		// topic are still being cleaned up. Then leave the first topic's id in d.trashed, because
-		// the remaining offsets belong to that topic.
-		if !isRepeated {
-			d.trashed = trashed[topic]
-		}
-		d.position = m.position
-		m.deletedTopics[topic] = d
+		m.deletedTopics[topic] = m.position
 	}
 	if !running {
 		m.deleteOffsetsOfDeletedTopics()
@@ -63,46 +47,18 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 		}
 		m.out.Divisible = true
 		for _, p := range m.places(g, inRound) {
-			m.parkIfWithoutID(p)
 			m.deleteOffsetOfDeletedTopic(p)
 		}
 		return len(m.offsets[id]) + len(m.inTransactions[id])
 	}
-	ids := slices.Collect(maps.Keys(m.inTransactions))
-	for topic := range round {
-		ids = slices.AppendSeq(ids, maps.Keys(m.groupsByTopic[topic]))
-	}
-	m.forGroups(ids, visit, func() {
-		for topic, d := range round {
-			if m.deletedTopics[topic] == d {
+	m.forGroups(m.groupsOfTopics(maps.Keys(round)), visit, func() {
+		for topic, position := range round {
+			if m.deletedTopics[topic] == position {
 				delete(m.deletedTopics, topic)
 			}
 		}
 		m.deleteOffsetsOfDeletedTopics()
 	})
-}
-
-// parkIfWithoutID handles the offsets of a topic in the trash that have no topic id, and that
-// sweepTrash therefore cannot recognize. It fills in the id, and parks them in the same step,
-// because a failover would lose that id.
-func (m *Machine) parkIfWithoutID(p place) {
-	trashed := m.deletedTopics[p.topic].trashed
-	if m.cluster.keptTopic(trashed) == nil {
-		return
-	}
-	misplaced := map[place]string{}
-	m.eachOffsetAt(p, func(_ place, o *offset) {
-		if m.isOfDeletedTopic(p.topic, o) {
-			o.inferTopicID(trashed)
-		}
-		if o.idIsInferred {
-			misplaced[p] = m.homeOf(p.topic, o)
-		}
-	})
-	if len(misplaced) > 0 {
-		m.moveEach(misplaced)
-		m.sweepSoon()
-	}
 }
 
 // deleteOffsetOfDeletedTopic writes a tombstone, unless one of the partition's offsets is still
@@ -121,8 +77,8 @@ func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 // tombstone. It returns false if the offset's topic id still exists or is in the trash, because
 // sweepTrash handles those offsets.
 func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
-	d, isDeleted := m.deletedTopics[topic]
-	return isDeleted && o.position <= d.position && m.cluster.keptTopic(o.topicID) == nil
+	deletedAt, isDeleted := m.deletedTopics[topic]
+	return isDeleted && o.position <= deletedAt && m.cluster.keptTopic(o.topicID) == nil
 }
 
 // isOutdated reports whether a committed offset must be hidden from clients, because it belongs to

@@ -207,7 +207,7 @@ func tooLarge(what string) *failure {
 func (m *Machine) divideIfLarge() {
 	size := 0
 	for i := range m.out.Records {
-		size += len(m.out.Records[i].Key) + len(m.out.Records[i].Value) + 32
+		size += m.out.Records[i].Size()
 	}
 	m.out.Divisible = m.out.Divisible || size > m.maxRecordBytes()
 }

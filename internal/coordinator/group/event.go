@@ -1,10 +1,6 @@
 package group
 
-import (
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/metadata"
-)
+import "github.com/twmb/franz-go/pkg/kmsg"
 
 // Event is an input to the group coordinator's state machine: either a client's request or an
 // internal notification.
@@ -20,9 +16,6 @@ type Event struct {
 	// DeletedTopics lists topics whose committed offsets must be deleted. This field and the fields
 	// below it are ignored unless Request is nil.
 	DeletedTopics []string
-	// Trashed maps the name of a deleted topic to its id, if the topic can still be restored from
-	// the trash. Its keys are a subset of DeletedTopics.
-	Trashed map[string]metadata.UUID
 	// Finished carries the result of requests to other nodes, which the broker has sent on behalf
 	// of the state machine.
 	Finished *Work

@@ -42,8 +42,10 @@ type Machine struct {
 	timers    timers
 	expiry    timer
 	stalls    stalls
-	// deletedTopics are topics whose offsets are being deleted.
-	deletedTopics map[string]topicDeletion
+	// deletedTopics holds the names of the topics whose offsets are being deleted. Each has the
+	// value that the position field had when the coordinator learned of the deletion.
+	deletedTopics map[string]int64
+	missingIDs    missingIDs
 	trashSweep    trashSweep
 
 	regexWork regexWork
@@ -67,7 +69,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 		groups: map[string]*group{}, offsets: map[string]offsets{},
 		epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
 		inTransactions: map[string]map[place]producers{},
-		deletedTopics:  map[string]topicDeletion{}, groupsByTopic: map[string]map[string]struct{}{},
+		deletedTopics:  map[string]int64{}, groupsByTopic: map[string]map[string]struct{}{},
 	}
 }
 
@@ -95,6 +97,7 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 	}
 	switch e.keyType {
 	case keyLegacyOffset, keyOffset:
+		m.readTopicID(&e, r.Headers)
 		m.applyOffset(position, place{e.group, e.topic, e.partition}, e.offset, r.ProducerID)
 	case keyGroup:
 		m.replaceEpochGroup(e.group)
@@ -118,10 +121,6 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 		o.position = position
 		t[p] = o
 		m.addToIndex(p, producer)
-		// Clients have used the partition's current offset for this topic, so give it the same id.
-		// If that topic enters the trash, the offset cannot be parked until the transaction ends.
-		// Inferring its topic id from the log lets a later coordinator park it too.
-		m.offsets[p.group].get(p.topic, p.partition).seen(true).inferTopicID(o.topicID)
 		if m.groups[p.group] == nil {
 			m.create(p.group)
 		}
@@ -161,6 +160,9 @@ func (m *Machine) begin(now clock.Time, out *coordinator.Effects[kmsg.Response])
 	m.setNow(now.MonotonicMs)
 	m.wallMs = now.WallMs
 	m.out, m.cluster = out, m.config().Cluster
+	if len(m.missingIDs.topics) > 0 {
+		m.inferTopicIDs()
+	}
 }
 
 // Elected builds the in-memory state and the timers of the loaded groups. Every member gets a full
@@ -242,7 +244,7 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coor
 		case e.Finished != nil:
 			m.finished(e.Finished)
 		default:
-			m.topicsDeleted(e.DeletedTopics, e.Trashed)
+			m.topicsDeleted(e.DeletedTopics)
 			m.sweepSoon()
 		}
 		m.out.Reply(t, nil)

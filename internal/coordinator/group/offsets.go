@@ -2,6 +2,8 @@ package group
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 
 	"gregor/internal/coordinator"
@@ -12,21 +14,13 @@ import (
 type offset struct {
 	at           int64
 	leaderEpoch  int32 // -1 if unknown
-	idIsInferred bool  // topicID is known only in memory, and the offset's record lacks it
+	idIsInferred bool  // the offset's record lacks topicID
+	idIsNoted    bool  // a later record has the inferred id; see idNote
 	metadata     string
 	committedMs  int64
 	expiresMs    int64    // -1: the retention time of the broker applies
 	topicID      [16]byte // zero if unknown
 	position     int64    // position of the offset's record; the higher position is the newer offset
-}
-
-// inferTopicID sets the offset's topic id, if its record has none. That is the case for records of
-// older versions of Apache Kafka, and for commits with their own retention time. o may be nil.
-func (o *offset) inferTopicID(id metadata.UUID) {
-	if o != nil && o.topicID == metadata.ZeroUUID && !id.IsZero() {
-		o.topicID = id
-		o.idIsInferred = true
-	}
 }
 
 // slot holds two versions of a group's offset for one partition:
@@ -204,6 +198,29 @@ func (m *Machine) mayBeReplaced(p place, o *offset) bool {
 		}
 	}
 	return false
+}
+
+// groupsOfTopics returns the groups that may have offsets under one of the names, with duplicates.
+func (m *Machine) groupsOfTopics(names iter.Seq[string]) []string {
+	ids := slices.Collect(maps.Keys(m.inTransactions))
+	for name := range names {
+		ids = slices.AppendSeq(ids, maps.Keys(m.groupsByTopic[name]))
+	}
+	return ids
+}
+
+// eachOffsetOf is like eachOffsetAt, for all partitions of a group.
+func (m *Machine) eachOffsetOf(group string, visit func(place, *offset)) {
+	for topic, partitions := range m.offsets[group] {
+		for partition, s := range partitions {
+			s.each(place{group, topic, partition}, visit)
+		}
+	}
+	for p, producers := range m.inTransactions[group] {
+		for producer := range producers {
+			visit(p, m.transactions[producer][p])
+		}
+	}
 }
 
 // eachOffsetAt calls visit for each offset that a group has for a partition: the visible offset,

@@ -10,6 +10,8 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
 )
 
 // Each key in __consumer_offsets starts with its type, an int16. The key types for consumer, share
@@ -27,6 +29,11 @@ const (
 	offsetValueVersionWithExpiry = 1 // the only version with the expiry time that OffsetCommit v2-v4 can set
 	groupValueVersion            = 3
 )
+
+// topicIDHeader is the record header for a topic id that the value cannot hold. For example, no
+// version of the value has both an id and an expiry time. Apache Kafka and older releases ignore
+// it.
+const topicIDHeader = "gregor.topic.id"
 
 // No string in these records may exceed 32,767 bytes. With a longer string, kmsg would encode the
 // record's value as nil, which is a tombstone. That cannot happen:
@@ -158,15 +165,27 @@ func offsetRecord(group, topic string, partition int32, o *offset) coordinator.R
 		Version: offsetValueVersion, Offset: o.at, LeaderEpoch: o.leaderEpoch, Metadata: o.metadata,
 		CommitTimestamp: o.committedMs, ExpireTimestamp: o.expiresMs, TopicID: o.topicID,
 	}
+	r := coordinator.Record{Key: offsetKey(group, topic, partition), ProducerID: coordinator.NoProducer}
 	if o.expiresMs != -1 {
 		v.Version = offsetValueVersionWithExpiry
+		r.Headers = topicIDHeaders(o.topicID)
 	}
-	return coordinator.Record{
-		Key:   offsetKey(group, topic, partition),
-		Value: v.AppendTo(make([]byte, 0, 48+len(o.metadata))),
+	r.Value = v.AppendTo(make([]byte, 0, 48+len(o.metadata)))
+	return r
+}
 
-		ProducerID: coordinator.NoProducer,
+func topicIDHeaders(id metadata.UUID) []record.Header {
+	return []record.Header{{Key: topicIDHeader, Value: id[:]}}
+}
+
+// topicIDIn returns the topic id in the headers of an offset's record, or zero.
+func topicIDIn(headers []record.Header) metadata.UUID {
+	for _, h := range headers {
+		if h.Key == topicIDHeader && len(h.Value) == len(metadata.ZeroUUID) {
+			return metadata.UUID(h.Value)
+		}
 	}
+	return metadata.ZeroUUID
 }
 
 func offsetTombstone(group, topic string, partition int32) coordinator.Record {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gregor/internal/coordinator"
-	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -126,12 +125,12 @@ func (s *Service) PartitionFor(group string) int32 {
 	return coordinator.PartitionOf(group, n)
 }
 
-// OnTopicsDeleted deletes the committed offsets of the named topics. The topics in the trashed map
-// can still be restored from the trash, so their offsets are saved for that case.
+// OnTopicsDeleted deletes the committed offsets of the named topics. The offsets of a topic in the
+// trash are kept for its restore.
 //
 // Call it also after any other change to the trash, with no names.
-func (s *Service) OnTopicsDeleted(names []string, trashed map[string]metadata.UUID) {
+func (s *Service) OnTopicsDeleted(names []string) {
 	for _, p := range s.runtime.Partitions() {
-		s.runtime.Submit(p, Event{DeletedTopics: names, Trashed: trashed}, func(kmsg.Response, error) {})
+		s.runtime.Submit(p, Event{DeletedTopics: names}, func(kmsg.Response, error) {})
 	}
 }

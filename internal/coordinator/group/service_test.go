@@ -103,7 +103,7 @@ func TestServiceServesOnlyThePartitionsThatItLeads(t *testing.T) {
 				t.Errorf("describe of %s: %+v", groups[i], g)
 			}
 		}
-		s.OnTopicsDeleted([]string{"a-topic-with-a-name"}, nil)
+		s.OnTopicsDeleted([]string{"a-topic-with-a-name"})
 		synctest.Wait()
 		for _, g := range answer(t, s.OffsetFetch, 8, fetch).Groups {
 			if len(g.Topics) != 0 {

@@ -88,19 +88,11 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 // until the records that move it are committed, because OffsetFetch sees the move only then.
 func (m *Machine) misplaced(group string) map[place]string {
 	found := map[place]string{}
-	check := func(p place, o *offset) {
+	m.eachOffsetOf(group, func(p place, o *offset) {
 		if home := m.homeOf(p.topic, o); home != p.topic {
 			found[p] = home
 		}
-	}
-	for topic, partitions := range m.offsets[group] {
-		for partition, s := range partitions {
-			s.each(place{group, topic, partition}, check)
-		}
-	}
-	for p := range m.inTransactions[group] {
-		m.eachOffsetAt(p, check)
-	}
+	})
 	return found
 }
 
@@ -144,17 +136,13 @@ func (m *Machine) sweepSoon() {
 // other.
 func (m *Machine) moveOffsets(group string) (work int) {
 	delete(m.trashSweep.pending, group)
-	m.moveEach(m.misplaced(group))
-	return m.offsets[group].count()
-}
-
-// moveEach moves the given offsets one step, and leaves their group pending for the next sweep.
-func (m *Machine) moveEach(misplaced map[place]string) {
+	misplaced := m.misplaced(group)
 	newest := m.newestOffsets(misplaced)
 	for _, p := range slices.SortedFunc(maps.Keys(misplaced), place.compare) {
 		addTo(&m.trashSweep.pending, p.group)
 		m.moveOffset(p, misplaced, newest)
 	}
+	return m.offsets[group].count()
 }
 
 // moveOffset moves the offset at p one step towards its home, unless it must wait.
@@ -180,7 +168,6 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		to.topic = parked
 	}
 	_, isTaken := misplaced[to]
-	_, awaitsCleanup := m.deletedTopics[to.topic]
 	switch last := newest[ident.PartitionKey{TopicID: o.topicID, Partition: p.partition}]; {
 	case to.topic == "":
 		// The topic is gone for good, so the offset needs no copy.
@@ -189,8 +176,8 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		return
 	case last.offset != o:
 		// A newer offset exists, so this one needs no copy.
-	case isTaken, awaitsCleanup:
-		// The new name may still hold another offset, which must be moved away or deleted first.
+	case isTaken:
+		// The new name still holds another offset, which must be moved away or deleted first.
 		return
 	default:
 		// The copy's retention period starts anew, because consumers cannot refresh an offset while

@@ -18,8 +18,6 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTrashWorld()
 		want := map[metadata.UUID]int64{}
-		// Offsets without a topic id are safe only if the coordinator sees each deletion.
-		withoutIDs := rapid.Bool().Draw(t, "without ids")
 		inTransaction := map[metadata.UUID]int64{}
 		endTransaction := func() {
 			commits := rapid.Bool().Draw(t, "commits")
@@ -31,10 +29,14 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 		}
 		commit := func(name string, id metadata.UUID, at int64, unchecked bool) {
 			producer := rapid.SampledFrom([]int64{coordinator.NoProducer, 1}).Draw(t, "producer")
+			retentionMs := rapid.SampledFrom([]int64{-1, 1 << 30}).Draw(t, "retention")
 			switch {
+			// Without an id, an offset yields to one that is on its way to that name.
+			case unchecked && !w.m.movingTopics("g")[name] && rapid.Bool().Draw(t, "without id"):
+				w.commitUnchecked(name, metadata.ZeroUUID, at, producer)
 			case unchecked:
 				w.commitUnchecked(name, id, at, producer)
-			case producer == 1 && !w.commitInTransaction(name, id, at), producer != 1 && !w.commit(name, id, at):
+			case producer == 1 && !w.commitInTransaction(name, id, at), producer != 1 && !w.commitWithRetention(name, id, at, retentionMs):
 				return
 			}
 			if producer == 1 {
@@ -79,17 +81,9 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 				w.create(name, idOf(fmt.Sprint(step)))
 				want[w.live[name].ID] = -1
 			case action >= 2:
-				w.remove(name, action != 4)
-				if withoutIDs {
-					w.deliver()
-					w.release()
-				}
-			case action == 1 && withoutIDs:
-				id := w.live[name].ID
-				if w.commit(name, metadata.ZeroUUID, step) {
-					want[id] = step
-					delete(inTransaction, id)
-				}
+				// If a topic is gone for good before its id is stored, nothing tells whose offset
+				// it was.
+				w.remove(name, action != 4 || w.lacksID())
 			default:
 				commit(name, w.live[name].ID, step, action == 1 && w.isUnused(name))
 			}
@@ -126,8 +120,8 @@ func TestTransactionThatEndsInTheTrashDecidesTheOffset(t *testing.T) {
 		for commits, want := range map[bool]string{true: "g( u-0=9 )", false: "g( u-0=7 )"} {
 			w := newTrashWorld()
 			w.create("t", id)
-			w.commit("t", ids[0], 7)
-			w.commitInTransaction("t", ids[1], 9)
+			w.commitUnchecked("t", ids[0], 7, coordinator.NoProducer)
+			w.commitUnchecked("t", ids[1], 9, 1)
 			w.remove("t", true)
 			w.notify(1000)
 			w.endTransaction(commits)
@@ -154,29 +148,13 @@ func TestCleanupOfADeletedTopicSparesATransactionOfItsSuccessor(t *testing.T) {
 func withOffsetWithoutID() *trashWorld {
 	w := newTrashWorld()
 	w.create("t", idOf("t"))
-	w.commit("t", metadata.ZeroUUID, 7)
+	w.commitUnchecked("t", metadata.ZeroUUID, 7, coordinator.NoProducer)
 	return w
-}
-
-func TestOffsetWithoutTopicIDFollowsItsTopicThroughAFailover(t *testing.T) {
-	for _, inTransaction := range []bool{true, false} {
-		w := withOffsetWithoutID()
-		if inTransaction {
-			w.commitInTransaction("t", idOf("t"), 9)
-		}
-		w.remove("t", true)
-		w.deliver()
-		w.elect()
-		w.endTransaction(false)
-		w.create("t", idOf("other"))
-		w.create("u", idOf("t"))
-		w.wantOffsets(t, "g( u-0=7 )")
-	}
 }
 
 func TestOffsetWithoutTopicIDIsDeletedIfItsTopicIsPurgedDuringATransaction(t *testing.T) {
 	w := withOffsetWithoutID()
-	w.commitInTransaction("t", metadata.ZeroUUID, 9)
+	w.commitUnchecked("t", metadata.ZeroUUID, 9, 1)
 	w.remove("t", true)
 	w.notify(1000)
 	w.takeOut(idOf("t"))
@@ -202,7 +180,7 @@ func TestSuccessorDoesNotOverwriteAnOffsetWithoutTopicIDDuringALongCleanup(t *te
 }
 
 // The cleanup of t takes several steps. Meanwhile u is deleted, and an earlier u is restored.
-func TestRestoredOffsetWaitsForTheCleanupOfItsName(t *testing.T) {
+func TestRestoredOffsetOutlastsTheCleanupOfItsName(t *testing.T) {
 	for groups := 0; groups <= 2*stepWork; groups += stepWork / 5 {
 		w := withOffsetWithoutID()
 		w.create("u", idOf("first"))
@@ -210,7 +188,7 @@ func TestRestoredOffsetWaitsForTheCleanupOfItsName(t *testing.T) {
 		w.remove("u", true)
 		w.notify(1000)
 		w.create("u", idOf("second"))
-		w.commit("u", metadata.ZeroUUID, 500)
+		w.commitUnchecked("u", metadata.ZeroUUID, 500, coordinator.NoProducer)
 		for i := range groups {
 			w.ask(Caller{}, unmanagedCommit(fmt.Sprint("z", i), "t/0=1"))
 		}
@@ -227,7 +205,7 @@ func TestTransactionOfAPurgedTopicHoldsUpNoCommit(t *testing.T) {
 	withoutOffset := newTrashWorld()
 	withoutOffset.create("t", idOf("t"))
 	for _, w := range []*trashWorld{withOffsetWithoutID(), withoutOffset} {
-		w.commitInTransaction("t", metadata.ZeroUUID, 9)
+		w.commitUnchecked("t", metadata.ZeroUUID, 9, 1)
 		w.remove("t", true)
 		w.notify(1000)
 		w.takeOut(idOf("t"))

@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,6 +33,8 @@ type trashWorld struct {
 	live   map[string]*metadata.Topic
 	trash  map[metadata.UUID]*metadata.Topic
 	events []Event
+	// deletions lists, by name, the topics that have entered the trash.
+	deletions map[string][]metadata.FormerTopic
 }
 
 func newTrashWorld() *trashWorld {
@@ -39,7 +42,18 @@ func newTrashWorld() *trashWorld {
 	w.config.Cluster.Topics = renamedTopics{topicsWithIDs{byName: w.live, reads: new(0)}}
 	w.config.Cluster.Trashed = func(id metadata.UUID) *metadata.Topic { return w.trash[id] }
 	w.config.Cluster.WasDeleted = func(id metadata.UUID) bool { return w.trash[id] == nil }
+	w.config.Cluster.FormerTopics = w.formerTopics
+	w.deletions = map[string][]metadata.FormerTopic{}
 	return w
+}
+
+func (w *trashWorld) formerTopics() map[string][]metadata.FormerTopic {
+	isGone := func(t metadata.FormerTopic) bool { return w.config.Cluster.keptTopic(t.ID) == nil }
+	former := map[string][]metadata.FormerTopic{}
+	for name, topics := range w.deletions {
+		former[name] = slices.DeleteFunc(slices.Clone(topics), isGone)
+	}
+	return former
 }
 
 func (w *trashWorld) create(name string, id metadata.UUID) {
@@ -62,7 +76,8 @@ func (w *trashWorld) remove(name string, toTrash bool) {
 		t := w.live[name]
 		w.trash[t.ID] = t
 		w.config.Cluster.TrashVersion++
-		e.Trashed = map[string]metadata.UUID{name: t.ID}
+		w.deletions[name] = append(w.deletions[name], metadata.FormerTopic{ID: t.ID, DeletedMs: w.now})
+		w.stepClock(1)
 	}
 	delete(w.live, name)
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
@@ -84,9 +99,14 @@ func (w *trashWorld) deliver() {
 }
 
 func (w *trashWorld) commit(name string, id metadata.UUID, at int64) bool {
+	return w.commitWithRetention(name, id, at, -1)
+}
+
+func (w *trashWorld) commitWithRetention(name string, id metadata.UUID, at, retentionMs int64) bool {
 	w.release()
 	req := unmanagedCommit("g", fmt.Sprintf("%s/0=%d", name, at))
 	req.Topics[0].TopicID = id
+	req.RetentionTimeMillis = retentionMs
 	return w.answered[w.ask(Caller{}, req)].(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
 }
 
@@ -123,6 +143,14 @@ func (w *trashWorld) endTransaction(commits bool) {
 // isUnused reports whether the group has no offset under a topic name.
 func (w *trashWorld) isUnused(name string) bool {
 	return w.m.offsets["g"][name] == nil && w.m.inTransactions["g"][place{"g", name, 0}] == nil
+}
+
+// lacksID reports whether the group has an offset whose topic id is not safely in the log yet.
+func (w *trashWorld) lacksID() (lacks bool) {
+	m := replayed(w.m.config, w.log[:w.committed], w.markers)
+	m.Committed(int64(w.committed))
+	m.eachOffsetOf("g", func(_ place, o *offset) { lacks = lacks || o.topicID == metadata.ZeroUUID })
+	return lacks
 }
 
 func (w *trashWorld) wantOffsets(t *testing.T, want string) {

@@ -138,7 +138,7 @@ func (w *world) releaseJobs() {
 
 func (w *world) apply(r coordinator.Record) {
 	w.log = append(w.log, coordinator.Record{
-		Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
+		Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: r.Headers, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
 	})
 	w.m.Apply(int64(len(w.log)), r)
 	w.advanceWatermark()

@@ -1,0 +1,194 @@
+package group
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+)
+
+// The topic id of a committed offset tells whether the offset belongs to the topic that has the
+// name now, or to a deleted one. This coordinator stores the id with every offset. But the log may
+// have offsets without one, from older versions of Apache Kafka or gregor. They get an id in two
+// steps:
+//  1. inferTopicIDs fills it in, in memory, before the coordinator handles its first request.
+//  2. storeTopicIDs writes the offset again, so that the next coordinator need not infer the id.
+//     If that must wait, it writes a note with the id for the time being.
+
+// These are the delays before storeTopicIDs tries again.
+const (
+	storeIDsRetryMs        = 1000   // an offset had to wait for a transaction or a move
+	storeIDsAfterFailureMs = 60_000 // the log has refused an append
+)
+
+// missingIDs tracks the committed offsets whose records have no topic id.
+type missingIDs struct {
+	// topics holds the names under which there may be offsets whose id is not inferred yet.
+	topics map[string]bool
+	// topicsVersion is the value of Cluster.TopicsVersion when these names were last looked up.
+	topicsVersion int64
+	// groups holds the groups that may have offsets whose inferred id is not stored yet.
+	groups map[string]bool
+	// delayMs is the time between inferring an id and storing it.
+	delayMs int64
+	store   timer
+}
+
+// AppendHasFailed implements [coordinator.FailureListener].
+func (m *Machine) AppendHasFailed() { m.missingIDs.delayMs = storeIDsAfterFailureMs }
+
+// readTopicID handles the topic id in the headers of an offset's record, or in those of a note. It
+// leaves an offset without any id to inferTopicIDs.
+func (m *Machine) readTopicID(e *entry, headers []record.Header) {
+	switch id := topicIDIn(headers); {
+	case id.IsZero():
+		if e.offset != nil && e.offset.topicID == metadata.ZeroUUID {
+			addTo(&m.missingIDs.topics, e.topic)
+		}
+	case e.offset != nil:
+		e.offset.topicID = id
+	default:
+		topic, _, _ := strings.Cut(e.topic, "@")
+		m.eachOffsetAt(place{e.group, topic, e.partition}, func(p place, o *offset) {
+			if (o.topicID == metadata.ZeroUUID || o.idIsInferred) && noteName(topic, o) == e.topic {
+				o.topicID = id
+				o.idIsInferred, o.idIsNoted = true, true
+				addTo(&m.missingIDs.groups, p.group)
+			}
+		})
+	}
+}
+
+// idNote returns a record that stores the topic id of o without replacing any offset. It is a
+// tombstone for a name that no topic can have. So Apache Kafka ignores it, and compaction removes
+// it after delete.retention.ms, which by default is much longer than a transaction may last.
+func idNote(p place, o *offset) coordinator.Record {
+	r := offsetTombstone(p.group, noteName(p.topic, o), p.partition)
+	r.Headers = topicIDHeaders(o.topicID)
+	return r
+}
+
+// noteName tells the offsets of one partition apart by their commit time.
+func noteName(topic string, o *offset) string { return fmt.Sprintf("%s@%d", topic, o.committedMs) }
+
+// inferTopicIDs gives a topic id to the offsets that were loaded without one.
+//
+// If the metadata has no topic for an offset, the offset waits for the next topic of its name, as
+// in Kafka. It is not deleted, because its topic may only be missing from an old copy of the
+// metadata.
+func (m *Machine) inferTopicIDs() {
+	missing := &m.missingIDs
+	if m.cluster == nil || m.cluster.Trashed == nil || missing.topicsVersion == m.cluster.TopicsVersion {
+		return
+	}
+	changed, known := m.cluster.Changes.Since(missing.topicsVersion)
+	if !known {
+		changed = slices.Collect(maps.Keys(missing.topics))
+	}
+	missing.topicsVersion = m.cluster.TopicsVersion
+	var names map[string]bool
+	for _, name := range changed {
+		if missing.topics[name] {
+			addTo(&names, name)
+			delete(missing.topics, name)
+		}
+	}
+	if names == nil {
+		return
+	}
+	infer := func(p place, o *offset) {
+		if o.topicID != metadata.ZeroUUID || !names[p.topic] {
+			return
+		}
+		o.topicID, o.idIsInferred = m.topicOf(p, o)
+		if o.idIsInferred {
+			addTo(&missing.groups, p.group)
+		} else {
+			addTo(&missing.topics, p.topic)
+		}
+	}
+	for _, group := range sortedSet(m.groupsOfTopics(maps.Keys(names))) {
+		m.eachOffsetOf(group, infer)
+	}
+	m.storeTopicIDsIn(missing.delayMs)
+}
+
+// topicOf returns the id of the topic that had the name p.topic when o was committed.
+//
+// That is the topic which has the name now, unless one went to the trash after the commit. The two
+// times come from different clocks, but they are at least a restart of a broker apart: no topic
+// enters the trash while a broker runs that stores offsets without an id.
+func (m *Machine) topicOf(p place, o *offset) (id metadata.UUID, found bool) {
+	for _, former := range m.cluster.FormerTopics()[p.topic] {
+		if o.committedMs <= former.DeletedMs && !m.hadLeftBefore(former.ID, p, o) {
+			return former.ID, true
+		}
+	}
+	if current := m.cluster.Topics.Topic(p.topic); current != nil && !m.hadLeftBefore(current.ID, p, o) {
+		return current.ID, true
+	}
+	return metadata.ZeroUUID, false
+}
+
+// hadLeftBefore reports whether the group's offset for the topic with the given id was already
+// under another name when o was stored at p. Then o may be of another topic, whatever the clocks
+// say.
+func (m *Machine) hadLeftBefore(id metadata.UUID, p place, o *offset) bool {
+	for _, name := range []string{parkedName(id), m.cluster.keptTopic(id).Name} {
+		moved := m.offsets[p.group].get(name, p.partition).seen(true)
+		if name != p.topic && moved != nil && moved.topicID == id && !moved.idIsInferred && moved.position < o.position {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Machine) storeTopicIDsIn(delayMs int64) {
+	if len(m.missingIDs.groups) > 0 {
+		m.timers.schedule(&m.missingIDs.store, m.now+delayMs, m.storeTopicIDs)
+	}
+}
+
+// storeTopicIDs writes the offsets with an inferred topic id again. They keep their commit time,
+// and so expire no later than before.
+func (m *Machine) storeTopicIDs() {
+	groups := slices.Collect(maps.Keys(m.missingIDs.groups))
+	m.missingIDs.groups = nil
+	m.forGroups(groups, m.storeTopicIDsOf, func() { m.storeTopicIDsIn(storeIDsRetryMs) })
+}
+
+func (m *Machine) storeTopicIDsOf(group string) (work int) {
+	moving := m.movingTopics(group)
+	var records []coordinator.Record
+	m.eachOffsetOf(group, func(p place, o *offset) {
+		if !o.idIsInferred {
+			return
+		}
+		// The last record in the log wins. So wait while the group has a newer offset, in an open
+		// transaction or under another name.
+		isLatest := o == m.offsets[group].get(p.topic, p.partition).seen(true)
+		if isLatest && !m.mayBeReplaced(p, o) && !moving[p.topic] && !m.isOutdated(p.topic, o) {
+			records = append(records, offsetRecord(group, p.topic, p.partition, o))
+			return
+		}
+		addTo(&m.missingIDs.groups, group)
+		if !o.idIsNoted {
+			records = append(records, idNote(p, o))
+		}
+	})
+	slices.SortFunc(records, func(a, b coordinator.Record) int { return bytes.Compare(a.Key, b.Key) })
+	m.out.Divisible = true
+	maxBytes := m.maxRecordBytes()
+	for _, r := range records {
+		// The limit may have been lowered since the commit.
+		if r.Size() <= maxBytes {
+			m.out.Append(r)
+		}
+	}
+	return m.offsets[group].count()
+}

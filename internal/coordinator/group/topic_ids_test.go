@@ -1,0 +1,198 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+	"gregor/test/kit"
+)
+
+func TestOffsetWithoutTopicIDFollowsItsTopicThroughAFailover(t *testing.T) {
+	for commits, want := range map[bool]string{true: "g( u-0=9 )", false: "g( u-0=7 )"} {
+		for failsBefore := range 5 {
+			w := withOffsetWithoutID()
+			w.commitUnchecked("t", metadata.ZeroUUID, 9, 1)
+			for i, step := range []func(){
+				func() { w.remove("t", true) },
+				func() { w.notify(1000) },
+				func() { w.create("t", idOf("other")) },
+				func() { w.create("u", idOf("t")) },
+				func() { w.endTransaction(commits) },
+			} {
+				if i == failsBefore {
+					w.events = nil
+					w.elect()
+				}
+				step()
+			}
+			w.wantOffsets(t, want)
+		}
+	}
+}
+
+func TestNewTopicInheritsNoOffsetAfterAMissedDeletion(t *testing.T) {
+	for name, commit := range map[string]func(w *trashWorld){
+		"with a retention time": func(w *trashWorld) { w.commitWithRetention("t", idOf("t"), 7, 60_000) },
+		"without an id": func(w *trashWorld) {
+			w.commitUnchecked("t", metadata.ZeroUUID, 7, coordinator.NoProducer)
+			w.pass(0)
+		},
+		"in a transaction without an id": func(w *trashWorld) {
+			w.commitUnchecked("t", metadata.ZeroUUID, 7, 1)
+			w.pass(0)
+			w.endTransaction(true)
+		},
+		"behind a transaction that stays open": func(w *trashWorld) {
+			w.commitUnchecked("t", metadata.ZeroUUID, 7, coordinator.NoProducer)
+			w.commitUnchecked("t", idOf("t"), 9, 1)
+			w.pass(0)
+		},
+		"while the metadata lacks the topic": func(w *trashWorld) {
+			w.remove("t", false)
+			w.commitUnchecked("t", metadata.ZeroUUID, 7, coordinator.NoProducer)
+			w.create("t", idOf("t"))
+			w.wantOffsets(t, "g( t-0=7 )")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrashWorld()
+			w.create("t", idOf("t"))
+			commit(w)
+			w.remove("t", false)
+			w.create("t", idOf("other"))
+			w.events = nil
+			w.elect()
+			w.wantOffsets(t, "g( )")
+		})
+	}
+}
+
+func TestTopicIDIsStoredOnceAndChangesNothingElse(t *testing.T) {
+	for _, want := range []offset{
+		{at: 7, leaderEpoch: 3, metadata: "m", committedMs: 5, expiresMs: -1},
+		{at: 7, leaderEpoch: -1, metadata: "m", committedMs: 5, expiresMs: 1 << 40},
+	} {
+		w := newTrashWorld()
+		w.create("t", idOf("t"))
+		w.apply(offsetRecord("g", "t", 0, &want))
+		for range 3 {
+			w.elect()
+			w.pass(10 * storeIDsRetryMs)
+		}
+		want.topicID = idOf("t")
+		want.position = 2
+		if got := *w.m.offsets["g"].get("t", 0).latest; got != want {
+			t.Errorf("got %#v, want %#v", got, want)
+		}
+	}
+}
+
+func TestStoringATopicIDDoesNotOverrideATransaction(t *testing.T) {
+	w := withOffsetWithoutID()
+	w.commitInTransaction("t", idOf("t"), 9)
+	w.pass(storeIDsRetryMs)
+	w.endTransaction(true)
+	w.wantOffsets(t, "g( t-0=9 )")
+}
+
+func TestNoteIsWrittenOnceAndIsNotNeededAfterTheTransaction(t *testing.T) {
+	w := withOffsetWithoutID()
+	w.commitInTransaction("t", idOf("t"), 9)
+	w.take()
+	for range 2 {
+		w.pass(10 * storeIDsRetryMs)
+		w.elect()
+	}
+	if got, want := w.take(), "record  offset g t@1000000-0: deleted\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	w.endTransaction(false)
+	w.pass(storeIDsRetryMs)
+	if got := w.m.offsets["g"].get("t", 0).latest; got.idIsInferred || got.topicID != idOf("t") {
+		t.Errorf("got %#v, want an offset whose record has the id", got)
+	}
+}
+
+// fullLog has one offset without a topic id, and refuses appends while isFull is set.
+type fullLog struct {
+	endlessLog
+	isFull atomic.Bool
+}
+
+func (l *fullLog) Read(from int64, _ int) ([]byte, error) {
+	if from > 0 {
+		return nil, nil
+	}
+	r := offsetRecord("g", "t", 0, &offset{at: 7, expiresMs: -1})
+	b := record.NewBuilder(record.BuilderOptions{})
+	b.Append(0, r.Key, r.Value)
+	return b.Build(), nil
+}
+
+func (l *fullLog) Append(epoch int32, b []byte) (int64, error) {
+	if l.isFull.Load() {
+		return 0, errors.New("the disk is full")
+	}
+	return l.endlessLog.Append(epoch, b)
+}
+
+func TestOffsetsCanBeFetchedWhileTheirTopicIDsCannotBeStored(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		w := newTrashWorld()
+		w.create("t", idOf("t"))
+		s := NewService(Options{Config: w.m.config})
+		defer s.Close()
+		log := &fullLog{endlessLog: endlessLog{end: 1}}
+		log.isFull.Store(true)
+		s.SetPartitions(1)
+		s.Elected(0, 1, log)
+		time.Sleep(time.Second + time.Millisecond)
+		if got := answer(t, s.OffsetFetch, 8, fetchOfAll("g")).Groups[0]; len(got.Topics) != 1 {
+			t.Errorf("got %+v, want the offset", got)
+		}
+		log.isFull.Store(false)
+		time.Sleep(storeIDsAfterFailureMs * time.Millisecond)
+		if got := log.EndOffset(); got != 2 {
+			t.Errorf("the log has %d records, want 2", got)
+		}
+	})
+}
+
+// After a rollback, an older coordinator has stored an offset of the new topic.
+func TestOffsetFromAfterADeletionBelongsToTheNewTopic(t *testing.T) {
+	for isParked, ofOldTopic := range map[bool]string{true: "u-0=7 ", false: ""} {
+		w := newTrashWorld()
+		w.create("t", idOf("t"))
+		if isParked {
+			w.commit("t", idOf("t"), 7)
+		}
+		w.remove("t", true)
+		w.notify(1000)
+		if isParked {
+			w.stepClock(-60_000) // the order in the log counts more than the clock
+		}
+		w.create("t", idOf("other"))
+		w.commitUnchecked("t", metadata.ZeroUUID, 500, coordinator.NoProducer)
+		w.create("u", idOf("t"))
+		w.wantOffsets(t, fmt.Sprintf("g( t-0=500 %s)", ofOldTopic))
+	}
+}
+
+func TestTopicIDIsNotStoredInARecordThatTheLogWouldRefuse(t *testing.T) {
+	w := newTrashWorld()
+	w.create("t", idOf("t"))
+	w.apply(offsetRecord("g", "t", 0, &offset{at: 7, metadata: strings.Repeat("m", 4000), expiresMs: -1}))
+	w.config.OffsetsTopicMaxBatchSize = 4000
+	w.elect()
+	w.pass(storeIDsRetryMs)
+	if len(w.log) != 1 {
+		t.Errorf("the log has %d records, want 1", len(w.log))
+	}
+}
