@@ -84,8 +84,9 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 // was in sync at the deletion, and the broker has not restarted since. If the broker restarts
 // later, the stored offset shows whether the log has lost records.
 //
-// If the log of an in-sync replica goes missing, d.Behind is set, and d is marked. If the operator
-// puts the log back, the mark proves that the replica was in sync, so d.Behind is cleared.
+// If the log of an in-sync replica goes missing, d.Behind is set, and d gets a missingLogMark. If
+// the operator puts the log back, the mark proves that the replica was in sync, so d.Behind is
+// cleared.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
 	case l.Fate == logreport.GivenUp:
@@ -102,7 +103,7 @@ func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.Trashe
 
 // missingLogMark returns the Departure.Incarnation of a replica that was in sync until its log went
 // missing in the trash. A replica that is behind has no other use for that field. The mark contains
-// the leader epoch, so it proves nothing once the partition has had a leader again.
+// the leader epoch, so it proves nothing in a later epoch.
 func missingLogMark(leaderEpoch int32) metadata.UUID {
 	return metadata.UUID(binary.BigEndian.AppendUint32([]byte("log missing "), uint32(leaderEpoch)))
 }

@@ -159,9 +159,9 @@ type Machine[E, R any] interface {
 	Tick(now clock.Time, out *Effects[R])
 }
 
-// FailureListener is an optional interface of a [Machine] that writes records after its election,
-// although no client waits for them. Each failed append leads to a new election. So on a full disk,
-// these records would keep the shard from answering even the requests that only read.
+// FailureListener is an optional interface of a [Machine] that writes records on its own as soon as
+// it is loaded. Each failed append makes the shard load again. So with a full disk or too few
+// replicas, these records would keep the shard from answering even the requests that only read.
 type FailureListener interface {
 	// AppendHasFailed is called before Elected if the shard's last append has failed.
 	AppendHasFailed()

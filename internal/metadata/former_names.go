@@ -10,7 +10,8 @@ import (
 type FormerTopic struct {
 	ID UUID
 	// DeletedMs is the time of the deletion. If the topic was deleted several times, it lies
-	// between the first deletion and the last.
+	// between the first deletion and the last. It is 0 if a recovery of the metadata has lost the
+	// time.
 	DeletedMs int64
 }
 

@@ -83,7 +83,10 @@ func offsetToStore(
 		return r, 0, false
 	}
 	r = offsetRecord(group, topic, partition, o)
-	return r, r.Size(), true
+	// The header with the topic id does not count, so that a commit that Kafka's format can hold is
+	// not refused. If the headers make the batch too large, divideIfLarge splits it.
+	withoutHeaders := coordinator.Record{Key: r.Key, Value: r.Value}
+	return r, withoutHeaders.Size(), true
 }
 
 // longerThan reports whether s is longer than limit. Like Kafka, it counts UTF-16 code units and

@@ -32,7 +32,7 @@ const (
 
 // topicIDHeader is the record header for a topic id that the value cannot hold. For example, no
 // version of the value has both an id and an expiry time. Apache Kafka and older releases ignore
-// it.
+// the header.
 const topicIDHeader = "gregor.topic.id"
 
 // No string in these records may exceed 32,767 bytes. With a longer string, kmsg would encode the

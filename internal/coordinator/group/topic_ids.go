@@ -18,7 +18,8 @@ import (
 // steps:
 //  1. inferTopicIDs fills it in, in memory, before the coordinator handles its first request.
 //  2. storeTopicIDs writes the offset again, so that the next coordinator need not infer the id.
-//     If that must wait, it writes a note with the id for the time being.
+//     That is impossible while an open transaction has a newer offset. Until the transaction ends,
+//     a separate record holds the id. It is called a note.
 
 // These are the delays before storeTopicIDs tries again.
 const (
@@ -34,7 +35,8 @@ type missingIDs struct {
 	topicsVersion int64
 	// groups holds the groups that may have offsets whose inferred id is not stored yet.
 	groups map[string]bool
-	// delayMs is the time between inferring an id and storing it.
+	// delayMs is the time between inferring an id and storing it. It is 0 unless an append has
+	// failed.
 	delayMs int64
 	store   timer
 }
@@ -53,6 +55,7 @@ func (m *Machine) readTopicID(e *entry, headers []record.Header) {
 	case e.offset != nil:
 		e.offset.topicID = id
 	default:
+		// A tombstone with a topic id is a note.
 		topic, _, _ := strings.Cut(e.topic, "@")
 		m.eachOffsetAt(place{e.group, topic, e.partition}, func(p place, o *offset) {
 			if (o.topicID == metadata.ZeroUUID || o.idIsInferred) && noteName(topic, o) == e.topic {
@@ -73,7 +76,8 @@ func idNote(p place, o *offset) coordinator.Record {
 	return r
 }
 
-// noteName tells the offsets of one partition apart by their commit time.
+// noteName returns TOPIC@COMMIT_MS. The time tells the committed offset of a partition from those
+// in open transactions.
 func noteName(topic string, o *offset) string { return fmt.Sprintf("%s@%d", topic, o.committedMs) }
 
 // inferTopicIDs gives a topic id to the offsets that were loaded without one.
@@ -120,25 +124,32 @@ func (m *Machine) inferTopicIDs() {
 
 // topicOf returns the id of the topic that had the name p.topic when o was committed.
 //
-// That is the topic which has the name now, unless one went to the trash after the commit. The two
-// times come from different clocks, but they are at least a restart of a broker apart: no topic
-// enters the trash while a broker runs that stores offsets without an id.
+// That is the topic which has the name now, unless the trash has changed the name's owner. In that
+// case the time of the commit is compared with the time of the deletion or restore. These come from
+// the clocks of two nodes, but are rarely close: only an older broker omits the id, and no topic
+// enters the trash while such a broker is unfenced.
 func (m *Machine) topicOf(p place, o *offset) (id metadata.UUID, found bool) {
 	for _, former := range m.cluster.FormerTopics()[p.topic] {
-		if o.committedMs <= former.DeletedMs && !m.hadLeftBefore(former.ID, p, o) {
+		if o.committedMs <= former.DeletedMs && !m.wasMovedBefore(former.ID, p, o) {
 			return former.ID, true
 		}
 	}
-	if current := m.cluster.Topics.Topic(p.topic); current != nil && !m.hadLeftBefore(current.ID, p, o) {
+	current := m.cluster.Topics.Topic(p.topic)
+	switch {
+	case current == nil:
+	case current.Comeback != nil && o.committedMs > current.Comeback.RestoredMs:
+		return current.ID, true
+	// A snapshot of an older release drops Comeback, so the topic may still be a restored one.
+	case current.Comeback == nil && !m.wasMovedBefore(current.ID, p, o):
 		return current.ID, true
 	}
 	return metadata.ZeroUUID, false
 }
 
-// hadLeftBefore reports whether the group's offset for the topic with the given id was already
-// under another name when o was stored at p. Then o may be of another topic, whatever the clocks
-// say.
-func (m *Machine) hadLeftBefore(id metadata.UUID, p place, o *offset) bool {
+// wasMovedBefore reports whether the group's offset for the topic with the given id was already
+// under another name when o was stored at p. If it was parked, for example, then o was committed
+// after the deletion of that topic, whatever the clocks say.
+func (m *Machine) wasMovedBefore(id metadata.UUID, p place, o *offset) bool {
 	for _, name := range []string{parkedName(id), m.cluster.keptTopic(id).Name} {
 		moved := m.offsets[p.group].get(name, p.partition).seen(true)
 		if name != p.topic && moved != nil && moved.topicID == id && !moved.idIsInferred && moved.position < o.position {
@@ -149,7 +160,7 @@ func (m *Machine) hadLeftBefore(id metadata.UUID, p place, o *offset) bool {
 }
 
 func (m *Machine) storeTopicIDsIn(delayMs int64) {
-	if len(m.missingIDs.groups) > 0 {
+	if len(m.missingIDs.groups) > 0 && !m.missingIDs.store.isSet() {
 		m.timers.schedule(&m.missingIDs.store, m.now+delayMs, m.storeTopicIDs)
 	}
 }
@@ -166,12 +177,14 @@ func (m *Machine) storeTopicIDsOf(group string) (work int) {
 	moving := m.movingTopics(group)
 	var records []coordinator.Record
 	m.eachOffsetOf(group, func(p place, o *offset) {
-		if !o.idIsInferred {
+		s := m.offsets[group].get(p.topic, p.partition)
+		isLatest := o == s.seen(true)
+		isReplaced := o == s.seen(false) && !isLatest
+		if !o.idIsInferred || isReplaced {
 			return
 		}
 		// The last record in the log wins. So wait while the group has a newer offset, in an open
 		// transaction or under another name.
-		isLatest := o == m.offsets[group].get(p.topic, p.partition).seen(true)
 		if isLatest && !m.mayBeReplaced(p, o) && !moving[p.topic] && !m.isOutdated(p.topic, o) {
 			records = append(records, offsetRecord(group, p.topic, p.partition, o))
 			return

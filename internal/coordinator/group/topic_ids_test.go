@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
@@ -117,6 +119,50 @@ func TestNoteIsWrittenOnceAndIsNotNeededAfterTheTransaction(t *testing.T) {
 	w.pass(storeIDsRetryMs)
 	if got := w.m.offsets["g"].get("t", 0).latest; got.idIsInferred || got.topicID != idOf("t") {
 		t.Errorf("got %#v, want an offset whose record has the id", got)
+	}
+}
+
+func TestRestoredTopicTakesOnlyAnOffsetFromAfterItsRestore(t *testing.T) {
+	for _, isParked := range []bool{true, false} {
+		for isAfter, want := range map[bool]string{true: "g( u-0=500 )", false: "g( u-0=7 )"} {
+			w := withOffsetWithoutID()
+			w.pass(0)
+			w.remove("t", true)
+			if isParked {
+				w.notify(1000)
+			}
+			if !isAfter {
+				w.commitUnchecked("u", metadata.ZeroUUID, 500, coordinator.NoProducer)
+			}
+			w.create("u", idOf("t"))
+			if isAfter {
+				w.commitUnchecked("u", metadata.ZeroUUID, 500, coordinator.NoProducer)
+			}
+			w.wantOffsets(t, want)
+		}
+	}
+}
+
+func TestSlowFollowersCauseNoFurtherNotes(t *testing.T) {
+	w := withOffsetWithoutID()
+	w.create("u", idOf("u"))
+	w.commitUnchecked("u", metadata.ZeroUUID, 9, 1)
+	w.hold = true
+	w.pass(3 * storeIDsRetryMs)
+	if got := w.take(); strings.Contains(got, "t@") || strings.Count(got, "u@") != 1 {
+		t.Errorf("got %q, want one note, for the offset in the transaction", got)
+	}
+}
+
+func TestHeadersDoNotCountForTheLimitOfACommit(t *testing.T) {
+	w := newWorld()
+	req := unmanagedCommit("g", "t/0=1")
+	req.RetentionTimeMillis = 60_000
+	req.Topics[0].Partitions = make([]kmsg.OffsetCommitRequestTopicPartition, 14_000)
+	var out coordinator.Effects[kmsg.Response]
+	w.m.Decide(1, Event{Request: req}, w.time(), &out)
+	if len(out.Records) != 14_000 || !out.Divisible {
+		t.Errorf("got %d records, divisible=%t; want all of them, in several batches", len(out.Records), out.Divisible)
 	}
 }
 

@@ -73,7 +73,7 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	// that is merely missing may still come back, because the metadata snapshots of older releases
 	// omit the trash. The offset of such a topic is left to expire.
 	//
-	// Also drop an offset whose record lacks the id, or a later topic of that name could inherit
+	// Also drop an offset whose id is only inferred, or a later topic of that name could inherit
 	// it.
 	case (topic == parked || o.idIsInferred) && m.cluster.WasDeleted(o.topicID):
 		return ""

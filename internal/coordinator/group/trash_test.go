@@ -31,7 +31,8 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 			producer := rapid.SampledFrom([]int64{coordinator.NoProducer, 1}).Draw(t, "producer")
 			retentionMs := rapid.SampledFrom([]int64{-1, 1 << 30}).Draw(t, "retention")
 			switch {
-			// Without an id, an offset yields to one that is on its way to that name.
+			// An offset on its way to this name would later suggest that the topic had left the
+			// name.
 			case unchecked && !w.m.movingTopics("g")[name] && rapid.Bool().Draw(t, "without id"):
 				w.commitUnchecked(name, metadata.ZeroUUID, at, producer)
 			case unchecked:
@@ -214,15 +215,6 @@ func TestTransactionOfAPurgedTopicHoldsUpNoCommit(t *testing.T) {
 		w.commit("t", idOf("other"), 1)
 		w.wantOffsets(t, "g( t-0=1 )")
 	}
-}
-
-func TestRestoredTopicDoesNotTakeAnOffsetThatMayBeOfAnotherTopic(t *testing.T) {
-	w := withOffsetWithoutID()
-	w.remove("t", true)
-	w.notify(1000)
-	w.create("t", idOf("t"))
-	w.commitUnchecked("t", metadata.ZeroUUID, 500, coordinator.NoProducer)
-	w.wantOffsets(t, "g( t-0=7 )")
 }
 
 func TestTransactionThatWouldWaitForItselfIsToldToAbort(t *testing.T) {

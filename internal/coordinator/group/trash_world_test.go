@@ -60,6 +60,8 @@ func (w *trashWorld) create(name string, id metadata.UUID) {
 	w.live[name] = &metadata.Topic{Name: name, ID: id, Partitions: make([]*metadata.Partition, 1)}
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
 	if w.trash[id] != nil {
+		w.live[name].Comeback = &metadata.Comeback{RestoredMs: w.now}
+		w.stepClock(1)
 		w.takeOut(id)
 	}
 }

@@ -19,7 +19,7 @@ var protection = []mutation{
 		"if !o.idIsNoted {", "if false {",
 		"internal/coordinator/group", "TestNewTopicInheritsNoOffsetAfterAMissedDeletion"},
 	{"infer a topic id against the order of the log", "coordinator/group/topic_ids.go",
-		" && !m.hadLeftBefore(former.ID, p, o)", "",
+		" && !m.wasMovedBefore(former.ID, p, o)", "",
 		"internal/coordinator/group", "TestOffsetFromAfterADeletionBelongsToTheNewTopic"},
 	{"infer a topic id from the current name alone", "coordinator/group/topic_ids.go",
 		"o.committedMs <= former.DeletedMs", "false",
