@@ -34,8 +34,24 @@ func startArchive(t *testing.T, start func(extra ...string) *site) *archive {
 	a.tool("topics", fmt.Sprintf("--create --topic %s --replication-factor %d --config remote.storage.enable=true",
 		archiveTopic, len(a.nodes)))
 	a.extend("the release")
+	a.awaitFirstSegmentDeleted()
 	a.saveBackup()
 	return a
+}
+
+// awaitFirstSegmentDeleted waits until the followers have deleted their first local segment too. A
+// replica that restarts with it cannot rule out that an older release is deleting the remote copy,
+// and keeps its local segments for five minutes (docs/tiered-storage.md).
+func (a *archive) awaitFirstSegmentDeleted() {
+	for _, n := range a.nodes {
+		kit.Eventually(a.t, func() error {
+			segments, err := filepath.Glob(filepath.Join(n.Dir, "*", archiveTopic+"-0", "*.log"))
+			if len(segments) == 0 || filepath.Base(segments[0]) == "00000000000000000000.log" {
+				return errors.Join(err, fmt.Errorf("%s has the segments %v", n.Dir, segments))
+			}
+			return nil
+		})
+	}
 }
 
 // extend writes a record, waits until it exists only in the remote store, and reads all records
