@@ -82,6 +82,12 @@ func (w *lastCopyWorld) backUp() *clusterCopy {
 			clone.disk = m.disk.Crash(nil)
 			clone.disk.SetLimit(diskBytes)
 		} else {
+			// The copy runs in the machine's current boot. A new disk would repeat the id of the
+			// first boot, and so hide a power failure from the recovery of the logs.
+			for clone.disk.BootID() != m.disk.BootID() {
+				clone.disk = clone.disk.Crash(nil)
+			}
+			clone.disk.SetLimit(diskBytes)
 			writeTree(clone.disk, dataRoot, readTree(m.disk, dataRoot))
 		}
 		c.machines = append(c.machines, clone)

@@ -274,6 +274,13 @@ func TestSeedsThatFailed(t *testing.T) {
 	// gregor decommission let the last complete replica of a topic in the trash go. It relied on
 	// another replica, which had lost its last records in a power failure just before the deletion.
 	checkSeed(t, 147188543082, Options{LastCopy: true})
+	// False alarm: a directory was copied after a power failure, and the copy started with the boot
+	// id from before that failure. So its torn writes looked like damage.
+	checkSeed(t, 15359937254, Options{LastCopy: true})
+	checkSeed(t, 208874137389, Options{LastCopy: true})
+	// False alarm: a topic had lost its min.insync.replicas with the metadata. The checks expected
+	// a failover, although only the missing replica had the last acknowledged record.
+	checkSeed(t, 206621038601, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {

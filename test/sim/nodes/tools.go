@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/node/recovery"
@@ -70,8 +71,20 @@ func (w *world) tryToRecover(m *machine, exports []string, n int64) error {
 		return err
 	}
 	plan.Print(tool)
+	w.noteLostSettings(plan.Losses)
 	tool.disk.changesToEnd.Store(n)
 	return plan.Execute(tool.killed, tool)
+}
+
+// noteLostSettings tells the checks about the topics whose settings gregor recover reports as lost.
+// These topics have the default of min.insync.replicas from now on.
+func (w *world) noteLostSettings(losses []string) {
+	report := strings.Join(losses, "\n")
+	for _, t := range w.ledger.allTopics() {
+		if strings.Contains(report, "The settings of topic "+t.name+" are lost") {
+			t.minISR = 1
+		}
+	}
 }
 
 func (p *process) recoveryOptions() recovery.Options {
