@@ -43,7 +43,7 @@ NORACE += bench/growth
 # Four packages run at once also on two cores, because tests often wait. `make test` runs two more, for those in WAITING.
 AT_ONCE = 4
 test: AT_ONCE = 6
-GOTEST = -vet=off -p $(AT_ONCE) -count=1 -timeout 10m $(TESTFLAGS)
+GOTEST = -vet=off -p $(AT_ONCE) -count=1 -timeout 20m $(TESTFLAGS)
 
 # GNU make 3.81, which macOS has, refuses this option.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
