@@ -72,6 +72,7 @@ func (d *Delta) Apply(record Record) error {
 		d.next.tokens.delete(d.owner, r.TokenID)
 	case *NoOpRecord:
 		d.loadDeleted(r.DeletedTopics)
+		d.loadFormerOwners(r)
 		return d.applyTrash(r)
 	case *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:
@@ -88,7 +89,8 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 		return fmt.Errorf("%w: topic %s (%s) already exists", ErrInconsistent, r.Name, r.TopicID)
 	}
 	d.forgetDeleted(r.TopicID)
-	d.takeFromTrash(r.TopicID)
+	trashed := d.takeFromTrash(r.TopicID)
+	d.noteNewOwner(r.Name, trashed != nil)
 	t := topicOf(r)
 	d.topics[t.ID] = &TopicDelta{New: t}
 	d.storeTopic(t)
@@ -165,6 +167,7 @@ func (d *Delta) removeTopic(r *RemoveTopicRecord) error {
 	if topic == nil {
 		return fmt.Errorf("%w: no topic has id %s", ErrInconsistent, r.TopicID)
 	}
+	d.rememberOwner(topic.Name, topic.ID)
 	d.next.topics.delete(d.owner, topic.Name)
 	d.next.topicsByID.delete(d.owner, string(r.TopicID[:]))
 	for _, p := range topic.Partitions {

@@ -19,6 +19,7 @@ func DeltaBetween(base, target *Image) *Delta {
 	d.deletedTo(target)
 	d.next.trash = target.trash
 	d.brokersTo(target)
+	d.next.formerOwners = target.formerOwners
 	d.configsTo(target)
 	for name, level := range target.features {
 		if base.features[name] != level {

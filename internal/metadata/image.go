@@ -23,6 +23,7 @@ type Image struct {
 	nextProducerID int64
 	schemaIDs      []SchemaID // schemaIDs holds the highest schema id of each registry context.
 	deleted        deletedTopics
+	formerOwners   formerOwners
 	trash          tree[*TrashedTopic]
 
 	// The remaining fields are indexes, which are derived from the fields above.

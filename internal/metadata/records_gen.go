@@ -1456,6 +1456,9 @@ type NoOpRecord struct {
 	TrashExpiries   []TrashExpiry
 	// PurgedTopics lists the topics to remove from the trash permanently.
 	PurgedTopics []UUID
+	// HasHadOlderBroker says, in a snapshot, that a broker of Apache Kafka or of a release before 0.4.0 has registered.
+	HasHadOlderBroker bool
+	FormerOwners      []FormerOwner
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -1494,6 +1497,12 @@ func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.PurgedTopics) > 0 {
 		tags = append(tags, codec.Tag(26524, func(e *codec.Encoder) { codec.Array(e, r.PurgedTopics, codec.UUID[UUID]) }))
 	}
+	if r.HasHadOlderBroker {
+		tags = append(tags, codec.Tag(26525, func(e *codec.Encoder) { e.Bool(r.HasHadOlderBroker) }))
+	}
+	if len(r.FormerOwners) > 0 {
+		tags = append(tags, codec.Tag(26526, func(e *codec.Encoder) { codec.Array(e, r.FormerOwners, writeFormerOwner) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -1516,6 +1525,10 @@ func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 			r.TrashExpiries = codec.ReadArray(d, readTrashExpiry)
 		case tag == 26524:
 			r.PurgedTopics = codec.ReadArray(d, codec.ReadUUID[UUID])
+		case tag == 26525:
+			r.HasHadOlderBroker = d.Bool()
+		case tag == 26526:
+			r.FormerOwners = codec.ReadArray(d, readFormerOwner)
 		default:
 			return false
 		}
@@ -2257,6 +2270,26 @@ func writeTrashExpiry(e *codec.Encoder, r TrashExpiry) {
 func readTrashExpiry(d *codec.Decoder) (r TrashExpiry) {
 	r.TopicID = d.UUID()
 	r.ExpiresMs = d.Int64()
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// FormerOwner is the topic that had a name when an older broker could last commit an offset for that name.
+type FormerOwner struct {
+	Name string
+	// TopicID is zero if the topic is unknown.
+	TopicID UUID
+}
+
+func writeFormerOwner(e *codec.Encoder, r FormerOwner) {
+	e.String(r.Name)
+	e.UUID(r.TopicID)
+	e.Tags()
+}
+
+func readFormerOwner(d *codec.Decoder) (r FormerOwner) {
+	r.Name = d.String()
+	r.TopicID = d.UUID()
 	d.Tags(codec.NoTags)
 	return r
 }

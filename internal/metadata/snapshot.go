@@ -20,6 +20,7 @@ func (i *Image) eachRecord(yield func(Record) bool) bool {
 		all(i.Controllers(), yield, func(c *Controller) Record { return c.Record() }) &&
 		i.topicRecords(yield) &&
 		i.deletedRecords(yield) &&
+		i.formerOwnerRecords(yield) &&
 		i.trashRecords(yield) &&
 		i.configRecords(yield) &&
 		i.quotaRecords(yield) &&

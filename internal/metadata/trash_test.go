@@ -122,16 +122,3 @@ func TestASecondDeletionRemembersTheFirst(t *testing.T) {
 		t.Error("markers that the leader may not have written are forgotten without a trace")
 	}
 }
-
-func TestFormerTopicsOfANameAreInTheOrderOfTheirDeletion(t *testing.T) {
-	image := imageAfter(t, imageWithTopic(t, UUID{1}),
-		&RemoveTopicRecord{TopicID: UUID{1}, DeletedMs: 30, ExpiresMs: 99},
-		&TopicRecord{Name: "u", TopicID: UUID{2}, FormerName: new("t"), RestoredMs: 50, PauseMs: 40},
-		&TopicRecord{Name: "v", TopicID: UUID{3}, FormerName: new("t"), RestoredMs: 19, PauseMs: 1},
-		&RemoveTopicRecord{TopicID: UUID{3}, DeletedMs: 20, ExpiresMs: 99},
-		&TopicRecord{Name: "t", TopicID: UUID{4}})
-	want := map[string][]FormerTopic{"t": {{UUID{2}, 10}, {UUID{3}, 20}, {UUID{1}, 30}}, "v": {{UUID{3}, 20}}}
-	if got := image.FormerTopics(); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}

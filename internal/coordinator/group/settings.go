@@ -32,9 +32,9 @@ type Cluster struct {
 	// WasDeleted reports whether a topic is known to be permanently deleted. It must be set if
 	// Trashed is set.
 	WasDeleted func(id metadata.UUID) bool
-	// FormerTopics returns the result of [metadata.Image.FormerTopics], which it computes only
-	// once. It must be set if Trashed is set.
-	FormerTopics func() map[string][]metadata.FormerTopic
+	// TopicOfOlderCommits is [metadata.Image.TopicOfOlderCommits]. It must be set if Trashed is
+	// set.
+	TopicOfOlderCommits func(name string) metadata.UUID
 	// TrashVersion rises when a topic enters or leaves the trash.
 	TrashVersion int64
 	// AccessVersion changes when ACLs change.

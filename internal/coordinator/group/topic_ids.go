@@ -109,7 +109,8 @@ func (m *Machine) inferTopicIDs() {
 		if o.topicID != metadata.ZeroUUID || !names[p.topic] {
 			return
 		}
-		o.topicID, o.idIsInferred = m.topicOf(p, o)
+		o.topicID = m.cluster.TopicOfOlderCommits(p.topic)
+		o.idIsInferred = o.topicID != metadata.ZeroUUID
 		if o.idIsInferred {
 			addTo(&missing.groups, p.group)
 		} else {
@@ -120,43 +121,6 @@ func (m *Machine) inferTopicIDs() {
 		m.eachOffsetOf(group, infer)
 	}
 	m.storeTopicIDsIn(missing.delayMs)
-}
-
-// topicOf returns the id of the topic that had the name p.topic when o was committed.
-//
-// That is the topic which has the name now, unless the trash has changed the name's owner. In that
-// case the time of the commit is compared with the time of the deletion or restore. These come from
-// the clocks of two nodes, but are rarely close: only an older broker omits the id, and no topic
-// enters the trash while such a broker is unfenced.
-func (m *Machine) topicOf(p place, o *offset) (id metadata.UUID, found bool) {
-	for _, former := range m.cluster.FormerTopics()[p.topic] {
-		if o.committedMs <= former.DeletedMs && !m.wasMovedBefore(former.ID, p, o) {
-			return former.ID, true
-		}
-	}
-	current := m.cluster.Topics.Topic(p.topic)
-	switch {
-	case current == nil:
-	case current.Comeback != nil && o.committedMs > current.Comeback.RestoredMs:
-		return current.ID, true
-	// A snapshot of an older release drops Comeback, so the topic may still be a restored one.
-	case current.Comeback == nil && !m.wasMovedBefore(current.ID, p, o):
-		return current.ID, true
-	}
-	return metadata.ZeroUUID, false
-}
-
-// wasMovedBefore reports whether the group's offset for the topic with the given id was already
-// under another name when o was stored at p. If it was parked, for example, then o was committed
-// after the deletion of that topic, whatever the clocks say.
-func (m *Machine) wasMovedBefore(id metadata.UUID, p place, o *offset) bool {
-	for _, name := range []string{parkedName(id), m.cluster.keptTopic(id).Name} {
-		moved := m.offsets[p.group].get(name, p.partition).seen(true)
-		if name != p.topic && moved != nil && moved.topicID == id && !moved.idIsInferred && moved.position < o.position {
-			return true
-		}
-	}
-	return false
 }
 
 func (m *Machine) storeTopicIDsIn(delayMs int64) {

@@ -58,6 +58,7 @@ func TestNewTopicInheritsNoOffsetAfterAMissedDeletion(t *testing.T) {
 		},
 		"while the metadata lacks the topic": func(w *trashWorld) {
 			w.remove("t", false)
+			w.image = metadata.NewImage("c")
 			w.commitUnchecked("t", metadata.ZeroUUID, 7, coordinator.NoProducer)
 			w.create("t", idOf("t"))
 			w.wantOffsets(t, "g( t-0=7 )")
@@ -69,10 +70,22 @@ func TestNewTopicInheritsNoOffsetAfterAMissedDeletion(t *testing.T) {
 			commit(w)
 			w.remove("t", false)
 			w.create("t", idOf("other"))
+			w.runOlderBroker() // so that the metadata forgets the former owner of the name
 			w.events = nil
 			w.elect()
 			w.wantOffsets(t, "g( )")
 		})
+	}
+}
+
+func TestNewTopicInheritsNoOffsetAfterADeletionBeforeTheFirstLoad(t *testing.T) {
+	for _, toTrash := range []bool{true, false} {
+		w := withOffsetWithoutID()
+		w.stepClock(-60_000)
+		w.remove("t", toTrash)
+		w.create("t", idOf("other"))
+		w.elect()
+		w.wantOffsets(t, "g( )")
 	}
 }
 
@@ -221,9 +234,7 @@ func TestOffsetFromAfterADeletionBelongsToTheNewTopic(t *testing.T) {
 		}
 		w.remove("t", true)
 		w.notify(1000)
-		if isParked {
-			w.stepClock(-60_000) // the order in the log counts more than the clock
-		}
+		w.stepClock(-60_000)
 		w.create("t", idOf("other"))
 		w.commitUnchecked("t", metadata.ZeroUUID, 500, coordinator.NoProducer)
 		w.create("u", idOf("t"))

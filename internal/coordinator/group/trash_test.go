@@ -31,9 +31,7 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 			producer := rapid.SampledFrom([]int64{coordinator.NoProducer, 1}).Draw(t, "producer")
 			retentionMs := rapid.SampledFrom([]int64{-1, 1 << 30}).Draw(t, "retention")
 			switch {
-			// An offset on its way to this name would later suggest that the topic had left the
-			// name.
-			case unchecked && !w.m.movingTopics("g")[name] && rapid.Bool().Draw(t, "without id"):
+			case unchecked && !w.misleadsOlderBroker() && rapid.Bool().Draw(t, "without id"):
 				w.commitUnchecked(name, metadata.ZeroUUID, at, producer)
 			case unchecked:
 				w.commitUnchecked(name, id, at, producer)
@@ -82,9 +80,7 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 				w.create(name, idOf(fmt.Sprint(step)))
 				want[w.live[name].ID] = -1
 			case action >= 2:
-				// If a topic is gone for good before its id is stored, nothing tells whose offset
-				// it was.
-				w.remove(name, action != 4 || w.lacksID())
+				w.remove(name, action != 4)
 			default:
 				commit(name, w.live[name].ID, step, action == 1 && w.isUnused(name))
 			}

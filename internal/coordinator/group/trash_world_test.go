@@ -2,7 +2,6 @@ package group
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -33,8 +32,8 @@ type trashWorld struct {
 	live   map[string]*metadata.Topic
 	trash  map[metadata.UUID]*metadata.Topic
 	events []Event
-	// deletions lists, by name, the topics that have entered the trash.
-	deletions map[string][]metadata.FormerTopic
+	// image follows the same changes, to know the former owners of names.
+	image *metadata.Image
 }
 
 func newTrashWorld() *trashWorld {
@@ -42,26 +41,31 @@ func newTrashWorld() *trashWorld {
 	w.config.Cluster.Topics = renamedTopics{topicsWithIDs{byName: w.live, reads: new(0)}}
 	w.config.Cluster.Trashed = func(id metadata.UUID) *metadata.Topic { return w.trash[id] }
 	w.config.Cluster.WasDeleted = func(id metadata.UUID) bool { return w.trash[id] == nil }
-	w.config.Cluster.FormerTopics = w.formerTopics
-	w.deletions = map[string][]metadata.FormerTopic{}
+	w.config.Cluster.TopicOfOlderCommits = func(name string) metadata.UUID { return w.image.TopicOfOlderCommits(name) }
+	w.image = metadata.NewImage("c")
+	w.runOlderBroker()
 	return w
 }
 
-func (w *trashWorld) formerTopics() map[string][]metadata.FormerTopic {
-	isGone := func(t metadata.FormerTopic) bool { return w.config.Cluster.keptTopic(t.ID) == nil }
-	former := map[string][]metadata.FormerTopic{}
-	for name, topics := range w.deletions {
-		former[name] = slices.DeleteFunc(slices.Clone(topics), isGone)
+func (w *trashWorld) changeImage(r metadata.Record) {
+	d := metadata.NewDelta(w.image)
+	if err := d.Apply(r); err != nil {
+		panic(err)
 	}
-	return former
+	w.image = d.Image(0, 0)
+}
+
+// runOlderBroker starts and stops a broker that does not support the trash.
+func (w *trashWorld) runOlderBroker() {
+	w.changeImage(&metadata.RegisterBrokerRecord{})
+	w.changeImage(&metadata.FenceBrokerRecord{})
 }
 
 func (w *trashWorld) create(name string, id metadata.UUID) {
 	w.live[name] = &metadata.Topic{Name: name, ID: id, Partitions: make([]*metadata.Partition, 1)}
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
+	w.changeImage(&metadata.TopicRecord{Name: name, TopicID: id})
 	if w.trash[id] != nil {
-		w.live[name].Comeback = &metadata.Comeback{RestoredMs: w.now}
-		w.stepClock(1)
 		w.takeOut(id)
 	}
 }
@@ -74,13 +78,14 @@ func (w *trashWorld) takeOut(id metadata.UUID) {
 
 func (w *trashWorld) remove(name string, toTrash bool) {
 	e := Event{DeletedTopics: []string{name}}
+	t := w.live[name]
+	removal := &metadata.RemoveTopicRecord{TopicID: t.ID}
 	if toTrash {
-		t := w.live[name]
 		w.trash[t.ID] = t
 		w.config.Cluster.TrashVersion++
-		w.deletions[name] = append(w.deletions[name], metadata.FormerTopic{ID: t.ID, DeletedMs: w.now})
-		w.stepClock(1)
+		removal.ExpiresMs = 1
 	}
+	w.changeImage(removal)
 	delete(w.live, name)
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
 	w.events = append(w.events, e)
@@ -132,6 +137,9 @@ func (w *trashWorld) commitUnchecked(name string, id metadata.UUID, at, producer
 	w.release()
 	r := offsetRecord("g", name, 0, &offset{at: at, leaderEpoch: -1, committedMs: w.time().WallMs, expiresMs: -1, topicID: id})
 	r.ProducerID = producer
+	if id.IsZero() {
+		w.runOlderBroker()
+	}
 	w.apply(r)
 	w.events = nil
 	w.elect()
@@ -147,12 +155,17 @@ func (w *trashWorld) isUnused(name string) bool {
 	return w.m.offsets["g"][name] == nil && w.m.inTransactions["g"][place{"g", name, 0}] == nil
 }
 
-// lacksID reports whether the group has an offset whose topic id is not safely in the log yet.
-func (w *trashWorld) lacksID() (lacks bool) {
+// misleadsOlderBroker reports whether an older coordinator would serve the offset of a deleted
+// topic for a later topic of that name, because the offset's topic id is not safely in the log yet.
+func (w *trashWorld) misleadsOlderBroker() (misleads bool) {
 	m := replayed(w.m.config, w.log[:w.committed], w.markers)
 	m.Committed(int64(w.committed))
-	m.eachOffsetOf("g", func(_ place, o *offset) { lacks = lacks || o.topicID == metadata.ZeroUUID })
-	return lacks
+	m.eachOffsetOf("g", func(p place, o *offset) {
+		if t := w.live[p.topic]; t != nil && o.topicID == metadata.ZeroUUID && t.ID != w.image.TopicOfOlderCommits(p.topic) {
+			misleads = true
+		}
+	})
+	return misleads
 }
 
 func (w *trashWorld) wantOffsets(t *testing.T, want string) {

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"gregor/internal/base/health"
@@ -91,7 +90,7 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
 	view.WasDeleted = view.image.WasDeleted
-	view.FormerTopics = sync.OnceValue(view.image.FormerTopics)
+	view.TopicOfOlderCommits = view.image.TopicOfOlderCommits
 	view.Trashed = func(id metadata.UUID) *metadata.Topic {
 		t := view.image.Trashed(id)
 		if t == nil {

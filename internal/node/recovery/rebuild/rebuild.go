@@ -293,7 +293,9 @@ func (b *builder) keptRecords() (records []metadata.Record) {
 		case *metadata.RegisterBrokerRecord, *metadata.RegisterControllerRecord,
 			*metadata.ProducerIdsRecord, *metadata.TopicRecord, *metadata.PartitionRecord:
 		case *metadata.NoOpRecord:
-			if len(r.TrashEntries)+len(r.TrashPartitions) == 0 {
+			// The trash is rebuilt separately. The former owners of names are dropped, because an
+			// older broker may have run during the part of the metadata log that is lost.
+			if len(r.TrashEntries)+len(r.TrashPartitions)+len(r.FormerOwners) == 0 {
 				records = append(records, r)
 			}
 		case *metadata.ConfigRecord:
