@@ -234,13 +234,20 @@ func (m *Machine) movingTopics(group string) (names map[string]bool) {
 	if m.cluster == nil || m.cluster.Trashed == nil || s.version == m.cluster.TrashVersion && !s.pending[group] {
 		return nil
 	}
-	for p, home := range m.misplaced(group) {
+	// Check every offset, because those in open transactions may belong to other topics than the
+	// committed one.
+	m.eachOffsetOf(group, func(p place, o *offset) {
+		home := m.homeOf(p.topic, o)
+		// Nobody needs to wait for an offset that is dropped, because isOutdated hides it already.
+		if home == p.topic || home == "" {
+			return
+		}
 		for _, name := range []string{p.topic, home} {
 			if m.cluster.Topics.Topic(name) != nil {
 				addTo(&names, name)
 			}
 		}
-	}
+	})
 	return names
 }
 

@@ -213,6 +213,24 @@ func TestTransactionOfAPurgedTopicHoldsUpNoCommit(t *testing.T) {
 	}
 }
 
+func TestTransactionOfADeletedTopicDoesNotAffectTheOffsetOfItsSuccessor(t *testing.T) {
+	w := newTrashWorld()
+	w.create("t", idOf("t"))
+	w.commitUnchecked("t", metadata.ZeroUUID, 9, 1)
+	w.remove("t", false)
+	w.create("t", idOf("other"))
+	w.commitUnchecked("t", idOf("other"), 5, coordinator.NoProducer)
+	if moving := w.m.movingTopics("g"); moving != nil {
+		t.Errorf("requests for %v must wait, want none", moving)
+	}
+	w.remove("t", true)
+	w.create("u", idOf("other"))
+	if !w.m.movingTopics("g")["u"] {
+		t.Error("requests for the restored topic do not wait for its offset")
+	}
+	w.wantOffsets(t, "g( u-0=5 )")
+}
+
 func TestTransactionThatWouldWaitForItselfIsToldToAbort(t *testing.T) {
 	w := newTrashWorld()
 	w.create("t", idOf("t"))
