@@ -19,12 +19,14 @@ func TestOlderCommitsBelongToTheLastTopicThatRanBesideAnOlderBroker(t *testing.T
 		records []Record
 		want    UUID
 	}{
-		"no topic":                 {[]Record{older, upgrade}, ZeroUUID},
-		"no deletion":              {[]Record{older, create(first), upgrade}, first},
-		"never an older broker":    {[]Record{upgrade, create(first), erase(first), create(second)}, second},
-		"replaced early":           {[]Record{older, create(first), erase(first), create(second), upgrade}, second},
-		"deleted early":            {[]Record{older, create(first), erase(first), upgrade, create(second)}, first},
-		"replaced twice":           {[]Record{older, create(first), upgrade, trash(first), create(second), erase(second), create(third)}, first},
+		"no topic":              {[]Record{older, upgrade}, ZeroUUID},
+		"no deletion":           {[]Record{older, create(first), upgrade}, first},
+		"never an older broker": {[]Record{upgrade, create(first), erase(first), create(second)}, second},
+		"replaced early":        {[]Record{older, create(first), erase(first), create(second), upgrade}, second},
+		"deleted early":         {[]Record{older, create(first), erase(first), upgrade, create(second)}, first},
+		"replaced twice": {
+			[]Record{older, create(first), upgrade, trash(first), create(second), erase(second), create(third)}, first,
+		},
 		"fenced older broker":      {[]Record{older, create(first), fencedOlder, erase(first), create(second), fencedOlder}, first},
 		"late rollback":            {[]Record{older, create(first), upgrade, trash(first), create(second), older, upgrade}, second},
 		"early rollback":           {[]Record{older, create(first), upgrade, trash(first), older, upgrade, create(second)}, first},
