@@ -40,6 +40,7 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	if err != nil {
 		return resp, err
 	}
+	g.unknownSince = time.Time{}
 	g.noteLag(began)
 	g.noteFencing(resp.IsFenced && !shutdown)
 	if !resp.IsFenced {

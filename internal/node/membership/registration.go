@@ -65,7 +65,8 @@ type Registration struct {
 	waits    *waiting
 	problems *health.Board
 
-	// Only the heartbeat goroutine uses warnedOfOlder and lag.
+	// Only the heartbeat goroutine uses the remaining fields.
+	unknownSince  time.Time // when controllers began to refuse this broker's epoch; zero if they accept it
 	warnedOfOlder time.Time
 	lag           lag
 }
@@ -234,8 +235,15 @@ func (g *Registration) unfence(ctx context.Context) error {
 // that does not happen soon, registerAgain returns nil without registering. The heartbeats
 // continue, and succeed when an up-to-date controller is back.
 func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
-	for began := time.Now(); !g.hasEnded(); {
-		if time.Since(began) > warnAfter {
+	began := time.Now()
+	if g.unknownSince.IsZero() {
+		g.unknownSince = began
+	}
+	// Do not delay the next heartbeat. The refusal may come from another controller than the active
+	// one, which would fence a silent broker.
+	maxWait := min(warnAfter, g.live.Load().Millis("broker.heartbeat.interval.ms"))
+	for !g.hasEnded() {
+		if time.Since(began) > maxWait {
 			g.warnOfOlderController(refusal)
 			return nil
 		}
@@ -280,7 +288,7 @@ func (g *Registration) sharesEpoch() bool {
 }
 
 func (g *Registration) warnOfOlderController(refusal error) {
-	if time.Since(g.warnedOfOlder) < warnInterval {
+	if time.Since(g.unknownSince) < warnAfter || time.Since(g.warnedOfOlder) < warnInterval {
 		return
 	}
 	g.warnedOfOlder = time.Now()

@@ -20,7 +20,7 @@ import (
 
 // forgetfulController is a fake controller that has lost all earlier registrations. It answers
 // heartbeats with STALE_BROKER_EPOCH until the broker registers again.
-type forgetfulController struct{ registrations atomic.Int32 }
+type forgetfulController struct{ registrations, refusals atomic.Int32 }
 
 const forgetfulEpoch = 99
 
@@ -32,6 +32,7 @@ func (c *forgetfulController) Do(_ context.Context, _ controller.Caller, req kms
 	case *kmsg.BrokerHeartbeatRequest:
 		resp := &kmsg.BrokerHeartbeatResponse{ShouldShutdown: req.WantShutdown}
 		if req.BrokerEpoch != forgetfulEpoch {
+			c.refusals.Add(1)
 			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 		}
 		done(resp)
@@ -103,6 +104,23 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
 			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
 		}
+	})
+}
+
+func TestRefusedHeartbeatDoesNotDelayTheNextOne(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		to, out := &forgetfulController{}, &kit.Buffer{}
+		g := registrationWith(t, to, clusterWith(nil).image, out)
+		g.live = config.NewLive(values(t, map[string]string{"broker.heartbeat.interval.ms": "200"}))
+		g.epoch.Store(lastRun.BrokerEpoch)
+		g.heartbeats()
+		defer g.Close(t.Context())
+		clock.Sleep(t.Context(), time.Second)
+		if n := to.refusals.Load(); n < 4 || out.String() != "" {
+			t.Errorf("got %d heartbeats and the log %q, want at least 4 and no warning yet", n, out.String())
+		}
+		clock.Sleep(t.Context(), warnAfter)
+		kit.AwaitText(t, out.String, "may have older metadata")
 	})
 }
 
