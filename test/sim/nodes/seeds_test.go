@@ -281,6 +281,11 @@ func TestSeedsThatFailed(t *testing.T) {
 	// False alarm: a topic had lost its min.insync.replicas with the metadata. The checks expected
 	// a failover, although only the missing replica had the last acknowledged record.
 	checkSeed(t, 206621038601, Options{})
+	// A controller of another cluster refused one heartbeat. The broker paused its heartbeats, and
+	// was fenced.
+	checkSeed(t, 872344789610, Options{})
+	// A SyncGroup in a stable group did not renew the session, which ended just afterwards.
+	checkSeed(t, 444535574595, Options{Groups: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
