@@ -89,8 +89,8 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 		return fmt.Errorf("%w: topic %s (%s) already exists", ErrInconsistent, r.Name, r.TopicID)
 	}
 	d.forgetDeleted(r.TopicID)
-	trashed := d.takeFromTrash(r.TopicID)
-	d.noteNewOwner(r.Name, trashed != nil)
+	d.takeFromTrash(r.TopicID)
+	d.noteNewOwner(r.Name, r.FormerName != nil)
 	t := topicOf(r)
 	d.topics[t.ID] = &TopicDelta{New: t}
 	d.storeTopic(t)

@@ -15,7 +15,7 @@ import "slices"
 // coordinators need them only until they have loaded each offset once.
 const maxFormerOwners = 10_000
 
-// formerOwners holds the names that have changed their owner since an older broker last ran.
+// formerOwners keeps each entry until an older broker runs beside a later topic of that name.
 type formerOwners struct {
 	// areTracked is set when the first older broker registers. Other clusters need no list.
 	areTracked bool
@@ -47,8 +47,8 @@ func (d *Delta) rememberOwner(name string, id UUID) {
 // noteNewOwner updates the former owner of a name that a topic has just taken.
 func (d *Delta) noteNewOwner(name string, isFromTrash bool) {
 	if isFromTrash {
-		// A restored topic brings its own offsets. It must not take one that an unknown topic has
-		// left under the name.
+		// A restored topic brings its own offsets. An offset that an unknown topic has left under
+		// the name must not replace them.
 		d.rememberOwner(name, ZeroUUID)
 	}
 	if d.next.formerOwners.byName.get(name) == nil {
@@ -79,7 +79,9 @@ func (d *Delta) noteOlderBroker(b *Broker) {
 
 func (d *Delta) loadFormerOwners(r *NoOpRecord) {
 	if r.HasHadOlderBroker {
-		d.next.formerOwners.areTracked = true
+		// Start with an empty list, because the snapshot's earlier records of restored topics look
+		// like new restores.
+		d.next.formerOwners = formerOwners{areTracked: true}
 	}
 	for _, former := range r.FormerOwners {
 		d.rememberOwner(former.Name, former.TopicID)

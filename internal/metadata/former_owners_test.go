@@ -31,6 +31,7 @@ func TestOlderCommitsBelongToTheLastTopicThatRanBesideAnOlderBroker(t *testing.T
 		"late rollback":            {[]Record{older, create(first), upgrade, trash(first), create(second), older, upgrade}, second},
 		"early rollback":           {[]Record{older, create(first), upgrade, trash(first), older, upgrade, create(second)}, first},
 		"restored under the name":  {[]Record{older, createU, upgrade, trash(second), restoreU}, ZeroUUID},
+		"restored, trash lost":     {[]Record{fencedOlder, restoreU}, ZeroUUID},
 		"rollback after a restore": {[]Record{older, createU, upgrade, trash(second), restoreU, older, fencedOlder}, second},
 	} {
 		for split := range len(c.records) + 1 {

@@ -82,9 +82,9 @@ func noteName(topic string, o *offset) string { return fmt.Sprintf("%s@%d", topi
 
 // inferTopicIDs gives a topic id to the offsets that were loaded without one.
 //
-// If the metadata has no topic for an offset, the offset waits for the next topic of its name, as
-// in Kafka. It is not deleted, because its topic may only be missing from an old copy of the
-// metadata.
+// If the metadata knows no current or former owner of a name, its offsets wait for the next topic
+// of that name, as in Kafka. They are not deleted, because their topic may only be missing from an
+// old copy of the metadata.
 func (m *Machine) inferTopicIDs() {
 	missing := &m.missingIDs
 	if m.cluster == nil || m.cluster.Trashed == nil || missing.topicsVersion == m.cluster.TopicsVersion {

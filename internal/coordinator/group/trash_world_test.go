@@ -64,10 +64,12 @@ func (w *trashWorld) runOlderBroker() {
 func (w *trashWorld) create(name string, id metadata.UUID) {
 	w.live[name] = &metadata.Topic{Name: name, ID: id, Partitions: make([]*metadata.Partition, 1)}
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
-	w.changeImage(&metadata.TopicRecord{Name: name, TopicID: id})
-	if w.trash[id] != nil {
+	creation := &metadata.TopicRecord{Name: name, TopicID: id}
+	if trashed := w.trash[id]; trashed != nil {
+		creation.FormerName = &trashed.Name
 		w.takeOut(id)
 	}
+	w.changeImage(creation)
 }
 
 func (w *trashWorld) takeOut(id metadata.UUID) {
