@@ -105,6 +105,7 @@ func (s *Shard[E, R]) replayBatch(b record.Batch, from int64) error {
 		if !b.IsControl() {
 			s.machine.Apply(s.batch.position, Record{
 				Key: r.Key, Value: r.Value, Headers: r.Headers, ProducerID: producer, ProducerEpoch: b.ProducerEpoch(),
+				LeaderEpoch: b.LeaderEpoch(),
 			})
 			continue
 		}

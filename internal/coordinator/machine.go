@@ -42,6 +42,8 @@ type Record struct {
 	// outside transactions.
 	ProducerID    int64
 	ProducerEpoch int16
+	// LeaderEpoch is that of the record's batch. The shard sets it when it applies the record.
+	LeaderEpoch int32
 }
 
 // NoProducer is the producer id of a record outside transactions.

@@ -426,11 +426,17 @@ func (s *Shard[E, R]) stage(records []Record) error {
 		}
 	}
 	s.batch.add(records, size)
+	s.applyOwn(records)
+	return nil
+}
+
+// applyOwn passes records to the machine that has produced them.
+func (s *Shard[E, R]) applyOwn(records []Record) {
 	for _, r := range records {
+		r.LeaderEpoch = s.leaderEpoch
 		s.batch.position++
 		s.machine.Apply(s.batch.position, r)
 	}
-	return nil
 }
 
 // flush appends all records that the machine has produced since the last flush, as one batch.

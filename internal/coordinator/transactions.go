@@ -30,10 +30,7 @@ func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err er
 	if err != nil {
 		return false, err
 	}
-	for _, r := range out.Records {
-		s.batch.position++
-		s.machine.Apply(s.batch.position, r)
-	}
+	s.applyOwn(out.Records)
 	s.batch.appended(last + 1)
 	return false, nil
 }

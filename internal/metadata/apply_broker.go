@@ -11,7 +11,7 @@ func (d *Delta) setBroker(id int32, next *Broker) {
 		d.noteOlderNode(next.Features)
 	}
 	if next != nil && !HasTrash(next.Features) {
-		d.noteOlderBroker(next)
+		d.next.formerOwners.areTracked = true
 	}
 	d.indexFeatures(d.next.Broker(id), next)
 	if next == nil {

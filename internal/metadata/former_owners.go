@@ -1,80 +1,115 @@
 package metadata
 
-import "slices"
+import (
+	"slices"
+
+	"gregor/internal/protocol/ident"
+)
 
 // An older broker, one of Apache Kafka or of a release before 0.4.0, may store a committed offset
 // with only the name of its topic. By the time that a newer group coordinator loads the offset,
-// another topic may have that name. So the image remembers the former owner of a name: the topic
-// that had it when an older broker could last commit an offset for it.
+// another topic may have that name. So the image remembers the former owners of a name: the topics
+// that had it before.
 //
-// Each node derives the former owners from the order of the metadata records, so no clock matters.
-// If they are lost, as in a snapshot of an older release, such an offset stays with the name, as in
-// Kafka.
+// The leader epochs of __consumer_offsets tell which owner an offset belongs to, because they are
+// in both logs: that of the metadata and that of the offsets. An offset cannot belong to a topic
+// that took the name after the epoch of the offset's batch had ended. So no clock matters.
+//
+// Each node derives the former owners from the metadata records. If they are lost, as in a snapshot
+// of an older release, such an offset stays with the name, as in Kafka.
 
-// maxFormerOwners limits the names that an image remembers. It keeps the earliest, because the
-// coordinators need them only until they have loaded each offset once.
-const maxFormerOwners = 10_000
+// These limit the former owners that an image remembers, and their leader epochs in total. It keeps
+// the earliest, because the coordinators need them only until they have loaded each offset once.
+const (
+	maxFormerOwners      = 10_000
+	maxFormerOwnerEpochs = 500_000
+)
 
-// formerOwners keeps each entry until an older broker runs beside a later topic of that name.
 type formerOwners struct {
 	// areTracked is set when the first older broker registers. Other clusters need no list.
 	areTracked bool
-	byName     tree[*FormerOwner]
+	// byName has the owners of each name, the earliest first. Images share the slices.
+	byName tree[[]FormerOwner]
+	count  int // of the owners of all names
 }
 
-// TopicOfOlderCommits returns the id of the topic that a committed offset belongs to, if the offset
-// has only the given topic name. That topic may be deleted by now. The id is zero if no such topic
-// is known.
-func (i *Image) TopicOfOlderCommits(name string) UUID {
-	if former := i.formerOwners.byName.get(name); former != nil {
-		return former.TopicID
+// TopicOfOlderCommit returns the id of the topic that a committed offset belongs to, if the offset
+// has only the given topic name. Its batch is in the given partition of __consumer_offsets, and has
+// the given leader epoch. The topic may be deleted by now. The id is zero if the topic is unknown.
+func (i *Image) TopicOfOlderCommit(name string, partition, leaderEpoch int32) UUID {
+	owners := i.formerOwners.byName.get(name)
+	for _, former := range owners {
+		if int(partition) < len(former.EndEpochs) && leaderEpoch < former.EndEpochs[partition] {
+			return former.TopicID
+		}
 	}
 	if current := i.Topic(name); current != nil {
 		return current.ID
 	}
+	if awaitsSuccessor(owners) {
+		return owners[len(owners)-1].TopicID
+	}
 	return ZeroUUID
 }
 
-// rememberOwner stores the former owner of a name. If the name has one already, that one stays,
-// because no older broker has run beside a later topic of the name.
+// awaitsSuccessor reports whether no topic has taken the name from the last of its former owners.
+func awaitsSuccessor(owners []FormerOwner) bool {
+	return len(owners) > 0 && len(owners[len(owners)-1].EndEpochs) == 0
+}
+
+// offsetsEpochs returns the leader epoch of each partition of __consumer_offsets.
+func (i *Image) offsetsEpochs() (epochs []int32) {
+	if offsets := i.Topic(ident.OffsetsTopic); offsets != nil {
+		for _, p := range offsets.Partitions {
+			epochs = append(epochs, p.LeaderEpoch)
+		}
+	}
+	return epochs
+}
+
+// rememberOwner adds a former owner of a name, unless the list is full or not needed.
 func (d *Delta) rememberOwner(name string, id UUID) {
-	owners := &d.next.formerOwners
-	if owners.areTracked && owners.byName.size < maxFormerOwners && owners.byName.get(name) == nil {
-		owners.byName.set(d.owner, name, &FormerOwner{Name: name, TopicID: id})
+	list := &d.next.formerOwners
+	offsets := d.next.Topic(ident.OffsetsTopic)
+	switch {
+	case !list.areTracked || offsets == nil:
+		// No older broker can have committed an offset.
+	case name == ident.OffsetsTopic:
+		// All offsets are gone, and the leader epochs will start at 0 again.
+		*list = formerOwners{areTracked: true}
+	case list.count < maxFormerOwners && list.count*len(offsets.Partitions) < maxFormerOwnerEpochs:
+		d.addFormerOwners(FormerOwner{Name: name, TopicID: id})
 	}
 }
 
-// noteNewOwner updates the former owner of a name that a topic has just taken.
+// noteNewOwner ends the time of the last former owner of a name that a topic has just taken.
 func (d *Delta) noteNewOwner(name string, isFromTrash bool) {
-	if isFromTrash {
+	list := &d.next.formerOwners
+	if isFromTrash && !awaitsSuccessor(list.byName.get(name)) {
 		// A restored topic brings its own offsets. An offset that an unknown topic has left under
 		// the name must not replace them.
 		d.rememberOwner(name, ZeroUUID)
 	}
-	if d.next.formerOwners.byName.get(name) == nil {
+	if !awaitsSuccessor(list.byName.get(name)) {
 		return
 	}
-	for b := range d.next.Brokers() {
-		if !b.Fenced && !HasTrash(b.Features) {
-			d.next.formerOwners.byName.delete(d.owner, name)
-			return
-		}
+	owners := slices.Clone(list.byName.get(name))
+	last := len(owners) - 1
+	owners[last].EndEpochs = d.next.offsetsEpochs()
+	if last > 0 && slices.Equal(owners[last].EndEpochs, owners[last-1].EndEpochs) {
+		// No epoch has ended in this owner's time, so no lookup would ever return it.
+		owners = owners[:last]
+		list.count--
 	}
+	list.byName.set(d.owner, name, owners)
 }
 
-// noteOlderBroker updates the former owners when the registration of an older broker changes. An
-// unfenced broker may become a group coordinator, and commit offsets for every topic that exists.
-func (d *Delta) noteOlderBroker(b *Broker) {
-	owners := &d.next.formerOwners
-	owners.areTracked = true
-	if b.Fenced {
-		return
-	}
-	for _, former := range slices.Collect(owners.byName.values()) {
-		if d.next.Topic(former.Name) != nil {
-			owners.byName.delete(d.owner, former.Name)
-		}
-	}
+// addFormerOwners appends owners that all have the same name.
+func (d *Delta) addFormerOwners(owners ...FormerOwner) {
+	list := &d.next.formerOwners
+	name := owners[0].Name
+	list.byName.set(d.owner, name, slices.Concat(list.byName.get(name), owners))
+	list.count += len(owners)
 }
 
 func (d *Delta) loadFormerOwners(r *NoOpRecord) {
@@ -83,8 +118,8 @@ func (d *Delta) loadFormerOwners(r *NoOpRecord) {
 		// like new restores.
 		d.next.formerOwners = formerOwners{areTracked: true}
 	}
-	for _, former := range r.FormerOwners {
-		d.rememberOwner(former.Name, former.TopicID)
+	if len(r.FormerOwners) > 0 {
+		d.addFormerOwners(r.FormerOwners...)
 	}
 }
 
@@ -92,6 +127,6 @@ func (i *Image) formerOwnerRecords(yield func(Record) bool) bool {
 	if !i.formerOwners.areTracked {
 		return true
 	}
-	recordOf := func(former *FormerOwner) Record { return &NoOpRecord{FormerOwners: []FormerOwner{*former}} }
+	recordOf := func(owners []FormerOwner) Record { return &NoOpRecord{FormerOwners: owners} }
 	return yield(&NoOpRecord{HasHadOlderBroker: true}) && all(i.formerOwners.byName.values(), yield, recordOf)
 }

@@ -3,56 +3,75 @@ package metadata
 import (
 	"fmt"
 	"testing"
+
+	"gregor/internal/protocol/ident"
 )
 
-func TestOlderCommitsBelongToTheLastTopicThatRanBesideAnOlderBroker(t *testing.T) {
-	first, second, third := UUID{1}, UUID{2}, UUID{3}
-	older := &RegisterBrokerRecord{BrokerID: 1}
-	fencedOlder := &RegisterBrokerRecord{BrokerID: 1, Fenced: true}
-	upgrade := &RegisterBrokerRecord{BrokerID: 1, Features: []RecordFeature{{TrashFeature, 0, 1}}}
-	create := func(id UUID) Record { return &TopicRecord{Name: "t", TopicID: id} }
-	erase := func(id UUID) Record { return &RemoveTopicRecord{TopicID: id} }
-	trash := func(id UUID) Record { return &RemoveTopicRecord{TopicID: id, ExpiresMs: 1} }
-	createU := &TopicRecord{Name: "u", TopicID: second}
-	restoreU := &TopicRecord{Name: "t", TopicID: second, FormerName: new("u")}
+var offsetsID = UUID{99}
+
+// withOffsetsTopic returns the image of a cluster with one broker and __consumer_offsets.
+func withOffsetsTopic(t *testing.T, partitions int32, features ...RecordFeature) *Image {
+	t.Helper()
+	records := []Record{&RegisterBrokerRecord{Features: features}, &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID}}
+	for p := range partitions {
+		records = append(records, &PartitionRecord{TopicID: offsetsID, PartitionID: p})
+	}
+	return imageAfter(t, NewImage("c"), records...)
+}
+
+func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
+	create := func(id byte) Record { return &TopicRecord{Name: "t", TopicID: UUID{id}} }
+	restore := func(id byte) Record { return &TopicRecord{Name: "t", TopicID: UUID{id}, FormerName: new("u")} }
+	erase := func(id byte) Record { return &RemoveTopicRecord{TopicID: UUID{id}} }
+	trash := func(id byte) Record { return &RemoveTopicRecord{TopicID: UUID{id}, ExpiresMs: 1} }
+	elect := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 1, Leader: 1}
+	electOther := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 0, Leader: 1}
+	rollback := &RegisterBrokerRecord{BrokerID: 1}
 	for name, c := range map[string]struct {
 		records []Record
-		want    UUID
+		want    []byte // the topic of an offset in partition 1, for each leader epoch
 	}{
-		"no topic":              {[]Record{older, upgrade}, ZeroUUID},
-		"no deletion":           {[]Record{older, create(first), upgrade}, first},
-		"never an older broker": {[]Record{upgrade, create(first), erase(first), create(second)}, second},
-		"replaced early":        {[]Record{older, create(first), erase(first), create(second), upgrade}, second},
-		"deleted early":         {[]Record{older, create(first), erase(first), upgrade, create(second)}, first},
-		"replaced twice": {
-			[]Record{older, create(first), upgrade, trash(first), create(second), erase(second), create(third)}, first,
-		},
-		"fenced older broker":      {[]Record{older, create(first), fencedOlder, erase(first), create(second), fencedOlder}, first},
-		"late rollback":            {[]Record{older, create(first), upgrade, trash(first), create(second), older, upgrade}, second},
-		"early rollback":           {[]Record{older, create(first), upgrade, trash(first), older, upgrade, create(second)}, first},
-		"restored under the name":  {[]Record{older, createU, upgrade, trash(second), restoreU}, ZeroUUID},
-		"restored, trash lost":     {[]Record{fencedOlder, restoreU}, ZeroUUID},
-		"rollback after a restore": {[]Record{older, createU, upgrade, trash(second), restoreU, older, fencedOlder}, second},
+		"no topic":                  {[]Record{elect}, []byte{0, 0}},
+		"no deletion":               {[]Record{create(1), elect}, []byte{1, 1}},
+		"no successor":              {[]Record{create(1), erase(1), elect}, []byte{1, 1}},
+		"replaced within an epoch":  {[]Record{create(1), electOther, erase(1), create(2), elect}, []byte{2, 2}},
+		"replaced in a later epoch": {[]Record{create(1), erase(1), elect, create(2)}, []byte{1, 2}},
+		"replaced twice":            {[]Record{create(1), elect, trash(1), create(2), erase(2), create(3)}, []byte{1, 3}},
+		"one in each epoch":         {[]Record{create(1), elect, trash(1), create(2), elect, erase(2), create(3)}, []byte{1, 2, 3}},
+		"successor deleted":         {[]Record{create(1), elect, trash(1), create(2), erase(2)}, []byte{1, 2}},
+		"rollback":                  {[]Record{create(1), elect, trash(1), create(2), rollback, elect}, []byte{1, 2, 2}},
+		"restored":                  {[]Record{create(1), elect, trash(1), restore(1)}, []byte{1, 1}},
+		"restored under a new name": {[]Record{elect, restore(2)}, []byte{0, 2}},
+		"all offsets deleted":       {[]Record{create(1), elect, erase(1), create(2), erase(offsetsID[0])}, []byte{2, 2}},
 	} {
 		for split := range len(c.records) + 1 {
-			snapshot := throughSnapshot(t, imageAfter(t, NewImage("c"), c.records[:split]...))
-			caughtUp := DeltaBetween(NewImage("c"), snapshot).Image(0, 0)
-			if got := imageAfter(t, caughtUp, c.records[split:]...).TopicOfOlderCommits("t"); got != c.want {
-				t.Errorf("%s, with a snapshot after %d records: got %v, want %v", name, split, got, c.want)
+			snapshot := throughSnapshot(t, imageAfter(t, withOffsetsTopic(t, 2), c.records[:split]...))
+			image := imageAfter(t, DeltaBetween(NewImage("c"), snapshot).Image(0, 0), c.records[split:]...)
+			for epoch, want := range c.want {
+				if got := image.TopicOfOlderCommit("t", 1, int32(epoch)); got != (UUID{want}) {
+					t.Errorf("%s, with a snapshot after %d records: epoch %d has topic %d, want %d", name, split, epoch, got[0], want)
+				}
 			}
 		}
 	}
 }
 
-func TestOnlyTheEarliestFormerOwnersAreKept(t *testing.T) {
-	records := []Record{&RegisterBrokerRecord{Fenced: true}}
-	for n := range maxFormerOwners + 1 {
-		records = append(records, &TopicRecord{Name: fmt.Sprint(n), TopicID: UUID{1}}, &RemoveTopicRecord{TopicID: UUID{1}})
-	}
-	image := throughSnapshot(t, imageAfter(t, NewImage("c"), records...))
-	for n, want := range map[int]UUID{0: {1}, maxFormerOwners - 1: {1}, maxFormerOwners: ZeroUUID} {
-		if got := image.TopicOfOlderCommits(fmt.Sprint(n)); got != want {
-			t.Errorf("deletion %d: got %v, want %v", n, got, want)
+func TestTheListOfFormerOwnersIsLimited(t *testing.T) {
+	for name, c := range map[string]struct {
+		image       *Image
+		names, want int
+	}{
+		"many names":            {withOffsetsTopic(t, 1), 2 * maxFormerOwners, maxFormerOwners},
+		"many partitions":       {withOffsetsTopic(t, 1000), 2 * maxFormerOwners, maxFormerOwnerEpochs / 1000},
+		"one name in one epoch": {withOffsetsTopic(t, 1), 1, 2},
+		"never an older broker": {withOffsetsTopic(t, 1, RecordFeature{TrashFeature, 0, 1}), 1, 0},
+	} {
+		var records []Record
+		for n := range maxFormerOwners + 1 {
+			records = append(records, &TopicRecord{Name: fmt.Sprint(n % c.names), TopicID: UUID{1}}, &RemoveTopicRecord{TopicID: UUID{1}})
+		}
+		if got := throughSnapshot(t, imageAfter(t, c.image, records...)).formerOwners.count; got != c.want {
+			t.Errorf("%s: got %d former owners, want %d", name, got, c.want)
 		}
 	}
 }

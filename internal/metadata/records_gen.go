@@ -1458,7 +1458,8 @@ type NoOpRecord struct {
 	PurgedTopics []UUID
 	// HasHadOlderBroker says, in a snapshot, that a broker of Apache Kafka or of a release before 0.4.0 has registered.
 	HasHadOlderBroker bool
-	FormerOwners      []FormerOwner
+	// FormerOwners lists the former owners of one name, in a snapshot.
+	FormerOwners []FormerOwner
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -2274,23 +2275,37 @@ func readTrashExpiry(d *codec.Decoder) (r TrashExpiry) {
 	return r
 }
 
-// FormerOwner is the topic that had a name when an older broker could last commit an offset for that name.
+// FormerOwner is a topic that had a name until it was deleted.
 type FormerOwner struct {
 	Name string
 	// TopicID is zero if the topic is unknown.
 	TopicID UUID
+	// EndEpochs has the leader epochs of __consumer_offsets, by partition, from when the next topic took the name.
+	EndEpochs []int32
 }
 
 func writeFormerOwner(e *codec.Encoder, r FormerOwner) {
 	e.String(r.Name)
 	e.UUID(r.TopicID)
-	e.Tags()
+	var tags []codec.Tagged
+	if len(r.EndEpochs) > 0 {
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { codec.Array(e, r.EndEpochs, (*codec.Encoder).Int32) }))
+	}
+	e.Tags(tags...)
 }
 
 func readFormerOwner(d *codec.Decoder) (r FormerOwner) {
 	r.Name = d.String()
 	r.TopicID = d.UUID()
-	d.Tags(codec.NoTags)
+	d.Tags(func(tag int, d *codec.Decoder) bool {
+		switch {
+		case tag == 0:
+			r.EndEpochs = codec.ReadArray(d, (*codec.Decoder).Int32)
+		default:
+			return false
+		}
+		return true
+	})
 	return r
 }
 

@@ -19,6 +19,8 @@ import (
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
+	// offsetsPartition is the partition of __consumer_offsets whose groups this machine has.
+	offsetsPartition int32
 	// countRebalance increments the rebalance metric.
 	countRebalance func(groupType string)
 
@@ -97,7 +99,7 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 	}
 	switch e.keyType {
 	case keyLegacyOffset, keyOffset:
-		m.readTopicID(&e, r.Headers)
+		m.readTopicID(&e, r)
 		m.applyOffset(position, place{e.group, e.topic, e.partition}, e.offset, r.ProducerID)
 	case keyGroup:
 		m.replaceEpochGroup(e.group)

@@ -14,6 +14,7 @@ import (
 type offset struct {
 	at           int64
 	leaderEpoch  int32 // -1 if unknown
+	batchEpoch   int32 // the leader epoch in __consumer_offsets of a record that lacks topicID
 	idIsInferred bool  // the offset's record lacks topicID
 	idIsNoted    bool  // a later record has the inferred id; see idNote
 	metadata     string

@@ -88,6 +88,7 @@ func NewService(o Options) *Service {
 	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, kmsg.Response]{
 		New: func(partition int32) coordinator.Machine[Event, kmsg.Response] {
 			m := NewMachine(s.config, o.Logger)
+			m.offsetsPartition = partition
 			m.countRebalance = s.rebalances.add
 			return m
 		},

@@ -32,9 +32,9 @@ type Cluster struct {
 	// WasDeleted reports whether a topic is known to be permanently deleted. It must be set if
 	// Trashed is set.
 	WasDeleted func(id metadata.UUID) bool
-	// TopicOfOlderCommits is [metadata.Image.TopicOfOlderCommits]. It must be set if Trashed is
+	// TopicOfOlderCommit is [metadata.Image.TopicOfOlderCommit]. It must be set if Trashed is
 	// set.
-	TopicOfOlderCommits func(name string) metadata.UUID
+	TopicOfOlderCommit func(name string, partition, leaderEpoch int32) metadata.UUID
 	// TrashVersion rises when a topic enters or leaves the trash.
 	TrashVersion int64
 	// AccessVersion changes when ACLs change.

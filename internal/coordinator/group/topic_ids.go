@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
-	"gregor/internal/protocol/record"
 )
 
 // The topic id of a committed offset tells whether the offset belongs to the topic that has the
@@ -46,10 +45,11 @@ func (m *Machine) AppendHasFailed() { m.missingIDs.delayMs = storeIDsAfterFailur
 
 // readTopicID handles the topic id in the headers of an offset's record, or in those of a note. It
 // leaves an offset without any id to inferTopicIDs.
-func (m *Machine) readTopicID(e *entry, headers []record.Header) {
-	switch id := topicIDIn(headers); {
+func (m *Machine) readTopicID(e *entry, r coordinator.Record) {
+	switch id := topicIDIn(r.Headers); {
 	case id.IsZero():
 		if e.offset != nil && e.offset.topicID == metadata.ZeroUUID {
+			e.offset.batchEpoch = r.LeaderEpoch
 			addTo(&m.missingIDs.topics, e.topic)
 		}
 	case e.offset != nil:
@@ -109,7 +109,7 @@ func (m *Machine) inferTopicIDs() {
 		if o.topicID != metadata.ZeroUUID || !names[p.topic] {
 			return
 		}
-		o.topicID = m.cluster.TopicOfOlderCommits(p.topic)
+		o.topicID = m.cluster.TopicOfOlderCommit(p.topic, m.offsetsPartition, o.batchEpoch)
 		o.idIsInferred = o.topicID != metadata.ZeroUUID
 		if o.idIsInferred {
 			addTo(&missing.groups, p.group)

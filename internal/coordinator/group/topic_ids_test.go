@@ -58,7 +58,7 @@ func TestNewTopicInheritsNoOffsetAfterAMissedDeletion(t *testing.T) {
 		},
 		"while the metadata lacks the topic": func(w *trashWorld) {
 			w.remove("t", false)
-			w.image = metadata.NewImage("c")
+			w.forgetOwners()
 			w.commitUnchecked("t", metadata.ZeroUUID, 7, coordinator.NoProducer)
 			w.create("t", idOf("t"))
 			w.wantOffsets(t, "g( t-0=7 )")
@@ -70,7 +70,7 @@ func TestNewTopicInheritsNoOffsetAfterAMissedDeletion(t *testing.T) {
 			commit(w)
 			w.remove("t", false)
 			w.create("t", idOf("other"))
-			w.runOlderBroker() // so that the metadata forgets the former owner of the name
+			w.forgetOwners()
 			w.events = nil
 			w.elect()
 			w.wantOffsets(t, "g( )")
@@ -179,7 +179,8 @@ func TestHeadersDoNotCountForTheLimitOfACommit(t *testing.T) {
 	}
 }
 
-// fullLog has one offset without a topic id, and refuses appends while isFull is set.
+// fullLog has one offset without a topic id, from leader epoch 5. It refuses appends while isFull
+// is set.
 type fullLog struct {
 	endlessLog
 	isFull atomic.Bool
@@ -192,7 +193,9 @@ func (l *fullLog) Read(from int64, _ int) ([]byte, error) {
 	r := offsetRecord("g", "t", 0, &offset{at: 7, expiresMs: -1})
 	b := record.NewBuilder(record.BuilderOptions{})
 	b.Append(0, r.Key, r.Value)
-	return b.Build(), nil
+	batch := b.Build()
+	batch.SetLeaderEpoch(5)
+	return batch, nil
 }
 
 func (l *fullLog) Append(epoch int32, b []byte) (int64, error) {
@@ -211,7 +214,7 @@ func TestOffsetsCanBeFetchedWhileTheirTopicIDsCannotBeStored(t *testing.T) {
 		log := &fullLog{endlessLog: endlessLog{end: 1}}
 		log.isFull.Store(true)
 		s.SetPartitions(1)
-		s.Elected(0, 1, log)
+		s.Elected(0, 6, log)
 		time.Sleep(time.Second + time.Millisecond)
 		if got := answer(t, s.OffsetFetch, 8, fetchOfAll("g")).Groups[0]; len(got.Topics) != 1 {
 			t.Errorf("got %+v, want the offset", got)
@@ -222,6 +225,37 @@ func TestOffsetsCanBeFetchedWhileTheirTopicIDsCannotBeStored(t *testing.T) {
 			t.Errorf("the log has %d records, want 2", got)
 		}
 	})
+}
+
+func TestTheOwnerOfAnOffsetIsLookedUpByThePartitionAndEpochOfItsBatch(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		w := newTrashWorld()
+		w.create("t", idOf("t"))
+		lookups := make(chan string, 1)
+		w.config.Cluster.TopicOfOlderCommit = func(name string, partition, leaderEpoch int32) metadata.UUID {
+			lookups <- fmt.Sprintf("%s %d %d", name, partition, leaderEpoch)
+			return idOf("t")
+		}
+		s := NewService(Options{Config: w.m.config})
+		defer s.Close()
+		s.Elected(3, 6, &fullLog{endlessLog: endlessLog{end: 1}})
+		if got := <-lookups; got != "t 3 5" {
+			t.Errorf("got the lookup %q, want topic t, partition 3 and epoch 5", got)
+		}
+	})
+}
+
+func TestOffsetFromBeforeADeletionKeepsItsTopicThroughARollback(t *testing.T) {
+	w := withOffsetWithoutID()
+	w.remove("t", true)
+	w.create("t", idOf("other"))
+	w.changeImage(&metadata.RegisterBrokerRecord{}) // an older broker
+	w.create("v", idOf("v"))
+	w.commitUnchecked("v", metadata.ZeroUUID, 9, coordinator.NoProducer)
+	w.create("u", idOf("t"))
+	w.events = nil
+	w.elect()
+	w.wantOffsets(t, "g( u-0=7 v-0=9 )")
 }
 
 // After a rollback, an older coordinator has stored an offset of the new topic.

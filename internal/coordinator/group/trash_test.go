@@ -31,7 +31,7 @@ func TestEachTopicKeepsItsOwnOffsetThroughDeletionsRestoresAndFailovers(t *testi
 			producer := rapid.SampledFrom([]int64{coordinator.NoProducer, 1}).Draw(t, "producer")
 			retentionMs := rapid.SampledFrom([]int64{-1, 1 << 30}).Draw(t, "retention")
 			switch {
-			case unchecked && !w.misleadsOlderBroker() && rapid.Bool().Draw(t, "without id"):
+			case unchecked && rapid.Bool().Draw(t, "without id"):
 				w.commitUnchecked(name, metadata.ZeroUUID, at, producer)
 			case unchecked:
 				w.commitUnchecked(name, id, at, producer)

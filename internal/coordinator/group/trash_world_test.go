@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // renamedTopics looks up a topic id by searching all topics, so the lookup still works after a
@@ -41,9 +42,10 @@ func newTrashWorld() *trashWorld {
 	w.config.Cluster.Topics = renamedTopics{topicsWithIDs{byName: w.live, reads: new(0)}}
 	w.config.Cluster.Trashed = func(id metadata.UUID) *metadata.Topic { return w.trash[id] }
 	w.config.Cluster.WasDeleted = func(id metadata.UUID) bool { return w.trash[id] == nil }
-	w.config.Cluster.TopicOfOlderCommits = func(name string) metadata.UUID { return w.image.TopicOfOlderCommits(name) }
 	w.image = metadata.NewImage("c")
-	w.runOlderBroker()
+	w.changeImage(&metadata.RegisterBrokerRecord{}) // an older broker
+	w.changeImage(&metadata.TopicRecord{Name: ident.OffsetsTopic, TopicID: idOf("offsets")})
+	w.changeImage(&metadata.PartitionRecord{TopicID: idOf("offsets")})
 	return w
 }
 
@@ -53,12 +55,20 @@ func (w *trashWorld) changeImage(r metadata.Record) {
 		panic(err)
 	}
 	w.image = d.Image(0, 0)
+	w.config.Cluster.TopicOfOlderCommit = w.image.TopicOfOlderCommit
 }
 
-// runOlderBroker starts and stops a broker that does not support the trash.
-func (w *trashWorld) runOlderBroker() {
-	w.changeImage(&metadata.RegisterBrokerRecord{})
-	w.changeImage(&metadata.FenceBrokerRecord{})
+// startEpoch raises the leader epoch of the group's partition of __consumer_offsets, and returns
+// it.
+func (w *trashWorld) startEpoch() int32 {
+	w.changeImage(&metadata.PartitionChangeRecord{TopicID: idOf("offsets")})
+	return w.image.Topic(ident.OffsetsTopic).Partitions[0].LeaderEpoch
+}
+
+// forgetOwners replaces the image by one without former owners, as the snapshot of an older broker
+// would.
+func (w *trashWorld) forgetOwners() {
+	w.changeImage(&metadata.NoOpRecord{HasHadOlderBroker: true})
 }
 
 func (w *trashWorld) create(name string, id metadata.UUID) {
@@ -139,10 +149,9 @@ func (w *trashWorld) commitUnchecked(name string, id metadata.UUID, at, producer
 	w.release()
 	r := offsetRecord("g", name, 0, &offset{at: at, leaderEpoch: -1, committedMs: w.time().WallMs, expiresMs: -1, topicID: id})
 	r.ProducerID = producer
-	if id.IsZero() {
-		w.runOlderBroker()
-	}
+	r.LeaderEpoch = w.startEpoch()
 	w.apply(r)
+	w.startEpoch()
 	w.events = nil
 	w.elect()
 }
@@ -155,19 +164,6 @@ func (w *trashWorld) endTransaction(commits bool) {
 // isUnused reports whether the group has no offset under a topic name.
 func (w *trashWorld) isUnused(name string) bool {
 	return w.m.offsets["g"][name] == nil && w.m.inTransactions["g"][place{"g", name, 0}] == nil
-}
-
-// misleadsOlderBroker reports whether an older coordinator would serve the offset of a deleted
-// topic for a later topic of that name, because the offset's topic id is not safely in the log yet.
-func (w *trashWorld) misleadsOlderBroker() (misleads bool) {
-	m := replayed(w.m.config, w.log[:w.committed], w.markers)
-	m.Committed(int64(w.committed))
-	m.eachOffsetOf("g", func(p place, o *offset) {
-		if t := w.live[p.topic]; t != nil && o.topicID == metadata.ZeroUUID && t.ID != w.image.TopicOfOlderCommits(p.topic) {
-			misleads = true
-		}
-	})
-	return misleads
 }
 
 func (w *trashWorld) wantOffsets(t *testing.T, want string) {

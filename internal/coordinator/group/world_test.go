@@ -137,9 +137,10 @@ func (w *world) releaseJobs() {
 }
 
 func (w *world) apply(r coordinator.Record) {
-	w.log = append(w.log, coordinator.Record{
-		Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: r.Headers, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
-	})
+	stored := r
+	stored.Key = bytes.Clone(r.Key)
+	stored.Value = bytes.Clone(r.Value)
+	w.log = append(w.log, stored)
 	w.m.Apply(int64(len(w.log)), r)
 	w.advanceWatermark()
 }

@@ -90,7 +90,7 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
 	view.WasDeleted = view.image.WasDeleted
-	view.TopicOfOlderCommits = view.image.TopicOfOlderCommits
+	view.TopicOfOlderCommit = view.image.TopicOfOlderCommit
 	view.Trashed = func(id metadata.UUID) *metadata.Topic {
 		t := view.image.Trashed(id)
 		if t == nil {

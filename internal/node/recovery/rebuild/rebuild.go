@@ -293,8 +293,8 @@ func (b *builder) keptRecords() (records []metadata.Record) {
 		case *metadata.RegisterBrokerRecord, *metadata.RegisterControllerRecord,
 			*metadata.ProducerIdsRecord, *metadata.TopicRecord, *metadata.PartitionRecord:
 		case *metadata.NoOpRecord:
-			// The trash is rebuilt separately. The former owners of names are dropped, because an
-			// older broker may have run during the part of the metadata log that is lost.
+			// The trash is rebuilt separately. The former owners of names are dropped, because a
+			// name may have changed its owner in the part of the metadata log that is lost.
 			if len(r.TrashEntries)+len(r.TrashPartitions)+len(r.FormerOwners) == 0 {
 				records = append(records, r)
 			}

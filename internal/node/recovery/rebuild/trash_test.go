@@ -45,10 +45,11 @@ func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
 }
 
 func TestARecoveryForgetsTheFormerOwnersOfNames(t *testing.T) {
-	owners := &metadata.NoOpRecord{HasHadOlderBroker: true, FormerOwners: []metadata.FormerOwner{{Name: "orders", TopicID: idOf("old")}}}
+	former := metadata.FormerOwner{Name: "orders", TopicID: idOf("old"), EndEpochs: []int32{1}}
+	owners := &metadata.NoOpRecord{HasHadOlderBroker: true, FormerOwners: []metadata.FormerOwner{former}}
 	backup := newHistory(2).with(1, 2000, topicRecords("orders", 2)...).with(1, 3000, owners)
 	image := mustRebuild(t, Settings{}, nil, backup.copy("", Replaced)).Image
-	if got, want := image.TopicOfOlderCommits("orders"), idOf("orders"); got != want {
+	if got, want := image.TopicOfOlderCommit("orders", 0, 0), idOf("orders"); got != want {
 		t.Errorf("got %v, want the current topic %v", got, want)
 	}
 }
