@@ -130,3 +130,19 @@ func (i *Image) formerOwnerRecords(yield func(Record) bool) bool {
 	recordOf := func(owners []FormerOwner) Record { return &NoOpRecord{FormerOwners: owners} }
 	return yield(&NoOpRecord{HasHadOlderBroker: true}) && all(i.formerOwners.byName.values(), yield, recordOf)
 }
+
+// RecoverFormerOwners takes over the former owners from the image that a recovery starts from. Call
+// it after the recovered topics are added.
+func (d *Delta) RecoverFormerOwners(backup *Image) {
+	if offsets := d.next.Topic(ident.OffsetsTopic); offsets == nil || backup.TopicByID(offsets.ID) == nil {
+		// The leader epochs in the backup say nothing about the offsets that exist now.
+		d.next.formerOwners = formerOwners{areTracked: backup.formerOwners.areTracked}
+		return
+	}
+	// Any name may have got a new owner right after the backup, in records that are lost.
+	lost := NewDelta(backup)
+	for name := range backup.formerOwners.byName.from("") {
+		lost.noteNewOwner(name, false)
+	}
+	d.next.formerOwners = lost.next.formerOwners
+}

@@ -276,6 +276,7 @@ func (b *builder) makeImage() error {
 			return err
 		}
 	}
+	delta.RecoverFormerOwners(b.base)
 	b.Image = delta.Image(end-1, int32(epoch))
 	b.change(
 		"Let the metadata log go on at offset %d and epoch %d, and producer ids at %d, and raise all leader epochs likewise, so that no number repeats.",
@@ -293,9 +294,8 @@ func (b *builder) keptRecords() (records []metadata.Record) {
 		case *metadata.RegisterBrokerRecord, *metadata.RegisterControllerRecord,
 			*metadata.ProducerIdsRecord, *metadata.TopicRecord, *metadata.PartitionRecord:
 		case *metadata.NoOpRecord:
-			// The trash is rebuilt separately. The former owners of names are dropped, because a
-			// name may have changed its owner in the part of the metadata log that is lost.
-			if len(r.TrashEntries)+len(r.TrashPartitions)+len(r.FormerOwners) == 0 {
+			// The trash is rebuilt separately.
+			if len(r.TrashEntries)+len(r.TrashPartitions) == 0 {
 				records = append(records, r)
 			}
 		case *metadata.ConfigRecord:
