@@ -11,7 +11,7 @@ func (d *Delta) setBroker(id int32, next *Broker) {
 		d.noteOlderNode(next.Features)
 	}
 	if next != nil && !HasTrash(next.Features) {
-		d.next.formerOwners.areTracked = true
+		d.noteOlderBroker(next)
 	}
 	d.indexFeatures(d.next.Broker(id), next)
 	if next == nil {

@@ -14,6 +14,7 @@ import (
 // The leader epochs of __consumer_offsets tell which owner an offset belongs to, because they are
 // in both logs: that of the metadata and that of the offsets. An offset cannot belong to a topic
 // that took the name after the epoch of the offset's batch had ended. So no clock matters.
+// older_brokers.go decides when an epoch has ended.
 //
 // Each node derives the former owners from the metadata records. If they are lost, as in a snapshot
 // of an older release, such an offset stays with the name, as in Kafka.
@@ -30,7 +31,8 @@ type formerOwners struct {
 	areTracked bool
 	// byName has the owners of each name, the earliest first. Images share the slices.
 	byName tree[[]FormerOwner]
-	count  int // of the owners of all names
+	count  int                    // of the owners of all names
+	starts tree[OlderBrokerStart] // by broker id
 }
 
 // TopicOfOlderCommit returns the id of the topic that a committed offset belongs to, if the offset
@@ -57,16 +59,6 @@ func awaitsSuccessor(owners []FormerOwner) bool {
 	return len(owners) > 0 && len(owners[len(owners)-1].EndEpochs) == 0
 }
 
-// offsetsEpochs returns the leader epoch of each partition of __consumer_offsets.
-func (i *Image) offsetsEpochs() (epochs []int32) {
-	if offsets := i.Topic(ident.OffsetsTopic); offsets != nil {
-		for _, p := range offsets.Partitions {
-			epochs = append(epochs, p.LeaderEpoch)
-		}
-	}
-	return epochs
-}
-
 // rememberOwner adds a former owner of a name, unless the list is full or not needed.
 func (d *Delta) rememberOwner(name string, id UUID) {
 	list := &d.next.formerOwners
@@ -82,20 +74,25 @@ func (d *Delta) rememberOwner(name string, id UUID) {
 	}
 }
 
-// noteNewOwner ends the time of the last former owner of a name that a topic has just taken.
+// noteNewOwner updates the former owners of a name that a topic has just taken.
 func (d *Delta) noteNewOwner(name string, isFromTrash bool) {
-	list := &d.next.formerOwners
-	if isFromTrash && !awaitsSuccessor(list.byName.get(name)) {
+	if isFromTrash && !awaitsSuccessor(d.next.formerOwners.byName.get(name)) {
 		// A restored topic brings its own offsets. An offset that an unknown topic has left under
 		// the name must not replace them.
 		d.rememberOwner(name, ZeroUUID)
 	}
+	d.endOwnership(name)
+}
+
+// endOwnership limits the last former owner of a name to the leader epochs that have ended by now.
+func (d *Delta) endOwnership(name string) {
+	list := &d.next.formerOwners
 	if !awaitsSuccessor(list.byName.get(name)) {
 		return
 	}
 	owners := slices.Clone(list.byName.get(name))
 	last := len(owners) - 1
-	owners[last].EndEpochs = d.next.offsetsEpochs()
+	owners[last].EndEpochs = d.next.endEpochs()
 	if last > 0 && slices.Equal(owners[last].EndEpochs, owners[last-1].EndEpochs) {
 		// No epoch has ended in this owner's time, so no lookup would ever return it.
 		owners = owners[:last]
@@ -118,6 +115,9 @@ func (d *Delta) loadFormerOwners(r *NoOpRecord) {
 		// like new restores.
 		d.next.formerOwners = formerOwners{areTracked: true}
 	}
+	for _, start := range r.OlderBrokerStarts {
+		d.next.formerOwners.starts.set(d.owner, intKey(start.BrokerID), start)
+	}
 	if len(r.FormerOwners) > 0 {
 		d.addFormerOwners(r.FormerOwners...)
 	}
@@ -128,11 +128,12 @@ func (i *Image) formerOwnerRecords(yield func(Record) bool) bool {
 		return true
 	}
 	recordOf := func(owners []FormerOwner) Record { return &NoOpRecord{FormerOwners: owners} }
-	return yield(&NoOpRecord{HasHadOlderBroker: true}) && all(i.formerOwners.byName.values(), yield, recordOf)
+	first := &NoOpRecord{HasHadOlderBroker: true, OlderBrokerStarts: slices.Collect(i.formerOwners.starts.values())}
+	return yield(first) && all(i.formerOwners.byName.values(), yield, recordOf)
 }
 
-// RecoverFormerOwners takes over the former owners from the image that a recovery starts from. Call
-// it after the recovered topics are added.
+// RecoverFormerOwners replaces the former owners by those of the image that a recovery starts from.
+// Call it after the recovered topics are added.
 func (d *Delta) RecoverFormerOwners(backup *Image) {
 	if offsets := d.next.Topic(ident.OffsetsTopic); offsets == nil || backup.TopicByID(offsets.ID) == nil {
 		// The leader epochs in the backup say nothing about the offsets that exist now.
@@ -142,7 +143,13 @@ func (d *Delta) RecoverFormerOwners(backup *Image) {
 	// Any name may have got a new owner right after the backup, in records that are lost.
 	lost := NewDelta(backup)
 	for name := range backup.formerOwners.byName.from("") {
-		lost.noteNewOwner(name, false)
+		lost.endOwnership(name)
+	}
+	for old := range backup.Topics() {
+		if now := d.next.Topic(old.Name); now != nil && now.ID != old.ID {
+			lost.rememberOwner(old.Name, old.ID)
+			lost.endOwnership(old.Name)
+		}
 	}
 	d.next.formerOwners = lost.next.formerOwners
 }

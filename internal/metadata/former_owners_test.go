@@ -14,7 +14,7 @@ func withOffsetsTopic(t *testing.T, partitions int32, features ...RecordFeature)
 	t.Helper()
 	records := []Record{&RegisterBrokerRecord{Features: features}, &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID}}
 	for p := range partitions {
-		records = append(records, &PartitionRecord{TopicID: offsetsID, PartitionID: p})
+		records = append(records, &PartitionRecord{TopicID: offsetsID, PartitionID: p, Replicas: []int32{1}})
 	}
 	return imageAfter(t, NewImage("c"), records...)
 }
@@ -26,7 +26,9 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 	trash := func(id byte) Record { return &RemoveTopicRecord{TopicID: UUID{id}, ExpiresMs: 1} }
 	elect := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 1, Leader: 1}
 	electOther := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 0, Leader: 1}
-	rollback := &RegisterBrokerRecord{BrokerID: 1}
+	older := &RegisterBrokerRecord{BrokerID: 1}
+	restart := &RegisterBrokerRecord{BrokerID: 1, IncarnationID: UUID{1}}
+	pause, resume := &FenceBrokerRecord{ID: 1}, &UnfenceBrokerRecord{ID: 1}
 	for name, c := range map[string]struct {
 		records []Record
 		want    []byte // the topic of an offset in partition 1, for each leader epoch
@@ -39,7 +41,12 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 		"replaced twice":            {[]Record{create(1), elect, trash(1), create(2), erase(2), create(3)}, []byte{1, 3}},
 		"one in each epoch":         {[]Record{create(1), elect, trash(1), create(2), elect, erase(2), create(3)}, []byte{1, 2, 3}},
 		"successor deleted":         {[]Record{create(1), elect, trash(1), create(2), erase(2)}, []byte{1, 2}},
-		"rollback":                  {[]Record{create(1), elect, trash(1), create(2), rollback, elect}, []byte{1, 2, 2}},
+		"rollback":                  {[]Record{create(1), elect, trash(1), create(2), older, elect}, []byte{1, 2, 2}},
+		"rollback, then replaced":   {[]Record{create(1), elect, trash(1), older, elect, create(2)}, []byte{1, 2, 2}},
+		"older broker lags":         {[]Record{older, create(1), erase(1), elect, create(2)}, []byte{2, 2}},
+		"older broker resumes":      {[]Record{create(1), elect, older, pause, elect, trash(1), create(2), resume}, []byte{1, 2, 2}},
+		"it registers again":        {[]Record{older, create(1), pause, elect, trash(1), create(2), older}, []byte{2, 2}},
+		"older broker restarts":     {[]Record{older, create(1), pause, elect, trash(1), create(2), restart}, []byte{1, 2}},
 		"restored":                  {[]Record{create(1), elect, trash(1), restore(1)}, []byte{1, 1}},
 		"restored under a new name": {[]Record{elect, restore(2)}, []byte{0, 2}},
 		"all offsets deleted":       {[]Record{create(1), elect, erase(1), create(2), erase(offsetsID[0])}, []byte{2, 2}},

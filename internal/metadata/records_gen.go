@@ -1459,7 +1459,8 @@ type NoOpRecord struct {
 	// HasHadOlderBroker says, in a snapshot, that a broker of Apache Kafka or of a release before 0.4.0 has registered.
 	HasHadOlderBroker bool
 	// FormerOwners lists the former owners of one name, in a snapshot.
-	FormerOwners []FormerOwner
+	FormerOwners      []FormerOwner
+	OlderBrokerStarts []OlderBrokerStart
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -1504,6 +1505,9 @@ func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.FormerOwners) > 0 {
 		tags = append(tags, codec.Tag(26526, func(e *codec.Encoder) { codec.Array(e, r.FormerOwners, writeFormerOwner) }))
 	}
+	if len(r.OlderBrokerStarts) > 0 {
+		tags = append(tags, codec.Tag(26527, func(e *codec.Encoder) { codec.Array(e, r.OlderBrokerStarts, writeOlderBrokerStart) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -1530,6 +1534,8 @@ func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 			r.HasHadOlderBroker = d.Bool()
 		case tag == 26526:
 			r.FormerOwners = codec.ReadArray(d, readFormerOwner)
+		case tag == 26527:
+			r.OlderBrokerStarts = codec.ReadArray(d, readOlderBrokerStart)
 		default:
 			return false
 		}
@@ -2280,7 +2286,7 @@ type FormerOwner struct {
 	Name string
 	// TopicID is zero if the topic is unknown.
 	TopicID UUID
-	// EndEpochs has the leader epochs of __consumer_offsets, by partition, from when the next topic took the name.
+	// EndEpochs has, by partition of __consumer_offsets, the first leader epoch of the next owner. It is empty until there is one.
 	EndEpochs []int32
 }
 
@@ -2306,6 +2312,25 @@ func readFormerOwner(d *codec.Decoder) (r FormerOwner) {
 		}
 		return true
 	})
+	return r
+}
+
+// OlderBrokerStart has the leader epochs of __consumer_offsets from when the process of an older broker registered.
+type OlderBrokerStart struct {
+	BrokerID int32
+	Epochs   []int32
+}
+
+func writeOlderBrokerStart(e *codec.Encoder, r OlderBrokerStart) {
+	e.Int32(r.BrokerID)
+	codec.Array(e, r.Epochs, (*codec.Encoder).Int32)
+	e.Tags()
+}
+
+func readOlderBrokerStart(d *codec.Decoder) (r OlderBrokerStart) {
+	r.BrokerID = d.Int32()
+	r.Epochs = codec.ReadArray(d, (*codec.Decoder).Int32)
+	d.Tags(codec.NoTags)
 	return r
 }
 

@@ -60,7 +60,8 @@ func (m *Machine) syncGroup(t coordinator.Token, req *kmsg.SyncGroupRequest) {
 	case l.state == Stable:
 		m.synced(g, mb)
 		m.answerSync(g, t, mb)
-		// The member starts to read now, and counts on a full session timeout.
+		// The member starts to read now, and counts on a full session timeout. Kafka 3.9 renews the
+		// session here too, but 4.4 does not.
 		m.expectHeartbeat(g, mb, int64(mb.sessionTimeoutMs))
 	default:
 		m.failSync(mb, kerr.RebalanceInProgress) // fail an earlier SyncGroup that the client has given up on

@@ -239,8 +239,8 @@ func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 	if g.unknownSince.IsZero() {
 		g.unknownSince = began
 	}
-	// Do not delay the next heartbeat. The refusal may come from another controller than the active
-	// one, which would fence a silent broker.
+	// Wait at most until the next heartbeat is due. The refusal may come from another controller
+	// than the active one, which would fence a silent broker.
 	maxWait := min(warnAfter, g.live.Load().Millis("broker.heartbeat.interval.ms"))
 	for !g.hasEnded() {
 		if time.Since(began) > maxWait {

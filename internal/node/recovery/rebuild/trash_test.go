@@ -46,19 +46,22 @@ func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
 
 func TestARecoveryKeepsAFormerOwnerForTheEpochsThatHadEndedInTheBackup(t *testing.T) {
 	backup := newHistory(2).
-		with(1, 1500, &metadata.NoOpRecord{HasHadOlderBroker: true}).
-		with(1, 2000, topicRecords("__consumer_offsets", 2)...). // in leader epoch 3
+		with(1, 1500, &metadata.RegisterBrokerRecord{BrokerID: 2, Fenced: true}). // an older broker
+		with(1, 2000, topicRecords("__consumer_offsets", 2)...).                  // in leader epoch 3
+		with(1, 2400, topicRecords("bills", 2)...).                               // its deletion is lost
 		with(1, 2500, topicRecords("orders", 2)...).
 		with(1, 3000, &metadata.RemoveTopicRecord{TopicID: idOf("orders")})
 	later := backup.with(1, 4000, noOps(5)...)
-	for offsets, inEpoch2 := range map[string]string{"__consumer_offsets": "orders", "new offsets": "orders#2"} {
+	for offsets, inEpoch2 := range map[string]string{"__consumer_offsets": "", "new offsets": "#2"} {
 		offsetsLog := logOf("__consumer_offsets", 0)
 		offsetsLog.TopicID = idOf(offsets)
-		dir := dirOf(2, later.mark(), logOf("orders#2", 0), offsetsLog)
+		dir := dirOf(2, later.mark(), logOf("orders#2", 0), logOf("bills#2", 0), offsetsLog)
 		image := mustRebuild(t, Settings{}, []*Directory{dir}, backup.copy("", Replaced)).Image
-		for epoch, want := range map[int32]string{2: inEpoch2, 3: "orders#2"} {
-			if got := image.TopicOfOlderCommit("orders", 0, epoch); got != idOf(want) {
-				t.Errorf("%s, epoch %d: got %v, want the id of %s", offsets, epoch, got, want)
+		for epoch, suffix := range map[int32]string{2: inEpoch2, 3: "#2"} {
+			for _, name := range []string{"bills", "orders"} {
+				if got := image.TopicOfOlderCommit(name, 0, epoch); got != idOf(name+suffix) {
+					t.Errorf("%s, epoch %d: got %v, want the id of %s", offsets, epoch, got, name+suffix)
+				}
 			}
 		}
 	}
