@@ -111,8 +111,8 @@ func (d *Delta) addFormerOwners(owners ...FormerOwner) {
 
 func (d *Delta) loadFormerOwners(r *NoOpRecord) {
 	if r.HasHadOlderBroker {
-		// Start with an empty list, because the snapshot's earlier records of restored topics look
-		// like new restores.
+		// Start with an empty list, because the snapshot's earlier records look like new restores
+		// and new registrations.
 		d.next.formerOwners = formerOwners{areTracked: true}
 	}
 	for _, start := range r.OlderBrokerStarts {
@@ -140,16 +140,22 @@ func (d *Delta) RecoverFormerOwners(backup *Image) {
 		d.next.formerOwners = formerOwners{areTracked: backup.formerOwners.areTracked}
 		return
 	}
-	// Any name may have got a new owner right after the backup, in records that are lost.
+	// Assume that all of this happened right after the backup, in records that are lost: each
+	// broker was unfenced, and each free or changed name got a new owner.
 	lost := NewDelta(backup)
+	for b := range backup.Brokers() {
+		unfenced := *b
+		unfenced.Fenced = false
+		lost.setBroker(b.ID, &unfenced)
+	}
 	for name := range backup.formerOwners.byName.from("") {
 		lost.endOwnership(name)
 	}
-	for old := range backup.Topics() {
-		if now := d.next.Topic(old.Name); now != nil && now.ID != old.ID {
+	for t := range d.next.Topics() {
+		if old := backup.Topic(t.Name); old != nil && old.ID != t.ID {
 			lost.rememberOwner(old.Name, old.ID)
-			lost.endOwnership(old.Name)
 		}
+		lost.noteNewOwner(t.Name, backup.Trashed(t.ID) != nil)
 	}
 	d.next.formerOwners = lost.next.formerOwners
 }

@@ -82,3 +82,18 @@ func TestTheListOfFormerOwnersIsLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestARecoveryAllowsForALostRestoreAndALostUnfencing(t *testing.T) {
+	for olderBroker, want := range map[int32]UUID{1: {1}, 2: ZeroUUID} { // only broker 1 has a replica
+		backup := imageAfter(t, withOffsetsTopic(t, 1),
+			&RegisterBrokerRecord{BrokerID: olderBroker, Fenced: true},
+			&PartitionChangeRecord{TopicID: offsetsID, Leader: NoLeader},
+			&TopicRecord{Name: "u", TopicID: UUID{1}},
+			&RemoveTopicRecord{TopicID: UUID{1}, ExpiresMs: 1})
+		d := NewDelta(imageAfter(t, withOffsetsTopic(t, 1), &TopicRecord{Name: "t", TopicID: UUID{1}}))
+		d.RecoverFormerOwners(backup)
+		if got := d.Image(0, 0).TopicOfOlderCommit("t", 0, 0); got != want {
+			t.Errorf("with the older broker %d: got %v, want %v", olderBroker, got, want)
+		}
+	}
+}

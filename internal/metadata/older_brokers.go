@@ -10,10 +10,11 @@ import (
 // before it updates its replicas. So a broker that catches up after a pause may commit an offset of
 // a new topic in an epoch that ended before the topic was created.
 //
-// For the former owners of names, an epoch has therefore ended only if the process that led in it
-// is gone. An older broker that is unfenced shows that its process is still there.
+// For the former owners of names, an epoch therefore does not count as ended if an unfenced older
+// broker can have led in it. A fenced broker counts as gone until it is unfenced.
 
-// noteOlderBroker is called before the registration of an older broker is set to b.
+// noteOlderBroker records the epochs at which a new process of an older broker starts. If b is
+// unfenced, it takes the epochs since then away from all former owners. Call it before b is stored.
 func (d *Delta) noteOlderBroker(b *Broker) {
 	list := &d.next.formerOwners
 	list.areTracked = true

@@ -1459,7 +1459,8 @@ type NoOpRecord struct {
 	// HasHadOlderBroker says, in a snapshot, that a broker of Apache Kafka or of a release before 0.4.0 has registered.
 	HasHadOlderBroker bool
 	// FormerOwners lists the former owners of one name, in a snapshot.
-	FormerOwners      []FormerOwner
+	FormerOwners []FormerOwner
+	// OlderBrokerStarts has the last start of each older broker, in a snapshot.
 	OlderBrokerStarts []OlderBrokerStart
 }
 
@@ -2286,7 +2287,7 @@ type FormerOwner struct {
 	Name string
 	// TopicID is zero if the topic is unknown.
 	TopicID UUID
-	// EndEpochs has, by partition of __consumer_offsets, the first leader epoch of the next owner. It is empty until there is one.
+	// EndEpochs has, by partition of __consumer_offsets, the first leader epoch that may be a later owner's. It is empty until there is one.
 	EndEpochs []int32
 }
 

@@ -45,10 +45,13 @@ func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
 }
 
 func TestARecoveryKeepsAFormerOwnerForTheEpochsThatHadEndedInTheBackup(t *testing.T) {
+	upgrade := &metadata.RegisterBrokerRecord{
+		BrokerID: 2, Features: []metadata.RecordFeature{{Name: metadata.TrashFeature, MaxSupportedVersion: 1}},
+	}
 	backup := newHistory(2).
-		with(1, 1500, &metadata.RegisterBrokerRecord{BrokerID: 2, Fenced: true}). // an older broker
-		with(1, 2000, topicRecords("__consumer_offsets", 2)...).                  // in leader epoch 3
-		with(1, 2400, topicRecords("bills", 2)...).                               // its deletion is lost
+		with(1, 1500, upgrade).
+		with(1, 2000, topicRecords("__consumer_offsets", 2)...). // in leader epoch 3
+		with(1, 2400, topicRecords("bills", 2)...).              // its deletion is lost
 		with(1, 2500, topicRecords("orders", 2)...).
 		with(1, 3000, &metadata.RemoveTopicRecord{TopicID: idOf("orders")})
 	later := backup.with(1, 4000, noOps(5)...)
