@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -25,10 +26,10 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	if b := d.brokerWithoutTrash(); b != nil {
 		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("broker", b.ID))
 	}
-	if b := d.fencedBrokerWithoutTrash(topic); b != nil {
+	if b, atRisk := d.fencedBrokerWithoutTrash(topic); b != nil {
 		return nil, refuse(kerr.PolicyViolation,
 			"The topic would not be safe in the trash: broker %d does not answer, and last ran Apache Kafka or an older "+
-				"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
+				"release, which could remove the last copy of its %s. Upgrade that broker, or unregister it if it is gone.", b.ID, atRisk)
 	}
 	for c := range d.hard.image.Controllers() {
 		// Standby controllers must support the trash too. Otherwise one could become active with a
@@ -54,21 +55,30 @@ func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	return nil
 }
 
-// fencedBrokerWithoutTrash returns a fenced broker that could destroy the last copy of a topic in
-// the trash, or nil. A broker without trash support deletes the topic's records for good when it
-// comes back.
+// fencedBrokerWithoutTrash returns a fenced broker that could destroy the last copy of a topic's
+// records or committed offsets, and says which of the two. It returns nil if there is none. A
+// broker without trash support takes the deletion as final when it comes back.
 //
 // Brokers that cannot affect the last copy are ignored. Otherwise one dead broker would block the
 // deletion of every topic.
-func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) *metadata.Broker {
+func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) (broker *metadata.Broker, atRisk string) {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
+	offsets := m.hard.image.Topic(ident.OffsetsTopic)
 	for b := range m.hard.image.Brokers() {
+		if !b.Fenced || metadata.HasTrash(b.Features) {
+			continue
+		}
 		mayHaveLastCopy := func(p *metadata.Partition) bool { return p.Leader == metadata.NoLeader && p.IsReplica(b.ID) }
-		if b.Fenced && !metadata.HasTrash(b.Features) && (isTiered || slices.ContainsFunc(topic.Partitions, mayHaveLastCopy)) {
-			return b
+		if isTiered || slices.ContainsFunc(topic.Partitions, mayHaveLastCopy) {
+			return b, "records"
+		}
+		// These offsets may also lack the topic id, and no coordinator can add it now. So a new
+		// topic of the same name would inherit them.
+		if offsets != nil && slices.ContainsFunc(offsets.Partitions, mayHaveLastCopy) {
+			return b, "committed offsets in " + ident.OffsetsTopic
 		}
 	}
-	return nil
+	return nil, ""
 }
 
 func expiryOf(deletedMs, retentionMs int64) int64 {

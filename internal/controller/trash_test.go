@@ -251,6 +251,25 @@ func TestADeletionIsRefusedWhileAnAbsentOlderBrokerCouldRemoveALastCopy(t *testi
 	}
 }
 
+func TestADeletionIsRefusedWhileOffsetsAreOfflineOnAnOlderBroker(t *testing.T) {
+	offsetsID := metadata.UUID{8}
+	for name, remedy := range map[string]func(trashWorld){
+		"it is upgraded":       func(w trashWorld) { w.register(4, true) },
+		"it is unregistered":   func(w trashWorld) { w.write(&metadata.UnregisterBrokerRecord{BrokerID: 4}) },
+		"another broker leads": func(w trashWorld) { w.write(&metadata.PartitionChangeRecord{TopicID: offsetsID, Leader: 1}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrashWorld(t)
+			w.write(&metadata.RegisterBrokerRecord{BrokerID: 4, Fenced: true},
+				&metadata.TopicRecord{Name: "__consumer_offsets", TopicID: offsetsID},
+				&metadata.PartitionRecord{TopicID: offsetsID, Replicas: []int32{4, 1}, ISR: []int32{4}, Leader: metadata.NoLeader})
+			w.delete("t", kerr.PolicyViolation)
+			remedy(w)
+			w.delete("t", nil)
+		})
+	}
+}
+
 func TestADeletionIsRefusedWhileAStandbyControllerHasNoTrash(t *testing.T) {
 	w := newTrashWorld(t)
 	w.write(&metadata.RegisterControllerRecord{ControllerID: 8})
