@@ -140,14 +140,9 @@ func (d *Delta) RecoverFormerOwners(backup *Image) {
 		d.next.formerOwners = formerOwners{areTracked: backup.formerOwners.areTracked}
 		return
 	}
-	// Assume that all of this happened right after the backup, in records that are lost: each
-	// broker was unfenced, and each free or changed name got a new owner.
+	// Assume that each free or changed name got a new owner right after the backup, in records that
+	// are lost.
 	lost := NewDelta(backup)
-	for b := range backup.Brokers() {
-		unfenced := *b
-		unfenced.Fenced = false
-		lost.setBroker(b.ID, &unfenced)
-	}
 	for name := range backup.formerOwners.byName.from("") {
 		lost.endOwnership(name)
 	}

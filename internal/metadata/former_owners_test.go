@@ -9,10 +9,14 @@ import (
 
 var offsetsID = UUID{99}
 
-// withOffsetsTopic returns the image of a cluster with one broker and __consumer_offsets.
+// upgrade registers broker 1 with support for the trash.
+var upgrade = &RegisterBrokerRecord{BrokerID: 1, IncarnationID: UUID{2}, Features: []RecordFeature{{TrashFeature, 0, 1}}}
+
+// withOffsetsTopic returns the image of a cluster whose broker 1 is upgraded and has
+// __consumer_offsets. Broker 0 has the given features.
 func withOffsetsTopic(t *testing.T, partitions int32, features ...RecordFeature) *Image {
 	t.Helper()
-	records := []Record{&RegisterBrokerRecord{Features: features}, &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID}}
+	records := []Record{&RegisterBrokerRecord{Features: features}, upgrade, &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID}}
 	for p := range partitions {
 		records = append(records, &PartitionRecord{TopicID: offsetsID, PartitionID: p, Replicas: []int32{1}})
 	}
@@ -28,6 +32,7 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 	electOther := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 0, Leader: 1}
 	older := &RegisterBrokerRecord{BrokerID: 1}
 	restart := &RegisterBrokerRecord{BrokerID: 1, IncarnationID: UUID{1}}
+	unregister := &UnregisterBrokerRecord{BrokerID: 1}
 	pause, resume := &FenceBrokerRecord{ID: 1}, &UnfenceBrokerRecord{ID: 1}
 	for name, c := range map[string]struct {
 		records []Record
@@ -45,8 +50,12 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 		"rollback, then replaced":   {[]Record{create(1), elect, trash(1), older, elect, create(2)}, []byte{1, 2, 2}},
 		"older broker lags":         {[]Record{older, create(1), erase(1), elect, create(2)}, []byte{2, 2}},
 		"older broker resumes":      {[]Record{create(1), elect, older, pause, elect, trash(1), create(2), resume}, []byte{1, 2, 2}},
-		"it registers again":        {[]Record{older, create(1), pause, elect, trash(1), create(2), older}, []byte{2, 2}},
-		"older broker restarts":     {[]Record{older, create(1), pause, elect, trash(1), create(2), restart}, []byte{1, 2}},
+		"it registers again":        {[]Record{older, create(1), pause, elect, trash(1), older, create(2)}, []byte{2, 2}},
+		"it stays fenced":           {[]Record{older, create(1), pause, elect, trash(1), create(2)}, []byte{2, 2}},
+		"it restarts too late":      {[]Record{older, create(1), pause, elect, trash(1), create(2), restart}, []byte{2, 2}},
+		"it restarts in time":       {[]Record{older, create(1), pause, elect, trash(1), restart, create(2)}, []byte{1, 2}},
+		"it is unregistered":        {[]Record{older, create(1), pause, elect, trash(1), unregister, create(2)}, []byte{2, 2}},
+		"it is upgraded":            {[]Record{older, create(1), pause, elect, trash(1), upgrade, create(2)}, []byte{1, 2}},
 		"restored":                  {[]Record{create(1), elect, trash(1), restore(1)}, []byte{1, 1}},
 		"restored under a new name": {[]Record{elect, restore(2)}, []byte{0, 2}},
 		"all offsets deleted":       {[]Record{create(1), elect, erase(1), create(2), erase(offsetsID[0])}, []byte{2, 2}},
@@ -83,7 +92,7 @@ func TestTheListOfFormerOwnersIsLimited(t *testing.T) {
 	}
 }
 
-func TestARecoveryAllowsForALostRestoreAndALostUnfencing(t *testing.T) {
+func TestARecoveryAllowsForALostRestoreAndAFencedOlderBroker(t *testing.T) {
 	for olderBroker, want := range map[int32]UUID{1: {1}, 2: ZeroUUID} { // only broker 1 has a replica
 		backup := imageAfter(t, withOffsetsTopic(t, 1),
 			&RegisterBrokerRecord{BrokerID: olderBroker, Fenced: true},

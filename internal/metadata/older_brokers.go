@@ -1,65 +1,47 @@
 package metadata
 
-import (
-	"slices"
-
-	"gregor/internal/protocol/ident"
-)
+import "gregor/internal/protocol/ident"
 
 // A leader epoch can outlast its end in the metadata. Apache Kafka shows new topics to clients
 // before it updates its replicas. So a broker that catches up after a pause may commit an offset of
-// a new topic in an epoch that ended before the topic was created.
+// a new topic in an epoch that ended before the topic was created. The broker can do that while it
+// is fenced or unregistered.
 //
-// For the former owners of names, an epoch therefore does not count as ended if an unfenced older
-// broker can have led in it. A fenced broker counts as gone until it is unfenced.
+// So if an older broker can have led in an epoch, that epoch counts as ended only when another
+// process has registered with the broker's id.
 
-// noteOlderBroker records the epochs at which a new process of an older broker starts. If b is
-// unfenced, it takes the epochs since then away from all former owners. Call it before b is stored.
+// noteOlderBroker records the epochs at which a new process of an older broker starts. Call it
+// before b is stored.
 func (d *Delta) noteOlderBroker(b *Broker) {
 	list := &d.next.formerOwners
 	list.areTracked = true
 	if old := d.next.Broker(b.ID); old == nil || old.Incarnation != b.Incarnation {
 		list.starts.set(d.owner, intKey(b.ID), OlderBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
 	}
-	if b.Fenced {
-		return
-	}
-	for _, owners := range slices.Collect(list.byName.values()) {
-		owners = slices.Clone(owners)
-		for n := range owners {
-			owners[n].EndEpochs = d.next.withoutEpochsOf(b, owners[n].EndEpochs)
-		}
-		list.byName.set(d.owner, owners[0].Name, owners)
-	}
 }
 
-// endEpochs returns a leader epoch for each partition of __consumer_offsets. No unfenced older
-// broker can still write in a lower one.
+// endEpochs returns a leader epoch for each partition of __consumer_offsets. No older broker can
+// still write in a lower one.
 func (i *Image) endEpochs() []int32 {
 	ends := i.offsetsEpochs()
-	for b := range i.Brokers() {
-		ends = i.withoutEpochsOf(b, ends)
+	for p := range ends {
+		for _, id := range i.Partition(ident.OffsetsTopic, int32(p)).Replicas {
+			if b := i.Broker(id); b == nil || !HasTrash(b.Features) {
+				ends[p] = min(ends[p], i.firstEpochOf(id, p))
+			}
+		}
 	}
 	return ends
 }
 
-// withoutEpochsOf returns ends, lowered to the first epochs in which the process of b can have led.
-// That applies only to an unfenced older broker.
-func (i *Image) withoutEpochsOf(b *Broker, ends []int32) []int32 {
-	offsets := i.Topic(ident.OffsetsTopic)
-	if b.Fenced || HasTrash(b.Features) || offsets == nil {
-		return ends
+// firstEpochOf returns the first epoch in which the last process of an older broker can have led a
+// partition of __consumer_offsets.
+func (i *Image) firstEpochOf(broker int32, partition int) int32 {
+	if epochs := i.formerOwners.starts.get(intKey(broker)).Epochs; partition < len(epochs) {
+		return epochs[partition]
 	}
-	// The first epoch is 0 if the start is unknown, or if the partition is newer than the process.
-	first := make([]int32, len(ends))
-	copy(first, i.formerOwners.starts.get(intKey(b.ID)).Epochs)
-	ends = slices.Clone(ends)
-	for p := range min(len(ends), len(offsets.Partitions)) {
-		if offsets.Partitions[p].IsReplica(b.ID) {
-			ends[p] = min(ends[p], first[p])
-		}
-	}
-	return ends
+	// The start is unknown, or the partition is newer than the process.
+	return 0
 }
 
 // offsetsEpochs returns the leader epoch of each partition of __consumer_offsets.
