@@ -29,7 +29,8 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	if b, atRisk := d.fencedBrokerWithoutTrash(topic); b != nil {
 		return nil, refuse(kerr.PolicyViolation,
 			"The topic would not be safe in the trash: broker %d does not answer, and last ran Apache Kafka or an older "+
-				"release, which could remove the last copy of its %s. Upgrade that broker, or unregister it if it is gone.", b.ID, atRisk)
+				"release, which could remove the last copy of the topic's %s. Upgrade that broker, or unregister it if it is gone for good.",
+			b.ID, atRisk)
 	}
 	for c := range d.hard.image.Controllers() {
 		// Standby controllers must support the trash too. Otherwise one could become active with a
@@ -75,7 +76,7 @@ func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) (broker *metad
 		// These offsets may also lack the topic id, and no coordinator can add it now. So a new
 		// topic of the same name would inherit them.
 		if offsets != nil && slices.ContainsFunc(offsets.Partitions, mayHaveLastCopy) {
-			return b, "committed offsets in " + ident.OffsetsTopic
+			return b, "committed offsets in " + ident.OffsetsTopic + ", where a partition has no leader"
 		}
 	}
 	return nil, ""

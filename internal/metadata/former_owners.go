@@ -68,7 +68,11 @@ func (d *Delta) rememberOwner(name string, id UUID) {
 		// No older broker can have committed an offset.
 	case name == ident.OffsetsTopic:
 		// All offsets are gone, and the leader epochs will start at 0 again.
+		starts := list.starts
 		*list = formerOwners{areTracked: true}
+		for key, start := range starts.from("") {
+			list.starts.set(d.owner, key, OlderBrokerStart{BrokerID: start.BrokerID})
+		}
 	case list.count < maxFormerOwners && list.count*len(offsets.Partitions) < maxFormerOwnerEpochs:
 		d.addFormerOwners(FormerOwner{Name: name, TopicID: id})
 	}

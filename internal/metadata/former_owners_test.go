@@ -9,14 +9,17 @@ import (
 
 var offsetsID = UUID{99}
 
-// upgrade registers broker 1 with support for the trash.
-var upgrade = &RegisterBrokerRecord{BrokerID: 1, IncarnationID: UUID{2}, Features: []RecordFeature{{TrashFeature, 0, 1}}}
+// upgrade registers a broker with support for the trash.
+func upgrade(id int32) Record {
+	return &RegisterBrokerRecord{BrokerID: id, IncarnationID: UUID{2}, Features: []RecordFeature{{TrashFeature, 0, 1}}}
+}
 
-// withOffsetsTopic returns the image of a cluster whose broker 1 is upgraded and has
-// __consumer_offsets. Broker 0 has the given features.
+// withOffsetsTopic returns the image of a cluster with two upgraded brokers. Broker 1 has
+// __consumer_offsets. Broker 0 had the given features before its upgrade.
 func withOffsetsTopic(t *testing.T, partitions int32, features ...RecordFeature) *Image {
 	t.Helper()
-	records := []Record{&RegisterBrokerRecord{Features: features}, upgrade, &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID}}
+	records := []Record{&RegisterBrokerRecord{Features: features}, upgrade(0), upgrade(1)}
+	records = append(records, &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID})
 	for p := range partitions {
 		records = append(records, &PartitionRecord{TopicID: offsetsID, PartitionID: p, Replicas: []int32{1}})
 	}
@@ -30,6 +33,7 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 	trash := func(id byte) Record { return &RemoveTopicRecord{TopicID: UUID{id}, ExpiresMs: 1} }
 	elect := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 1, Leader: 1}
 	electOther := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 0, Leader: 1}
+	move := &PartitionChangeRecord{TopicID: offsetsID, PartitionID: 1, Leader: 0, Replicas: []int32{0}}
 	older := &RegisterBrokerRecord{BrokerID: 1}
 	restart := &RegisterBrokerRecord{BrokerID: 1, IncarnationID: UUID{1}}
 	unregister := &UnregisterBrokerRecord{BrokerID: 1}
@@ -55,10 +59,19 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 		"it restarts too late":      {[]Record{older, create(1), pause, elect, trash(1), create(2), restart}, []byte{2, 2}},
 		"it restarts in time":       {[]Record{older, create(1), pause, elect, trash(1), restart, create(2)}, []byte{1, 2}},
 		"it is unregistered":        {[]Record{older, create(1), pause, elect, trash(1), unregister, create(2)}, []byte{2, 2}},
-		"it is upgraded":            {[]Record{older, create(1), pause, elect, trash(1), upgrade, create(2)}, []byte{1, 2}},
+		"unregistered, it returns":  {[]Record{older, create(1), elect, trash(1), unregister, older, create(2)}, []byte{2, 2}},
+		"its replica moves away":    {[]Record{older, create(1), move, trash(1), create(2)}, []byte{2, 2}},
+		"it is decommissioned":      {[]Record{older, create(1), move, unregister, trash(1), create(2)}, []byte{2, 2}},
+		"a replica is unknown":      {[]Record{create(1), elect, unregister, trash(1), create(2)}, []byte{2, 2}},
+		"it is upgraded":            {[]Record{older, create(1), pause, elect, trash(1), upgrade(1), create(2)}, []byte{1, 2}},
 		"restored":                  {[]Record{create(1), elect, trash(1), restore(1)}, []byte{1, 1}},
 		"restored under a new name": {[]Record{elect, restore(2)}, []byte{0, 2}},
 		"all offsets deleted":       {[]Record{create(1), elect, erase(1), create(2), erase(offsetsID[0])}, []byte{2, 2}},
+		"older broker outlives all offsets": {[]Record{
+			elect, older, erase(offsetsID[0]), &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID},
+			&PartitionRecord{TopicID: offsetsID}, &PartitionRecord{TopicID: offsetsID, PartitionID: 1},
+			create(1), move, erase(1), create(2),
+		}, []byte{2, 2}},
 	} {
 		for split := range len(c.records) + 1 {
 			snapshot := throughSnapshot(t, imageAfter(t, withOffsetsTopic(t, 2), c.records[:split]...))
@@ -93,16 +106,17 @@ func TestTheListOfFormerOwnersIsLimited(t *testing.T) {
 }
 
 func TestARecoveryAllowsForALostRestoreAndAFencedOlderBroker(t *testing.T) {
-	for olderBroker, want := range map[int32]UUID{1: {1}, 2: ZeroUUID} { // only broker 1 has a replica
+	older := &RegisterBrokerRecord{BrokerID: 1, Fenced: true}
+	for registration, want := range map[Record]UUID{older: {1}, upgrade(1): ZeroUUID} {
 		backup := imageAfter(t, withOffsetsTopic(t, 1),
-			&RegisterBrokerRecord{BrokerID: olderBroker, Fenced: true},
+			registration,
 			&PartitionChangeRecord{TopicID: offsetsID, Leader: NoLeader},
 			&TopicRecord{Name: "u", TopicID: UUID{1}},
 			&RemoveTopicRecord{TopicID: UUID{1}, ExpiresMs: 1})
 		d := NewDelta(imageAfter(t, withOffsetsTopic(t, 1), &TopicRecord{Name: "t", TopicID: UUID{1}}))
 		d.RecoverFormerOwners(backup)
 		if got := d.Image(0, 0).TopicOfOlderCommit("t", 0, 0); got != want {
-			t.Errorf("with the older broker %d: got %v, want %v", olderBroker, got, want)
+			t.Errorf("after %+v: got %v, want %v", registration, got, want)
 		}
 	}
 }

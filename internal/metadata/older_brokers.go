@@ -1,21 +1,28 @@
 package metadata
 
-import "gregor/internal/protocol/ident"
+import (
+	"slices"
+
+	"gregor/internal/protocol/ident"
+)
 
 // A leader epoch can outlast its end in the metadata. Apache Kafka shows new topics to clients
 // before it updates its replicas. So a broker that catches up after a pause may commit an offset of
 // a new topic in an epoch that ended before the topic was created. The broker can do that while it
-// is fenced or unregistered.
+// is fenced or unregistered, or after its replica was reassigned.
 //
-// So if an older broker can have led in an epoch, that epoch counts as ended only when another
-// process has registered with the broker's id.
+// So the epochs since the start of an older broker count as ended only when another process has
+// registered with the broker's id.
 
 // noteOlderBroker records the epochs at which a new process of an older broker starts. Call it
 // before b is stored.
 func (d *Delta) noteOlderBroker(b *Broker) {
 	list := &d.next.formerOwners
 	list.areTracked = true
-	if old := d.next.Broker(b.ID); old == nil || old.Incarnation != b.Incarnation {
+	// A broker that was unregistered keeps its start, because b may still be the same process.
+	old := d.next.Broker(b.ID)
+	hasRestarted := old != nil && old.Incarnation != b.Incarnation
+	if hasRestarted || !list.starts.has(intKey(b.ID)) {
 		list.starts.set(d.owner, intKey(b.ID), OlderBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
 	}
 }
@@ -23,9 +30,14 @@ func (d *Delta) noteOlderBroker(b *Broker) {
 // endEpochs returns a leader epoch for each partition of __consumer_offsets. No older broker can
 // still write in a lower one.
 func (i *Image) endEpochs() []int32 {
+	var onceOlder []int32
+	for start := range i.formerOwners.starts.values() {
+		onceOlder = append(onceOlder, start.BrokerID)
+	}
 	ends := i.offsetsEpochs()
 	for p := range ends {
-		for _, id := range i.Partition(ident.OffsetsTopic, int32(p)).Replicas {
+		// An unregistered replica may be an older broker whose start is lost.
+		for _, id := range slices.Concat(onceOlder, i.Partition(ident.OffsetsTopic, int32(p)).Replicas) {
 			if b := i.Broker(id); b == nil || !HasTrash(b.Features) {
 				ends[p] = min(ends[p], i.firstEpochOf(id, p))
 			}

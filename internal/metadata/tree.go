@@ -14,15 +14,17 @@ func (t tree[T]) get(key string) T {
 	return value
 }
 
+func (t tree[T]) has(key string) bool { return t.root.get(key) != nil }
+
 func (t *tree[T]) set(o *owner, key string, value T) {
-	if t.root.get(key) == nil {
+	if !t.has(key) {
 		t.size++
 	}
 	t.root = t.root.with(o, key, value)
 }
 
 func (t *tree[T]) delete(o *owner, key string) {
-	if t.root.get(key) != nil {
+	if t.has(key) {
 		t.size--
 		t.root = t.root.without(o, key)
 	}

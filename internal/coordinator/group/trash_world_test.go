@@ -43,7 +43,8 @@ func newTrashWorld() *trashWorld {
 	w.config.Cluster.Trashed = func(id metadata.UUID) *metadata.Topic { return w.trash[id] }
 	w.config.Cluster.WasDeleted = func(id metadata.UUID) bool { return w.trash[id] == nil }
 	w.image = metadata.NewImage("c")
-	w.changeImage(&metadata.RegisterBrokerRecord{}) // an older broker
+	w.changeImage(&metadata.RegisterBrokerRecord{}) // an older broker, which is then upgraded
+	w.changeImage(&metadata.RegisterBrokerRecord{Features: []metadata.RecordFeature{{Name: metadata.TrashFeature, MaxSupportedVersion: 1}}})
 	w.changeImage(&metadata.TopicRecord{Name: ident.OffsetsTopic, TopicID: idOf("offsets")})
 	w.changeImage(&metadata.PartitionRecord{TopicID: idOf("offsets")})
 	return w
