@@ -142,22 +142,6 @@ func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	return err
 }
 
-// readClaim reads gregor/owner.json. Other processes add their requests for write access to this
-// object, and a hanging read would delay this broker's answer to them. So the timeout is short,
-// unless the previous read was slow.
-func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
-	defer cancel()
-	began := time.Now()
-	claim, err := Read(ctx, g.Store, g.Prefix)
-	g.lastReadTook = time.Since(began)
-	g.admission.silence.noteReading(began, err)
-	if err != nil {
-		g.admission.failedReadings++
-	}
-	return claim, err
-}
-
 // mustOutwaitRival reports whether this process must wait, and then check its write access again,
 // before it writes to the remote store.
 //

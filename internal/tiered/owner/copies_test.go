@@ -129,6 +129,34 @@ func TestNeitherAReadingThatHangsNorASlowStoreHoldsARestartUpForLong(t *testing.
 	})
 }
 
+func TestARestartedBrokerWritesWithinAMinuteAfterTheStoreHasHung(t *testing.T) {
+	for outage := time.Second; outage < time.Minute; outage += 2 * time.Second {
+		withOriginal(t, func(t *testing.T, original *site, one broker) {
+			one.crash()
+			original.store.SetLatency(time.Hour)
+			one = original.start(1)
+			time.Sleep(outage)
+			original.store.SetLatency(0)
+			one.wantNoWritesFor(answerTime(DefaultLease))
+			one.wantAfter(requestTimeout+2*DefaultLease, nil)
+		})
+	}
+}
+
+func TestAStoreThatHangsForLongGetsNoExtraReads(t *testing.T) {
+	withOriginal(t, func(t *testing.T, original *site, one broker) {
+		original.store.SetLatency(time.Hour)
+		time.Sleep(20 * time.Minute)
+		before := original.store.Count()
+		time.Sleep(20 * requestTimeout)
+		if requests := original.store.Count() - before; requests > 20 {
+			t.Errorf("got %d requests, want at most 20", requests)
+		}
+		original.store.SetLatency(0)
+		one.wantAfter(time.Minute, nil)
+	})
+}
+
 func TestManyBrokersJoinAndRestartAndAnIdleClusterWritesNothing(t *testing.T) {
 	withOriginal(t, func(t *testing.T, original *site, one broker) {
 		original.store.SetLatency(30 * time.Millisecond)

@@ -63,11 +63,12 @@ type Options struct {
 type Guard struct {
 	Options
 	// mu is held while a goroutine reads and updates gregor/owner.json in the remote store. It
-	// guards the next three fields.
+	// guards the next four fields.
 	mu           turn.Mutex
 	admission    admission
 	reported     refusal
 	lastReadTook time.Duration
+	extraReads   int // since the last successful read; see maxExtraReads
 
 	last       atomic.Pointer[verdict]
 	moveWanted chan struct{}

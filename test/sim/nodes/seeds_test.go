@@ -286,6 +286,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 872344789610, Options{})
 	// A SyncGroup in a stable group did not renew the session, which ended just afterwards.
 	checkSeed(t, 444535574595, Options{Groups: true})
+	// A read of gregor/owner.json hung just before the store came back, and held up all uploads.
+	checkSeed(t, 222416721839, Options{Tiered: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {

@@ -39,7 +39,7 @@ var ownership = []mutation{
 	{"watch only this broker's backup", "tiered/owner/older.go",
 		"!b.Fenced && ", "",
 		"internal/tiered/owner", "TestOnlyTheBackupsOfThisClustersOlderBrokersMayGoOn"},
-	{"take an outage for the silence of an older release", "tiered/owner/admission.go",
+	{"take an outage for the silence of an older release", "tiered/owner/reading.go",
 		"g.admission.failedReadings++", "",
 		"internal/tiered/owner", "TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease"},
 	{"delete orphans although no writer answers", "tiered/check/challenge.go",
