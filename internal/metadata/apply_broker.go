@@ -10,8 +10,8 @@ func (d *Delta) setBroker(id int32, next *Broker) {
 	if next != nil && !next.Fenced && !d.snapshot {
 		d.noteOlderNode(next.Features)
 	}
-	if next != nil && !HasTrash(next.Features) {
-		d.noteOlderBroker(next)
+	if next != nil {
+		d.noteProcess(next)
 	}
 	d.indexFeatures(d.next.Broker(id), next)
 	if next == nil {

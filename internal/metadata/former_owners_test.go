@@ -62,6 +62,7 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 		"unregistered, it returns":  {[]Record{older, create(1), elect, trash(1), unregister, older, create(2)}, []byte{2, 2}},
 		"its replica moves away":    {[]Record{older, create(1), move, trash(1), create(2)}, []byte{2, 2}},
 		"it is decommissioned":      {[]Record{older, create(1), move, unregister, trash(1), create(2)}, []byte{2, 2}},
+		"upgraded, then removed":    {[]Record{older, create(1), move, upgrade(1), unregister, trash(1), create(2)}, []byte{1, 2}},
 		"a replica is unknown":      {[]Record{create(1), elect, unregister, trash(1), create(2)}, []byte{2, 2}},
 		"it is upgraded":            {[]Record{older, create(1), pause, elect, trash(1), upgrade(1), create(2)}, []byte{1, 2}},
 		"restored":                  {[]Record{create(1), elect, trash(1), restore(1)}, []byte{1, 1}},

@@ -14,15 +14,20 @@ import (
 // So the epochs since the start of an older broker count as ended only when another process has
 // registered with the broker's id.
 
-// noteOlderBroker records the epochs at which a new process of an older broker starts. Call it
-// before b is stored.
-func (d *Delta) noteOlderBroker(b *Broker) {
+// noteProcess records the epochs at which a new process of an older broker starts, and forgets them
+// when the broker is upgraded. Call it before b is stored.
+func (d *Delta) noteProcess(b *Broker) {
 	list := &d.next.formerOwners
+	if HasTrash(b.Features) {
+		list.starts.delete(d.owner, intKey(b.ID))
+		return
+	}
 	list.areTracked = true
 	// A broker that was unregistered keeps its start, because b may still be the same process.
 	old := d.next.Broker(b.ID)
 	hasRestarted := old != nil && old.Incarnation != b.Incarnation
-	if hasRestarted || !list.starts.has(intKey(b.ID)) {
+	isNew := old == nil && !list.starts.has(intKey(b.ID))
+	if hasRestarted || isNew {
 		list.starts.set(d.owner, intKey(b.ID), OlderBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
 	}
 }
@@ -30,14 +35,14 @@ func (d *Delta) noteOlderBroker(b *Broker) {
 // endEpochs returns a leader epoch for each partition of __consumer_offsets. No older broker can
 // still write in a lower one.
 func (i *Image) endEpochs() []int32 {
-	var onceOlder []int32
+	var older []int32
 	for start := range i.formerOwners.starts.values() {
-		onceOlder = append(onceOlder, start.BrokerID)
+		older = append(older, start.BrokerID)
 	}
 	ends := i.offsetsEpochs()
 	for p := range ends {
 		// An unregistered replica may be an older broker whose start is lost.
-		for _, id := range slices.Concat(onceOlder, i.Partition(ident.OffsetsTopic, int32(p)).Replicas) {
+		for _, id := range slices.Concat(older, i.Partition(ident.OffsetsTopic, int32(p)).Replicas) {
 			if b := i.Broker(id); b == nil || !HasTrash(b.Features) {
 				ends[p] = min(ends[p], i.firstEpochOf(id, p))
 			}
