@@ -3,14 +3,21 @@ package config
 import "strings"
 
 const (
-	authorizerKey = "authorizer.class.name"
-	superUsersKey = "super.users"
+	authorizerKey    = "authorizer.class.name"
+	superUsersKey    = "super.users"
+	allowEveryoneKey = "allow.everyone.if.no.acl.found"
 	// standardAuthorizer keeps its access control entries in the metadata log.
 	standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	// zooKeeperAuthorizer is the class that Apache Kafka uses in ZooKeeper mode. It applies the
 	// same rules as standardAuthorizer.
 	zooKeeperAuthorizer = "kafka.security.authorizer.AclAuthorizer"
+	// simpleAuthorizer is the predecessor of zooKeeperAuthorizer, with the same rules and znodes.
+	simpleAuthorizer = "kafka.security.auth.SimpleAclAuthorizer"
 )
+
+func isZooKeeperAuthorizer(class string) bool {
+	return class == zooKeeperAuthorizer || class == simpleAuthorizer
+}
 
 // HasAuthorizer reports whether an authorizer is configured, so that ACLs are enforced.
 func (v *Values) HasAuthorizer() bool { return v.String(authorizerKey) != "" }
@@ -30,7 +37,10 @@ func splitPrincipals(text string) (users []string) {
 }
 
 func checkAuthorizer(v *Values) error {
-	if class := v.String(authorizerKey); class != "" && class != standardAuthorizer && (class != zooKeeperAuthorizer || !v.OnZooKeeper()) {
+	if !v.HasAuthorizer() {
+		return nil
+	}
+	if class := v.String(authorizerKey); class != standardAuthorizer && !isZooKeeperAuthorizer(class) {
 		return verbatimError(authorizerKey, "%s=%s is not supported: use %s, or remove the setting to let every client do everything",
 			authorizerKey, class, standardAuthorizer)
 	}
@@ -39,10 +49,6 @@ func checkAuthorizer(v *Values) error {
 			return verbatimError(superUsersKey, "%s: %s has no type. Write User:%s, and a semicolon between users",
 				superUsersKey, user, user)
 		}
-	}
-	if !v.HasAuthorizer() && len(v.SuperUsers()) > 0 {
-		return verbatimError(superUsersKey, "%s is set, but without an authorizer every client is a super user: add %s=%s, or remove %s",
-			superUsersKey, authorizerKey, standardAuthorizer, superUsersKey)
 	}
 	return nil
 }

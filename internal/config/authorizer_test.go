@@ -15,15 +15,17 @@ func TestAuthorizerSettingsAreParsedAndChecked(t *testing.T) {
 	if v := parse(t, map[string]string{"authorizer.class.name": "", "super.users": ""}); v.HasAuthorizer() || len(v.SuperUsers()) > 0 {
 		t.Error("there is an authorizer")
 	}
-	if v := parse(t,
-		map[string]string{"authorizer.class.name": zooKeeperAuthorizer, "zookeeper.connect": "localhost:2181"}); !v.HasAuthorizer() {
-		t.Error("there is no authorizer on ZooKeeper")
+	for _, old := range []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"} {
+		for _, connect := range []string{"", "localhost:2181"} {
+			if !parse(t, map[string]string{"authorizer.class.name": old, "zookeeper.connect": connect}).HasAuthorizer() {
+				t.Errorf("%s with zookeeper.connect=%s: there is no authorizer", old, connect)
+			}
+		}
 	}
 	for _, c := range []struct{ class, users, want string }{
-		{"kafka.security.authorizer.AclAuthorizer", "", "StandardAuthorizer"},
+		{"com.example.Authorizer", "", "StandardAuthorizer"},
 		{class, "User:a;bob", "User:bob"},
 		{class, ":bob", "has no type"},
-		{"", "User:bob", "every client is a super user"},
 	} {
 		if _, _, err := ParseBroker(map[string]string{"authorizer.class.name": c.class, "super.users": c.users}); err == nil ||
 			!strings.Contains(err.Error(), c.want) {

@@ -55,15 +55,19 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 			e.long = true
 		}
 	}()
-	static, err := withNodeID(props)
+	written := map[string]string{}
+	maps.Copy(written, props)
+	implyTiering(written)
+	removed := removeLeftovers(written)
+	static, err := withNodeID(written)
 	if err != nil {
 		return nil, nil, err
 	}
-	implyTiering(static)
 	v, err := newValues(ScopeBroker, nil, layer{SourceStatic, static})
 	if err != nil {
 		return nil, nil, err
 	}
+	v.leftovers = removed
 	if err := checkPlaceholders(v); err != nil {
 		return nil, nil, err
 	}
@@ -82,16 +86,13 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 	if err := checkTiering(v); err != nil {
 		return nil, nil, err
 	}
-	return v, warnings(v, props), nil
+	return v, warnings(v, written), nil
 }
 
 // withNodeID returns a copy of the properties in which node.id and broker.id have the same value.
 // They are the new and the old name of one setting, so a conflict is an error.
 func withNodeID(props map[string]string) (map[string]string, error) {
 	static := maps.Clone(props)
-	if static == nil {
-		static = map[string]string{}
-	}
 	nodeID, hasNode := props["node.id"]
 	brokerID, hasBroker := props["broker.id"]
 	if hasBroker && strings.TrimSpace(brokerID) == "-1" {
@@ -209,7 +210,11 @@ func (v *Values) Set(props map[string]string) (*Values, error) {
 		}
 	}
 	n, _, err := parseBroker(next)
-	return n, err
+	if err != nil {
+		return nil, err
+	}
+	n.leftovers = slices.Concat(v.leftovers, n.leftovers)
+	return n, nil
 }
 
 // Static returns a copy of the properties that the broker was started with.
@@ -231,8 +236,7 @@ func warnings(v *Values, props map[string]string) []Warning {
 		case k == nil && v.isPluginKey(name):
 		case k == nil && listenerOverride(name) == nil:
 			list = append(list, Warning{name, cmp.Or(v.listenerWarning(name), unknownWarning(name))})
-		case k != nil && k.Removed && (k.Status != Used || !v.OnZooKeeper()):
-			list = append(list, Warning{name, "this setting of Apache Kafka 3.x and older has no effect"})
+		case k != nil && k.hasLostEffect(v.OnZooKeeper()): // Ignored has the warning.
 		default:
 			if k == nil {
 				k = listenerOverride(name)
@@ -254,7 +258,7 @@ func mayBeSecret(name, value string) bool {
 
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
-	list := slices.Concat(groupWarnings(v), v.openDoubts(), v.anonymousWarnings(), v.tieringWarnings())
+	list := slices.Concat(v.Ignored(), groupWarnings(v), v.anonymousWarnings(), v.tieringWarnings())
 	for _, name := range sortedKeys(v.staticProps()) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {
@@ -276,7 +280,6 @@ func (v *Values) doubts() []Warning {
 			"a broker does not use it: put listener.name.NAME.MECHANISM. in front, such as listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config",
 		})
 	}
-	list = append(list, prefixWarnings(v)...)
 	if roles := v.Roles(); !roles.Broker {
 		if ls, err := v.Listeners(); err == nil && ls.Unused != "" {
 			list = append(list, Warning{"advertised.listeners", "this node is only a controller and does not advertise " + ls.Unused})

@@ -19,8 +19,11 @@ func verbatimError(key, message string, args ...any) error {
 	return &Error{Key: key, Reason: fmt.Sprintf(message, args...), whole: true}
 }
 
+// retentionKeys are the names of the broker's retention time, in order of precedence.
+var retentionKeys = []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"}
+
 func checkLog(v *Values) error {
-	for _, key := range []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"} {
+	for _, key := range retentionKeys {
 		if n := v.Int64(key); v.Has(key) && n < 1 && n != -1 {
 			return conflictError(v, key, "must be -1 (no limit) or at least 1")
 		}

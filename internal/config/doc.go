@@ -15,7 +15,8 @@
 //
 // A setting that asks for protection is either honoured or refused, because an operator who is
 // silently ignored would rely on protection that does not exist. This also applies to options that
-// Apache Kafka gets from the JVM; see package jvm.
+// Apache Kafka gets from the JVM; see package jvm. A leftover line, which Kafka ignores too, gets a
+// warning instead; see [Values.Ignored].
 //
 // A reference is a value such as ${file:/path:key}, which a config provider resolves (KIP-297,
 // KIP-421). Resolved values may be secrets, so callers must not show them in responses, errors or

@@ -9,6 +9,30 @@ import (
 // If the setting concerns security, the broker is then less protected than its operator believes.
 // The warnings in this file point that out.
 
+// Ignored returns one warning for each known setting that does not have the effect which it asks
+// for. The warnings contain no secrets, so a node can show them as its problems.
+func (v *Values) Ignored() []Warning {
+	list := slices.Concat(v.leftovers, v.authorizerDoubts(), v.openDoubts(), prefixWarnings(v))
+	static := v.staticProps()
+	for _, name := range sortedKeys(static) {
+		if k := Lookup(ScopeBroker, name); k != nil && k.hasLostEffect(v.OnZooKeeper()) {
+			list = append(list, Warning{name, "this setting of Apache Kafka 3.x and older has no effect"})
+		} else if keyOf(name).refuses(static[name]) && v.whyDormant(name) != "" {
+			list = append(list, ignoredBecause(name, v.whyDormant(name)))
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Warning) int { return strings.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(list, func(a, b Warning) bool { return a.Key == b.Key })
+}
+
+// hasLostEffect reports whether k is a setting of Kafka 3 that this kind of node does not read.
+func (k *Key) hasLostEffect(onZooKeeper bool) bool {
+	return k.Removed && (k.Status != Used || !onZooKeeper)
+}
+
+// mechanisms lists the SASL mechanisms of listeners.
+var mechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI"}
+
 // IsAboutSecurity reports whether the name of a setting is about encryption, logins or permissions.
 func IsAboutSecurity(name string) bool {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r < 'a' || r > 'z' })
@@ -94,11 +118,11 @@ func keyWarning(l Listener, rest string) string {
 		mechanism, key, _ = strings.Cut(rest, ".")
 	}
 	switch {
-	case key == authorizerKey || key == superUsersKey || key == "allow.everyone.if.no.acl.found":
+	case key == authorizerKey || key == superUsersKey || key == allowEveryoneKey:
 		return ignored + "it counts only for all listeners; write " + key
 	case mechanism != "" && strings.HasPrefix(key, "ssl."):
 		return ignored + "only settings of SASL have a mechanism after the listener"
-	case mechanism != "" && !slices.Contains([]string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"}, mechanism):
+	case mechanism != "" && !slices.ContainsFunc(mechanisms, func(known string) bool { return strings.ToLower(known) == mechanism }):
 		return ignored + "the mechanism must be plain, scram-sha-256, scram-sha-512, oauthbearer or gssapi, in lower case"
 	case strings.HasPrefix(key, "ssl.") && !strings.HasSuffix(l.Protocol, "SSL"),
 		strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(l.Protocol, "SASL_"):
@@ -108,7 +132,7 @@ func keyWarning(l Listener, rest string) string {
 }
 
 // openDoubts warns about global security settings that have no effect, because no listener uses the
-// protocol or no authorizer is configured.
+// protocol.
 func (v *Values) openDoubts() (list []Warning) {
 	ls, err := v.Listeners()
 	if err != nil || !v.Roles().Broker {
@@ -131,9 +155,25 @@ func (v *Values) openDoubts() (list []Warning) {
 			"sasl.enabled.mechanisms", "no client has to log in: give a listener the protocol SASL_SSL or SASL_PLAINTEXT",
 		})
 	}
-	const everyone = "allow.everyone.if.no.acl.found"
-	if isSet(everyone) && !v.Bool(everyone) && !v.HasAuthorizer() {
-		list = append(list, Warning{everyone, "every client may do everything: without " + authorizerKey + " no permission is checked"})
+	if v.String("ssl.keystore.location") != "" && v.javaUses()&UsesTLS == 0 {
+		list = append(list, Warning{"ssl.keystore.location", "no connection is encrypted: give a listener the protocol SSL or SASL_SSL"})
+	}
+	return list
+}
+
+// authorizerDoubts warns about settings of the authorizer that restrict nobody, because there is no
+// authorizer.
+func (v *Values) authorizerDoubts() (list []Warning) {
+	if v.HasAuthorizer() {
+		return nil
+	}
+	const message = "every client may do everything: without " + authorizerKey + " no permission is checked; set it to " +
+		standardAuthorizer + ", or remove this setting"
+	if len(v.SuperUsers()) > 0 {
+		list = append(list, Warning{superUsersKey, message})
+	}
+	if v.Source(allowEveryoneKey) != SourceDefault {
+		list = append(list, Warning{allowEveryoneKey, message})
 	}
 	return list
 }

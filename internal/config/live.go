@@ -100,6 +100,7 @@ func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 	if err != nil {
 		return nil, err
 	}
+	next.leftovers = old.leftovers
 	next.references = map[Source]references{SourceBroker: ownReferences, SourceClusterDefault: defaultReferences}
 	if err := checkBroker(next); err != nil {
 		return nil, errors.New(next.Redact(err.Error()))

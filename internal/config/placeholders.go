@@ -219,6 +219,8 @@ func (v *Values) uses(name string) bool {
 		return slices.ContainsFunc(v.listenersInUse(), func(l Listener) bool { return v.usedAt(name, l) })
 	case strings.HasPrefix(k.Name, "zookeeper."):
 		return v.OnZooKeeper()
+	case k.Name == superUsersKey:
+		return v.HasAuthorizer()
 	}
 	return true
 }

@@ -32,19 +32,10 @@ func checkRefused(v *Values) error {
 	if err := checkBrokerProtection(v.staticProps()); err != nil {
 		return err
 	}
-	usesSASL := v.usesSASL()
-	for _, name := range sortedKeys(v.texts()) {
-		k := keyOf(name)
-		if k == nil || k.Status != Refused || strings.HasPrefix(k.Name, "sasl.") && !usesSASL ||
-			k.Name == "password.encoder.secret" && !v.OnZooKeeper() {
-			continue
-		}
-		text, _ := v.Text(name)
-		value, err := k.Parse(text)
-		if err != nil {
-			return err
-		}
-		if empty(value) || reflect.DeepEqual(value, k.parsed) || k.IsBuiltIn(text) {
+	texts := v.texts()
+	for _, name := range sortedKeys(texts) {
+		k, text := keyOf(name), texts[name]
+		if !k.refuses(text) || v.whyDormant(name) != "" {
 			continue
 		}
 		if k.Sensitive() {
@@ -53,6 +44,42 @@ func checkRefused(v *Values) error {
 		return verbatimError(name, "%s=%s is not supported: %s", name, text, k.Why)
 	}
 	return nil
+}
+
+// refuses reports whether text asks for a feature that this program lacks. k may be nil.
+func (k *Key) refuses(text string) bool {
+	if k == nil || k.Status != Refused {
+		return false
+	}
+	value, err := k.Parse(text)
+	return err != nil || !empty(value) && !reflect.DeepEqual(value, k.parsed) && !k.IsBuiltIn(text)
+}
+
+// whyDormant explains why Apache Kafka would not use an unsupported setting on this node, or
+// returns "". A dormant setting stays in the properties, so that a change at run time which would
+// bring it into force is refused.
+func (v *Values) whyDormant(name string) string {
+	k := keyOf(name)
+	text, _ := v.Text(name)
+	switch {
+	case (strings.HasPrefix(k.Name, "sasl.") || k.Name == "delegation.token.master.key") && !v.usesSASL():
+		return "no listener uses SASL"
+	case k.Name == "password.encoder.secret" && !v.OnZooKeeper():
+		return "the metadata is not in ZooKeeper"
+	case v.staticProps()[name] != text:
+		return "" // A dynamic setting may be meant for a node with other listeners and roles.
+	case k.isOfListeners() && !v.uses(name):
+		return "no listener uses it"
+	case strings.HasPrefix(k.Name, "sasl.oauthbearer.") && v.javaUses()&UsesOAuth == 0:
+		return "no listener uses OAUTHBEARER"
+	case k.Name == "security.providers" && v.javaUses()&usesSecurity == 0:
+		return "this node uses neither TLS nor SASL"
+	case strings.HasSuffix(k.Name, ".policy.class.name") && !v.Roles().Controller:
+		return "only controllers apply policies"
+	case strings.HasPrefix(k.Name, storagePrefix) && !v.HasTiering():
+		return "tiered storage is off"
+	}
+	return ""
 }
 
 // usesSASL reports whether any listener of this node uses SASL.

@@ -28,8 +28,8 @@ var asking = map[string]string{
 // feature is rejected, even if it is set for only one listener. The error names the key and says
 // what to do. The key's default value is accepted.
 func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
-	// The SASL settings are ignored unless the broker has a SASL listener.
-	const sasl = "SASL_PLAINTEXT://:9092"
+	// The settings are ignored unless the broker uses their features.
+	const sasl = "SASL_SSL://:9092"
 	n := 0
 	for _, k := range Keys(ScopeBroker) {
 		if k.Status != Refused {
@@ -42,7 +42,8 @@ func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
 			continue
 		}
 		_, _, err := ParseBroker(map[string]string{
-			"listeners": sasl, "zookeeper.connect": "localhost:2181", "security.inter.broker.protocol": "SASL_PLAINTEXT", k.Name: value,
+			"listeners": sasl, "zookeeper.connect": "localhost:2181", "security.inter.broker.protocol": "SASL_SSL", k.Name: value,
+			"sasl.enabled.mechanisms": "OAUTHBEARER", StoreURLKey: "file:///remote",
 		})
 		if err == nil || !strings.Contains(err.Error(), k.Name) ||
 			!strings.Contains(err.Error(), k.Why) || strings.Contains(err.Error(), "opensesame") {
@@ -58,8 +59,8 @@ func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
 		t.Errorf("%d keys are refused, the test has values for %d", n, len(asking))
 	}
 	for name, value := range map[string]string{
-		"listener.name.sasl_plaintext.ssl.engine.factory.class":                 "com.example.Engines",
-		"listener.name.sasl_plaintext.plain.sasl.client.callback.handler.class": "com.example.Handler",
+		"listener.name.sasl_ssl.ssl.engine.factory.class":                  "com.example.Engines",
+		"listener.name.sasl_ssl.gssapi.sasl.client.callback.handler.class": "com.example.Handler",
 	} {
 		if _, _, err := ParseBroker(map[string]string{"listeners": sasl, name: value}); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)

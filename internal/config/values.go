@@ -17,6 +17,7 @@ type Values struct {
 	parent *Values // parent is the broker's configuration, from which a topic or group inherits.
 
 	references map[Source]references // the dynamic settings whose values contain a ${...}
+	leftovers  []Warning             // what was taken out of the static properties
 }
 
 // layer is a set of properties from one source.

@@ -96,15 +96,10 @@ func checkZooKeeper(v *Values) error {
 	case v.Bool("zookeeper.metadata.migration.enable"):
 		return refuse("zookeeper.metadata.migration.enable",
 			"migrating a running cluster away from ZooKeeper "+ErrNotYet.Error()+"; set it to false, and see gregor migrate to-controllers")
-	case len(v.List("controller.quorum.voters")) > 0:
-		return refuse("controller.quorum.voters",
-			"a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
-	case len(v.List("controller.quorum.bootstrap.servers")) > 0:
-		return refuse("controller.quorum.bootstrap.servers",
-			"a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
 	case len(v.List("controller.listener.names")) > 0:
 		return refuse("controller.listener.names",
-			"on ZooKeeper one of the brokers is the controller and has no separate listener; remove this setting or zookeeper.connect")
+			"on ZooKeeper one of the brokers is the controller and has no separate listener; "+
+				"remove this setting and its listener, or zookeeper.connect")
 	case z.SessionTimeout <= 0:
 		return refuse("zookeeper.session.timeout.ms", "must be at least 1")
 	case z.ConnectionTimeout <= 0:

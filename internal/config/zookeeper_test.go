@@ -37,7 +37,7 @@ func TestZooKeeperConnectIsSplitIntoServersAndPath(t *testing.T) {
 			t.Errorf("%s: %q %q %v", c.connect, addrs, chroot, err)
 		}
 	}
-	for _, bad := range []string{"a:0", "a:x", ":2181", "a,,b", "a:1//b", "a:1/./b", "a:1/../b", "a@b:1", "a:1:2", "[::1", "/kafka"} {
+	for _, bad := range []string{"a:0", "a:x", ":2181", ",", "a:1//b", "a:1/./b", "a:1/../b", "a@b:1", "a:1:2", "[::1", "/kafka"} {
 		if _, _, err := ParseBroker(zookeeper("zookeeper.connect=" + bad)); err == nil ||
 			!strings.Contains(err.Error(), "zookeeper.connect") {
 			t.Errorf("%s: %v", bad, err)
@@ -67,10 +67,6 @@ func TestZooKeeperSettingsAreParsed(t *testing.T) {
 func TestSettingsThatConflictWithZooKeeperAreRefused(t *testing.T) {
 	for _, c := range []struct{ lines, want []string }{
 		{[]string{"process.roles=broker"}, []string{"process.roles", "remove one of them"}},
-		{[]string{"controller.quorum.voters=0@localhost:9093"}, []string{"controller.quorum.voters", "no controller quorum"}},
-		{[]string{"controller.quorum.bootstrap.servers=localhost:9093"},
-			[]string{"controller.quorum.bootstrap.servers", "no controller quorum"}},
-		{[]string{"controller.listener.names=CONTROLLER"}, []string{"controller.listener.names", "one of the brokers"}},
 		{[]string{"zookeeper.session.timeout.ms=0"}, []string{"zookeeper.session.timeout.ms", "at least 1"}},
 		{[]string{"broker.id=-1", "broker.id.generation.enable=false"}, []string{"broker.id must be set"}},
 		{[]string{"control.plane.listener.name=CONTROL"}, []string{"control.plane.listener.name", "PLAINTEXT"}},

@@ -34,6 +34,9 @@ type Options struct {
 	// node that starts for the first time waits a moment, in case members of an existing cluster
 	// contact it. This option skips the wait.
 	NoOlderCluster bool
+	// InContainer says that clients may reach the node through published ports, which the node
+	// cannot reach itself.
+	InContainer bool
 	// ProcessProblems holds health problems that concern the whole process. The node reports them
 	// along with its own. It may be nil.
 	ProcessProblems *health.Board

@@ -9,8 +9,13 @@ import (
 // soon as it can be polled, so a node that is stuck in its start already shows what is wrong. Parts
 // are never unregistered, because they live as long as the board.
 
-// watchParts registers the listeners and the audit log with the health board.
+// watchParts registers the settings, the listeners and the audit log with the health board.
 func (n *Node) watchParts() {
+	n.problems.Watch(func(report health.Report) {
+		for _, w := range n.live.Load().Ignored() {
+			report(health.Problem{Kind: health.DoubtfulSetting, Subject: w.Key, Detail: w.Message})
+		}
+	})
 	n.problems.Watch(n.listeners.ReportProblems)
 	n.problems.Watch(n.audit.ReportProblems)
 }

@@ -40,6 +40,12 @@ func TestDownAndEmptyZooKeeperAreDistinguished(t *testing.T) {
 	kit.AwaitProblems(t, n.problems.ReportTo)
 }
 
+func TestNodeStartsWithLeftoverSettingsAndReportsThem(t *testing.T) {
+	t.Parallel()
+	n := run(t, t.TempDir(), startZooKeeper(t).connect(), "controller.quorum.voters=1@127.0.0.1:9093", "super.users=User:admin")
+	kit.AwaitProblems(t, n.problems.ReportTo, "doubtful_setting controller.quorum.voters", "doubtful_setting super.users")
+}
+
 func ofZooKeeper(n *Node) func(health.Report) {
 	return func(report health.Report) {
 		for _, p := range n.Problems() {

@@ -97,7 +97,7 @@ func (n *Node) configure(o Options) error {
 	}
 	n.member = membership.New(id, membership.Options{
 		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Audit: n.audit, Logger: n.log,
-		Problems: &n.problems, NoOlderCluster: o.NoOlderCluster,
+		Problems: &n.problems, NoOlderCluster: o.NoOlderCluster, InContainer: o.InContainer,
 	})
 	n.plane = controlplane.New(controlplane.Options{
 		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,

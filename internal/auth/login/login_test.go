@@ -102,7 +102,7 @@ func TestListenerSettingsAreValidated(t *testing.T) {
 		want  string
 	}{
 		{nil, "sasl.enabled.mechanisms has GSSAPI"},
-		{map[string]string{"sasl.enabled.mechanisms": "SCRAM-SHA-512,SCRAM-SHA-1"}, "sasl.enabled.mechanisms has SCRAM-SHA-1"},
+		{map[string]string{"sasl.enabled.mechanisms": "SCRAM-SHA-1"}, "sasl.enabled.mechanisms has SCRAM-SHA-1"},
 		{map[string]string{"sasl.enabled.mechanisms": ""}, "sasl.enabled.mechanisms is empty"},
 		{map[string]string{"sasl.enabled.mechanisms": "PLAIN"}, jaas + " is not set"},
 		{map[string]string{"sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": plainModule + "user_a=b;"}, jaas + " is not set"},

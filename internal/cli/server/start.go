@@ -87,7 +87,7 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 	if b.warning != "" {
 		logs.Part("config").Warn(b.warning)
 	}
-	n, err := node.Start(ctx, node.Options{Config: b.values, Logs: logs, ProcessProblems: &problems})
+	n, err := node.Start(ctx, node.Options{Config: b.values, Logs: logs, ProcessProblems: &problems, InContainer: b.inContainer()})
 	if ctx.Err() != nil && n == nil {
 		logs.Part("node").Info("stopped during startup")
 		return 0
@@ -104,6 +104,9 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 	service.Ready()
 	return ServeUntil(ctx, n, io)
 }
+
+// inContainer reports whether the node was started by the entry point of the container image.
+func (b *broker) inContainer() bool { return strings.HasSuffix(b.command, "container") }
 
 // warn logs settings without effect, one line for each reason.
 func warn(logs *logging.Logs, warnings []config.Warning) {

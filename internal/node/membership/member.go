@@ -33,6 +33,8 @@ type Options struct {
 	// node that starts for the first time waits a moment, in case members of an existing cluster
 	// contact it. This option skips the wait.
 	NoOlderCluster bool
+	// InContainer says that advertised addresses may be ports that the host has published.
+	InContainer bool
 }
 
 // Member decides whether this node may start, and represents the node to the others in its cluster.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"gregor/internal/auth/revocation"
@@ -18,8 +19,8 @@ import (
 
 // CheckAdvertised connects to the advertised addresses of this broker, as a client would, and asks
 // who is there.
-//   - If nobody answers, or the server does not understand the request, it only warns. With NAT or
-//     containers, the address may work only from outside.
+//   - If nobody answers, or the server does not understand the request, it only warns. With NAT,
+//     the address may work only from outside. For a container's published port it does not warn.
 //   - If another broker answers, the node stops. The configuration is certainly wrong, because
 //     clients would send this broker's requests to the other one.
 func (m *Member) CheckAdvertised() {
@@ -50,12 +51,28 @@ func (m *Member) CheckAdvertised() {
 			if ctx.Err() != nil {
 				return
 			}
+			if err != nil && !failsRevocation(err) && m.isPublished(l) {
+				return
+			}
 			m.judgeAnswer(l, who, err)
 			for m.noteAnswer(l, err) && clock.Sleep(ctx, recheckAdvertised) {
 				_, err = d.hello(ctx, addr)
 			}
 		})
 	}
+}
+
+// isPublished reports whether an advertised address seems to be a port that the host forwards to
+// this node's container. Such an address has another port than its listener, or means the loopback
+// interface of the host. Brokers cannot reach each other there, so the listener between them counts
+// only on a single node.
+func (m *Member) isPublished(advertised config.Listener) bool {
+	configured := m.o.Listeners.Configured
+	if !m.o.InContainer || advertised.Name == configured.InterBroker && !m.o.Live.Load().IsAlone() {
+		return false
+	}
+	hasSamePort := func(l config.Listener) bool { return l.Name == advertised.Name && l.Port == advertised.Port }
+	return advertised.IsLoopback() || !slices.ContainsFunc(configured.Broker, hasSamePort)
 }
 
 // recheckAdvertised is the interval at which a failed advertised address is checked again.

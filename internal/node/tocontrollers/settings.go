@@ -19,7 +19,10 @@ const (
 
 // isOnlyForZooKeeper reports whether a setting is obsolete after the migration to KRaft.
 func isOnlyForZooKeeper(key string) bool {
-	others := []string{"broker.id", "broker.id.generation.enable", "reserved.broker.max.id", "control.plane.listener.name"}
+	others := []string{
+		"broker.id", "broker.id.generation.enable", "reserved.broker.max.id", "control.plane.listener.name",
+		"controller.quorum.bootstrap.servers", // A leftover that is ignored on ZooKeeper must not come into force.
+	}
 	return strings.HasPrefix(key, "zookeeper.") || slices.Contains(others, key)
 }
 
