@@ -101,15 +101,25 @@ uninstall: ## removes the program from PREFIX, and keeps the data
 
 # All packages of these sources, in build/dist. `make release TAG=v1.2.0` builds those of a tag.
 # With a profile the compiler needs minutes more, so only packages get one. PGO=off builds them without it.
-# ARCHS are those of Linux.
+# ARCHS are those of Linux. The full image needs Debian's apt, or else Docker or Podman.
 ARCHS    ?= amd64 arm64
 DESKTOPS ?= darwin/amd64 darwin/arm64 windows/amd64
+IMAGES   ?= full minimal
 PGO      ?= packaging/default.pgo
 
 dist: ## builds all packages into build/dist
 	rm -rf build/dist
 	$(GO) -C packaging build -ldflags=-s -o ../build/packager ./release
-	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)' -desktops '$(DESKTOPS)' -pgo '$(PGO)'
+	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)' -desktops '$(DESKTOPS)' -images '$(IMAGES)' -pgo '$(PGO)'
+
+# Testcontainers reads a tag as a version of Confluent's image. 8.0.0 is the first one that has Kafka 4.
+DOCKER ?= docker
+
+image: ARCHS = $(shell $(GO) env GOARCH)
+image: DESKTOPS =
+image: dist ## builds the image, and loads it into Docker as gregor and gregor:8.0.0
+	loaded=$$($(DOCKER) load -q -i build/dist/gregor-*-image.tar) && $(DOCKER) tag "$${loaded##* }" gregor
+	$(DOCKER) tag gregor gregor:8.0.0
 
 release: ## builds the packages of the tag TAG
 	+@packaging/from-tag '$(TAG)'
@@ -124,7 +134,7 @@ packages: DESKTOPS =
 packages: export PGO = off
 packages: dist ## installs, runs, upgrades and removes each package
 	$(GO) -C packaging test ./...
-	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
+	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages ./test/release/image -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
 
 # Part of the soak: the archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.

@@ -20,7 +20,7 @@ func (a artifacts) addDesktop(s *source, platform string) error {
 	}
 	programs, suffix, pack := s.programs(gregor), ".tar.gz", tree.tarGz
 	if system == "windows" {
-		programs = slices.Concat(tree{{path: "bin/gregor.exe", mode: 0o755, data: gregor.data}}, s.files.only("bin/windows"))
+		programs = slices.Concat(tree{{path: "bin/gregor.exe", mode: 0o755, data: gregor}}, s.files.only("bin/windows"))
 		suffix, pack = ".zip", tree.zip
 	}
 	home, err := s.home(gregor, programs)

@@ -3,10 +3,13 @@ package main
 import (
 	"bytes"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"os"
+	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -14,43 +17,61 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"golang.org/x/crypto/x509roots/fallback/bundle"
-
-	"gregor/packaging/shell/utility"
 )
 
-// image builds an archive for `docker load`. User, paths, volumes and command are those of Apache
-// Kafka's image.
-func (s *source) image(arch string, gregor, shell program) ([]byte, error) {
-	licenses, err := thirdPartyLicenses(gregor, shell)
+// addImages adds the archives for `docker load`. The kinds are "full" and "minimal".
+func (a artifacts) addImages(s *source, arch string, gregor program, kinds []string) error {
+	prefix := "gregor-" + s.version + "-linux-" + arch
+	minimal, err := s.minimalFiles(gregor)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	licenses.data = append(licenses.data, rootsNotice...)
-	home := slices.Concat(s.programs(gregor), s.files.only("LICENSE"), tree{licenses})
-	samples := s.files.only("config")
-	for _, f := range samples { // use links, so that mounted files can replace them
-		home = append(home, link(f.path, "/usr/share/gregor/"+f.path))
+	shared := sync.OnceValues(func() ([]byte, error) { return minimal.tarGz(s.time) })
+	for _, kind := range kinds {
+		switch kind {
+		case "minimal":
+			a[prefix+"-minimal.tar"] = func() ([]byte, error) { return s.image(arch, s.imageName()+"-minimal", s.minimalConfig(), shared) }
+		case "full":
+			debian, err := s.debian(arch)
+			if err != nil {
+				return err
+			}
+			base := func() ([]byte, error) { return debian.archive, nil }
+			top := func() ([]byte, error) { return s.shellFiles(minimal, debian).tarGz(s.time) }
+			a[prefix+"-image.tar"] = func() ([]byte, error) { return s.image(arch, s.imageName(), s.fullConfig(), base, shared, top) }
+			a[prefix+"-image.cdx.json"] = func() ([]byte, error) { return s.sbom(gregor, debian.components()...) }
+		default:
+			return fmt.Errorf("there is no image %q; give full, minimal or both", kind)
+		}
 	}
-	root, err := slices.Concat(home.under("opt/kafka"), samples.under("usr/share/gregor"), system(shell), startScripts()).tarGz(s.time)
-	if err != nil {
-		return nil, err
-	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(root)), nil })
-	if err != nil {
-		return nil, err
-	}
+	return nil
+}
+
+// image builds the archive of an image. Each layer returns a compressed tar archive.
+//
+// The archive has a single tag, because scripts take the name from the output of `docker load`.
+func (s *source) image(arch, tagged string, config v1.Config, layers ...func() ([]byte, error)) ([]byte, error) {
 	created := v1.Time{Time: s.time}
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
-		OS: "linux", Architecture: arch, Created: created, RootFS: v1.RootFS{Type: "layers"}, Config: s.imageConfig(),
+		OS: "linux", Architecture: arch, Created: created, RootFS: v1.RootFS{Type: "layers"}, Config: config,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if image, err = mutate.Append(image,
-		mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make dist"}}); err != nil {
-		return nil, err
+	for _, pack := range layers {
+		layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+			archive, err := pack()
+			return io.NopCloser(bytes.NewReader(archive)), err
+		})
+		if err != nil {
+			return nil, err
+		}
+		image, err = mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make dist"}})
+		if err != nil {
+			return nil, err
+		}
 	}
-	tag, err := name.NewTag(s.imageName())
+	tag, err := name.NewTag(tagged)
 	if err != nil {
 		return nil, err
 	}
@@ -59,14 +80,14 @@ func (s *source) image(arch string, gregor, shell program) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-func (s *source) imageConfig() v1.Config {
+func (s *source) minimalConfig() v1.Config {
 	return v1.Config{
 		User:         "1000:1000", // numbers, so that Kubernetes can check runAsNonRoot
-		Cmd:          []string{"/etc/kafka/docker/run"},
-		Env:          []string{"PATH=/opt/kafka/bin:/usr/local/bin:/usr/bin:/bin"},
-		WorkingDir:   "/",
+		Cmd:          []string{imageProgram, "container"},
+		Env:          []string{"PATH=/opt/kafka/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin"},
+		WorkingDir:   imageWorkingDir,
 		ExposedPorts: map[string]struct{}{"9092/tcp": {}, "8081/tcp": {}},
-		Volumes:      map[string]struct{}{"/etc/kafka/secrets": {}, "/mnt/shared/config": {}, "/var/lib/kafka/data": {}},
+		Volumes:      imageVolumes,
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       "gregor",
 			"org.opencontainers.image.description": description,
@@ -77,40 +98,47 @@ func (s *source) imageConfig() v1.Config {
 	}
 }
 
-// system returns the base files of the image, which contains no Linux distribution.
-func system(shell program) tree {
-	t := tree{
-		{path: "usr/bin/sh", mode: 0o755, data: shell.data},
-		link("usr/bin/bash", "sh"),
+const bashEnv = "/usr/share/gregor/bash-env"
+
+func (s *source) fullConfig() v1.Config {
+	config := s.minimalConfig()
+	config.Cmd = []string{imageCommand}
+	config.Env = append(config.Env, "LANG=C.UTF-8", "BASH_ENV="+bashEnv)
+	return config
+}
+
+// minimalFiles returns the whole minimal image, which is also a layer of the full one.
+func (s *source) minimalFiles(gregor program) (tree, error) {
+	licenses, err := thirdPartyLicenses(gregor)
+	if err != nil {
+		return nil, err
+	}
+	licenses.data = append(licenses.data, rootsNotice...)
+	tools := s.programs(gregor)
+	home := slices.Concat(tools, s.files.only("LICENSE"), tree{licenses})
+	samples := s.files.only("config")
+	for _, f := range samples { // use links, so that mounted files can replace them
+		home = append(home, link(f.path, "/usr/share/gregor/"+f.path))
+	}
+	system := tree{
 		link("bin", "usr/bin"),
-		{path: "usr/sbin", mode: 0o755, dir: true},
 		{path: "tmp", mode: 0o1777, dir: true},
 		{path: "etc/passwd", mode: 0o644, data: []byte("root:x:0:0::/:/bin/sh\nappuser:x:1000:1000::/home/appuser:/bin/sh\n")},
 		{path: "etc/group", mode: 0o644, data: []byte("root:x:0:\nappuser:x:1000:\n")},
 		{path: "etc/ssl/certs/ca-certificates.crt", mode: 0o644, data: rootCertificates()},
 	}
-	for name := range utility.All() {
-		t = append(t, link("usr/bin/"+name, "sh"))
-	}
-	// Group 0 may write too: OpenShift runs containers with that group and any user.
-	for _, dir := range []string{"home/appuser", "opt/kafka", "opt/kafka/config", "etc/kafka", "etc/kafka/secrets", "mnt/shared/config",
-		"var/lib/kafka", "var/lib/kafka/data", "bitnami/kafka", "bitnami/kafka/data"} {
-		t = append(t, file{path: dir, mode: 0o775, dir: true, uid: 1000})
-	}
-	return t
+	return slices.Concat(home.under(imageHome), samples.under("usr/share/gregor"), system, commonLayout(tools)), nil
 }
 
-// startScripts returns the startup scripts that users' own scripts call. Testcontainers for Go
-// expects them at the paths of Confluent's image.
-func startScripts() tree {
-	var t tree
-	for _, step := range []string{"run", "launch"} {
-		t = append(t, file{path: step, mode: 0o755, data: []byte("#!/bin/sh\nexec /opt/kafka/bin/gregor container\n")})
+// shellFiles returns the top layer of the full image.
+func (s *source) shellFiles(below tree, debian *debianLayer) tree {
+	// A layer also sets the owners of the directories above its files, so it must repeat them.
+	t := slices.DeleteFunc(slices.Clone(below), func(f file) bool { return !f.dir })
+	for _, installed := range []string{"/usr/bin/sh", "/usr/bin/nc", bashEnv} {
+		text := s.files.only("packaging/image/" + path.Base(installed))[0].data
+		t = append(t, file{path: installed[1:], mode: 0o755, data: text})
 	}
-	for _, step := range []string{"bash-config", "configureDefaults", "configure", "ensure"} {
-		t = append(t, file{path: step, mode: 0o755, data: []byte("#!/bin/sh\n# The step launch does all of this.\n")})
-	}
-	return append(t.under("etc/kafka/docker"), link("etc/confluent/docker", "../kafka/docker"))
+	return slices.Concat(t, scriptLayout(), tree{debian.notice()})
 }
 
 const rootsNotice = "==== /etc/ssl/certs/ca-certificates.crt\n\nMozilla's root certificates, from golang.org/x/crypto/x509roots/fallback.\n" +

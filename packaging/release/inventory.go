@@ -5,7 +5,6 @@ import (
 	"debug/buildinfo"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -20,51 +19,52 @@ type module struct{ path, version, dir string }
 
 const standardLibrary = "stdlib"
 
-// modules returns the modules that are linked into the programs.
-func modules(programs []program) ([]module, error) {
+// modules returns the modules that are linked into the program.
+func modules(p program) ([]module, error) {
 	goroot, err := output(nil, goCommand(), "env", "GOROOT")
 	if err != nil {
 		return nil, err
 	}
-	all := map[module]bool{}
-	for _, p := range programs {
-		info, err := buildinfo.Read(bytes.NewReader(p.data))
-		if err != nil {
-			return nil, err
-		}
-		all[module{standardLibrary, strings.TrimPrefix(info.GoVersion, "go"), goroot}] = true
-		list := []string{goCommand(), "-C", p.module, "list", "-m", "-f", "{{.Dir}}"}
-		for _, m := range info.Deps {
-			list = append(list, m.Path)
-		}
-		dirs, err := output([]string{"GOWORK=off"}, list...)
-		if err != nil {
-			return nil, err
-		}
-		for i, dir := range strings.Split(dirs, "\n") {
-			all[module{info.Deps[i].Path, info.Deps[i].Version, dir}] = true
-		}
+	info, err := buildinfo.Read(bytes.NewReader(p))
+	if err != nil {
+		return nil, err
 	}
-	return slices.SortedFunc(maps.Keys(all), func(a, b module) int { return strings.Compare(a.url(), b.url()) }), nil
+	all := []module{{standardLibrary, strings.TrimPrefix(info.GoVersion, "go"), goroot}}
+	list := []string{goCommand(), "list", "-m", "-f", "{{.Dir}}"}
+	for _, m := range info.Deps {
+		list = append(list, m.Path)
+	}
+	dirs, err := output([]string{"GOWORK=off"}, list...)
+	if err != nil {
+		return nil, err
+	}
+	for i, dir := range strings.Split(dirs, "\n") {
+		all = append(all, module{info.Deps[i].Path, info.Deps[i].Version, dir})
+	}
+	slices.SortFunc(all, func(a, b module) int { return strings.Compare(a.url(), b.url()) })
+	return all, nil
 }
 
 func (m module) url() string {
 	return "pkg:golang/" + m.path + "@" + strings.ReplaceAll(m.version, "+", "%2B")
 }
 
-// sbom lists the modules in the format CycloneDX.
-func (s *source) sbom(programs ...program) ([]byte, error) {
-	all, err := modules(programs)
+// sbom lists the modules of a program, and more components, in the format CycloneDX.
+func (s *source) sbom(p program, more ...cdx.Component) ([]byte, error) {
+	all, err := modules(p)
 	if err != nil {
 		return nil, err
 	}
 	var components []cdx.Component
-	var refs []string
 	for _, m := range all {
 		components = append(components, cdx.Component{
 			Type: cdx.ComponentTypeLibrary, BOMRef: m.url(), PackageURL: m.url(), Name: m.path, Version: m.version,
 		})
-		refs = append(refs, m.url())
+	}
+	components = append(components, more...)
+	var refs []string
+	for _, c := range components {
+		refs = append(refs, c.BOMRef)
 	}
 	bom := cdx.NewBOM()
 	bom.Metadata = &cdx.Metadata{Timestamp: s.time.Format(time.RFC3339), Component: &cdx.Component{
@@ -79,8 +79,8 @@ func (s *source) sbom(programs ...program) ([]byte, error) {
 }
 
 // thirdPartyLicenses collects the licenses and notices of all modules.
-func thirdPartyLicenses(programs ...program) (file, error) {
-	all, err := modules(programs)
+func thirdPartyLicenses(p program) (file, error) {
+	all, err := modules(p)
 	if err != nil {
 		return file{}, err
 	}

@@ -1,5 +1,6 @@
 // Command release builds the packages of gregor. Run it in the root of a clone, as `make dist`
 // does. Its output depends only on the sources, their commit and tag, and the version of Go.
+// The full image also depends on Debian's packages.
 package main
 
 import (
@@ -21,9 +22,10 @@ func main() {
 	out := flag.String("out", "build/dist", "directory for the packages")
 	archs := flag.String("archs", "amd64 arm64", "architectures of Linux, separated by spaces")
 	desktops := flag.String("desktops", "", "platforms of macOS and Windows, such as darwin/arm64, separated by spaces")
+	images := flag.String("images", "full minimal", "container images, separated by spaces")
 	profile := flag.String("pgo", "off", "profile that guides the compiler, or off")
 	flag.Parse()
-	if err := run(*out, *profile, strings.Fields(*archs), strings.Fields(*desktops)); err != nil {
+	if err := run(*out, *profile, strings.Fields(*archs), strings.Fields(*desktops), strings.Fields(*images)); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
@@ -32,7 +34,7 @@ func main() {
 // artifacts maps the name of each file of a release to the function that builds it.
 type artifacts map[string]func() ([]byte, error)
 
-func run(out, profile string, archs, desktops []string) error {
+func run(out, profile string, archs, desktops, images []string) error {
 	s, err := readSource()
 	if err != nil {
 		return err
@@ -42,7 +44,7 @@ func run(out, profile string, archs, desktops []string) error {
 		"gregor-" + s.version + "-kubernetes.yaml": s.manifests,
 	}
 	for _, arch := range archs {
-		if err := all.add(s, arch, profile); err != nil {
+		if err := all.add(s, arch, profile, images); err != nil {
 			return fmt.Errorf("%s: %w", arch, err)
 		}
 	}
@@ -54,12 +56,8 @@ func run(out, profile string, archs, desktops []string) error {
 	return all.write(out)
 }
 
-func (a artifacts) add(s *source, arch, profile string) error {
+func (a artifacts) add(s *source, arch, profile string, images []string) error {
 	gregor, err := compileGregor("linux", arch, profile)
-	if err != nil {
-		return err
-	}
-	shell, err := compileShell(arch)
 	if err != nil {
 		return err
 	}
@@ -72,9 +70,7 @@ func (a artifacts) add(s *source, arch, profile string) error {
 	a[name+".deb"] = func() ([]byte, error) { return s.linuxPackage("deb", arch, home) }
 	a[name+".rpm"] = func() ([]byte, error) { return s.linuxPackage("rpm", arch, home) }
 	a[name+".cdx.json"] = func() ([]byte, error) { return s.sbom(gregor) }
-	a[name+"-image.tar"] = func() ([]byte, error) { return s.image(arch, gregor, shell) }
-	a[name+"-image.cdx.json"] = func() ([]byte, error) { return s.sbom(gregor, shell) }
-	return nil
+	return a.addImages(s, arch, gregor, images)
 }
 
 // write writes the artifacts to dir, followed by their checksums.

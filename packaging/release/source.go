@@ -51,29 +51,14 @@ func readSource() (*source, error) {
 	return s, nil
 }
 
-// program is a binary, and the directory of the module that it was built in.
-type program struct {
-	data   []byte
-	module string
-}
+// program is a compiled gregor.
+type program []byte
 
 // compileGregor builds gregor with profile-guided optimization.
 func compileGregor(system, arch, profile string) (program, error) {
-	return compile(system, arch, ".", func(out string) []string { return []string{"cmd/gregor/build.sh", "-o", out, "-pgo", profile} })
-}
-
-// compileShell builds the shell of the image.
-func compileShell(arch string) (program, error) {
-	return compile("linux", arch, "packaging", func(out string) []string {
-		return []string{goCommand(), "-C", "packaging", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", out, "./shell"}
-	})
-}
-
-// compile runs a command that writes a program to the file out.
-func compile(system, arch, module string, command func(out string) []string) (program, error) {
 	dir, err := os.MkdirTemp("", "gregor-release-")
 	if err != nil {
-		return program{}, err
+		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	// Override the Go environment, so that the build machine's settings do not affect the binary.
@@ -82,11 +67,10 @@ func compile(system, arch, module string, command func(out string) []string) (pr
 		"GOEXPERIMENT=", "GOFIPS140=off", "GO_LDFLAGS=",
 	}
 	out := filepath.Join(dir, "program")
-	if _, err := output(env, command(out)...); err != nil {
-		return program{}, err
+	if _, err := output(env, "cmd/gregor/build.sh", "-o", out, "-pgo", profile); err != nil {
+		return nil, err
 	}
-	data, err := os.ReadFile(out)
-	return program{data, module}, err
+	return os.ReadFile(out)
 }
 
 // home returns the contents of an archive: the programs, the samples, the manual and the licenses.
@@ -99,7 +83,7 @@ func (s *source) home(gregor program, programs tree) (tree, error) {
 // programs returns the contents of bin/: gregor, and links to it for each of Kafka's scripts, with
 // and without .sh.
 func (s *source) programs(gregor program) tree {
-	t := tree{{path: "bin/gregor", mode: 0o755, data: gregor.data}}
+	t := tree{{path: "bin/gregor", mode: 0o755, data: gregor}}
 	for _, script := range s.files.only("bin") {
 		if strings.HasSuffix(script.path, ".sh") || isConfluents(script.path) {
 			t = append(t, link(script.path, "gregor"))
