@@ -49,6 +49,9 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	if r.Version >= 3 {
 		n.addFeatures(resp, r.Version)
 	}
+	if req.ClientSoftwareName == sequencer.ClientSoftware && n.table.Find(sequencer.ClientKey) != nil {
+		resp.ApiKeys = append(slices.Clip(resp.ApiKeys), kmsg.ApiVersionsResponseApiKey{ApiKey: sequencer.ClientKey})
+	}
 	r.Reply(resp)
 }
 

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/auth/audit/change"
 	"gregor/internal/base/logging"
 	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/sequencer"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 
@@ -130,7 +131,7 @@ func (n *node) tableOf(rows []api) *server.Table {
 		}
 		n.rules[int16(row.Key)], n.changes[int16(row.Key)] = row.needs, row.changes
 		apis[i] = row.API
-		apis[i].Internode = row.Private || isInternode(row.Key)
+		apis[i].Internode = row.Private && row.Key != sequencer.ClientKey || isInternode(row.Key)
 	}
 	return server.NewTable(apis...)
 }

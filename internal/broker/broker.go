@@ -43,6 +43,8 @@ type Options struct {
 	Txns       *txn.Service
 	Shares     *share.Manager
 	Private    []PrivateAPI
+	// RegistryClients is nil if the broker serves no schema registries of other processes.
+	RegistryClients RegistryClients
 	// Validator checks the records that are produced to topics with schema validation.
 	Validator Validator
 	// SchemasTopic returns the request with which the schema registry creates its topic.
@@ -142,6 +144,9 @@ func New(o Options) *Broker {
 	b.unsubscribe = b.config.Subscribe(b.configure)
 
 	apis := append(b.apis(), privateAPIs(o.Private)...)
+	if o.RegistryClients != nil {
+		apis = append(apis, b.registryClientAPI(o.RegistryClients))
+	}
 	if o.ControlPlane == nil {
 		apis = append(apis, b.quorumAPIs()...)
 	} else {

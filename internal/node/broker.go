@@ -31,6 +31,7 @@ type brokerParts struct {
 	transactions  *interbroker.Transactions
 	shares        *shares
 	sequencer     *sequencer.Sequencer
+	schemasLeader *store.Leader
 	schemas       *store.Store
 	validator     *validate.Validator
 	closeSchemas  func()
@@ -80,6 +81,8 @@ func (n *Node) newBroker() {
 		Txns:       n.broker.transactions.Service,
 		Shares:     n.broker.shares.manager,
 		Private:    []broker.PrivateAPI{n.appendSchemasAPI()},
+
+		RegistryClients: n.broker.schemasLeader.Serve,
 
 		Validator:     n.broker.validator,
 		SchemasTopic:  n.schemasTopic,

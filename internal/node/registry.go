@@ -19,18 +19,16 @@ func (n *Node) newSchemas() {
 	b := &n.broker
 	v := n.live.Load()
 	topic := v.String("schema.registry.topic")
-	b.sequencer = sequencer.New(topic, func(id metadata.UUID) (sequencer.Partition, error) { return b.replicas.PartitionByID(id, 0) })
+	find := func(id metadata.UUID) (sequencer.Partition, error) { return b.replicas.PartitionByID(id, 0) }
+	b.sequencer = sequencer.New(topic, find)
 	reads := n.brokerDialer().Links("schemas", n.logs.Part("broker"))
 	writes := n.brokerDialer().Links("schemas", n.logs.Part("broker"))
-	b.schemas = store.New(store.Options{
+	member := &store.Member{
 		NodeID:            n.NodeID(),
 		Topic:             topic,
 		ReplicationFactor: v.SchemasReplicationFactor(),
-		Group:             v.String("schema.registry.group.id"),
-		UnrelatedGroups:   v.List("schema.registry.unrelated.groups"),
 		Image:             n.Image,
-		AwaitMetadata:     n.awaitMetadata,
-		Broker: func(id int32) store.Broker {
+		Brokers: func(id int32) store.Broker {
 			if id == n.NodeID() {
 				return store.Local{Replicas: b.replicas, Groups: b.groups, Sequencer: b.sequencer}
 			}
@@ -40,9 +38,18 @@ func (n *Node) newSchemas() {
 			n.plane.Forwarder().Do(ctx, broker.Caller{Principal: "User:gregor"}, req, done)
 		},
 		Create:        n.sendToController,
-		CleanupPolicy: func() ([]string, error) { return n.cleanupPolicy(topic) },
-		Problems:      &n.problems,
-		Logger:        n.logs.Part("registry"),
+		CleanupPolicy: n.cleanupPolicy,
+	}
+	b.schemasLeader = store.NewLeader(member, b.sequencer, find)
+	b.schemas = store.New(store.Options{
+		NodeID:          n.NodeID(),
+		Topic:           topic,
+		Cluster:         member,
+		Group:           v.String("schema.registry.group.id"),
+		UnrelatedGroups: v.List("schema.registry.unrelated.groups"),
+		AwaitMetadata:   n.awaitMetadata,
+		Problems:        &n.problems,
+		Logger:          n.logs.Part("registry"),
 	})
 	b.validator = n.newValidator()
 	b.closeSchemas = func() {

@@ -9,4 +9,6 @@
 //
 // To avoid conflicts, a broker first waits for its turn, a short exclusive lease. Safety does not
 // depend on turns.
+//
+// A registry that runs as a process of its own takes part in the same way; see [ClientKey].
 package sequencer

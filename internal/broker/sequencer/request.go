@@ -40,7 +40,7 @@ type Head struct {
 // Response is the answer to AppendSchemas.
 type Response struct {
 	Outcome
-	ErrorMessage string
+	Text string // the error message, or the result of a step that has one
 }
 
 // Outcome is the fixed-size part of a response. Its fields are in wire order.
@@ -80,16 +80,16 @@ func (r *Request) ReadFrom(src []byte) error {
 	return err
 }
 
-// AppendTo appends the encoded response to dst: r.Outcome, followed by r.ErrorMessage without a
+// AppendTo appends the encoded response to dst: r.Outcome, followed by r.Text without a
 // length prefix.
 func (r *Response) AppendTo(dst []byte) []byte {
 	dst, _ = binary.Append(dst, binary.BigEndian, r.Outcome)
-	return append(dst, r.ErrorMessage...)
+	return append(dst, r.Text...)
 }
 
 // ReadFrom decodes the response. It keeps no reference to src.
 func (r *Response) ReadFrom(src []byte) error {
 	n, err := binary.Decode(src, binary.BigEndian, &r.Outcome)
-	r.ErrorMessage = string(src[n:])
+	r.Text = string(src[n:])
 	return err
 }

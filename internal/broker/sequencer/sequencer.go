@@ -40,6 +40,9 @@ func New(topic string, find func(topicID metadata.UUID) (Partition, error)) *Seq
 	return &Sequencer{topic: topic, find: find}
 }
 
+// Topic returns the name of the topic.
+func (s *Sequencer) Topic() string { return s.topic }
+
 // Serve answers a request. It blocks for up to Timeout.
 func (s *Sequencer) Serve(ctx context.Context, req *Request) *Response {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
@@ -95,6 +98,9 @@ func (s *Sequencer) check(req *Request) (Partition, error) {
 	return partition, nil
 }
 
+// Refusal returns the response to a request that has appended nothing. A nil error means success.
+func Refusal(err error) *Response { return answer(err, false) }
+
 // Stopping returns the response of a broker that is shutting down.
 func Stopping() *Response { return answer(kerr.NotLeaderForPartition, false) }
 
@@ -102,7 +108,7 @@ func answer(err error, mayBeStored bool) *Response {
 	if err == nil {
 		return new(Response)
 	}
-	return &Response{Outcome: Outcome{ErrorCode: codeOf(err).Code, MayBeStored: mayBeStored}, ErrorMessage: err.Error()}
+	return &Response{Outcome: Outcome{ErrorCode: codeOf(err).Code, MayBeStored: mayBeStored}, Text: err.Error()}
 }
 
 // codeOf returns the Kafka error for err. Every temporary failure gets a retriable code.

@@ -218,8 +218,8 @@ type broker struct {
 
 func (c *cluster) broker(id int32) *broker {
 	b := &broker{t: c.t}
-	b.Store = New(Options{
-		NodeID: id, Topic: testTopic, ReplicationFactor: 1, Group: "schema-registry",
+	member := &Member{
+		NodeID: id, Topic: testTopic, ReplicationFactor: 1,
 		Image: func() *metadata.Image {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -228,16 +228,19 @@ func (c *cluster) broker(id int32) *broker {
 			}
 			return c.image
 		},
-		AwaitMetadata: func(context.Context) error {
-			c.locked(func() { delete(c.frozen, id) })
-			return nil
-		},
-		CleanupPolicy: func() ([]string, error) {
+		CleanupPolicy: func(string) ([]string, error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			return []string{c.policy}, nil
 		},
-		Broker: func(int32) Broker { return c }, Create: c.create, Allocate: c.allocate,
+		Brokers: func(int32) Broker { return c }, Create: c.create, Allocate: c.allocate,
+	}
+	b.Store = New(Options{
+		NodeID: id, Topic: testTopic, Group: "schema-registry", Cluster: member,
+		AwaitMetadata: func(context.Context) error {
+			c.locked(func() { delete(c.frozen, id) })
+			return nil
+		},
 		Problems: &b.board, Logger: slog.New(slog.DiscardHandler),
 	})
 	c.t.Cleanup(b.Close)

@@ -1,17 +1,15 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
-	"gregor/internal/metadata/schemausage"
-	"gregor/internal/protocol/request"
 	"gregor/internal/registry/subjects"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // This file keeps schema ids from being assigned twice. The schemas topic can lose its newest
@@ -75,10 +73,10 @@ func (s *Store) keepSavingIDs() {
 // metadata. It skips ids that are already saved. Concurrent calls are safe: at worst, an id is sent
 // again.
 func (s *Store) saveIDs(state *subjects.State) {
-	image := s.o.Image()
-	if !schemausage.IsServed(image, s.o.Topic) {
+	if !s.o.Cluster.IsServed() {
 		return
 	}
+	saved := s.o.Cluster.SavedIDs()
 	sent := s.saved.Load().byContext
 	unsaved := map[string]int32{}
 	for context, id := range state.HighestIDs() {
@@ -87,11 +85,11 @@ func (s *Store) saveIDs(state *subjects.State) {
 		// be in the topic yet. Other brokers would then find it only in the metadata, and report
 		// another loss.
 		guid, _ := state.Retired(context, id)
-		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(unsaved) < contextsAtOnce {
+		if !guid.IsLost() && id > max(sent[context], savedID(saved, context)) && len(unsaved) < contextsAtOnce {
 			unsaved[context] = id
 		}
 	}
-	failing := len(unsaved) > 0 && s.sendIDs(image, unsaved) != nil
+	failing := len(unsaved) > 0 && s.o.Cluster.SaveIDs(s.ctx, unsaved) != nil
 	if !failing && len(unsaved) > 0 {
 		sent = maps.Clone(sent)
 		maps.Copy(sent, unsaved)
@@ -99,17 +97,13 @@ func (s *Store) saveIDs(state *subjects.State) {
 	s.saved.Store(&savedIDs{byContext: sent, failing: failing})
 }
 
-func (s *Store) sendIDs(image *metadata.Image, ids map[string]int32) error {
-	req := request.NewAllocateProducerIDs(s.o.NodeID, -1)
-	if self := image.Broker(s.o.NodeID); self != nil {
-		req.BrokerEpoch = self.Epoch
+// savedID returns the highest id of a context in a list that is sorted by context, or 0.
+func savedID(ids []metadata.SchemaID, context string) int32 {
+	at, found := slices.BinarySearchFunc(ids, context, func(id metadata.SchemaID, c string) int { return cmp.Compare(id.Context, c) })
+	if !found {
+		return 0
 	}
-	metadata.AddSchemaIDs(&req.UnknownTags, ids)
-	resp, err := req.RequestWith(s.ctx, request.WithTimeout(s.o.Allocate, saveTimeout))
-	if err != nil {
-		return err
-	}
-	return kerr.ErrorForCode(resp.ErrorCode)
+	return ids[at].Highest
 }
 
 // reserveSaved checks the schemas topic against the highest schema ids that are saved in the

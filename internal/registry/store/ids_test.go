@@ -61,7 +61,7 @@ func TestWithoutAControllerOneWriteWaitsAndTheIDsAreSavedLater(t *testing.T) {
 		}
 		c.locked(func() { c.noController = false })
 		time.Sleep(saveTimeout + 2*idleInterval)
-		if got := b.o.Image().SchemaID(subjects.DefaultContext); got != 2 {
+		if got := savedID(b.o.Cluster.SavedIDs(), subjects.DefaultContext); got != 2 {
 			t.Errorf("the metadata has the id %d, want 2", got)
 		}
 	})

@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
@@ -43,8 +42,12 @@ func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 	if !basis.hasOtherWriter {
 		return nil
 	}
-	for _, broker := range coordinators(s.o.Image()) {
-		resp, err := s.o.Broker(broker).ListGroups(ctx, kmsg.NewPtrListGroupsRequest())
+	leaders, err := s.o.Cluster.Coordinators(ctx)
+	if err != nil {
+		return err
+	}
+	for _, broker := range distinctBrokers(leaders) {
+		resp, err := s.o.Cluster.Broker(broker).ListGroups(ctx, kmsg.NewPtrListGroupsRequest())
 		if err == nil {
 			err = request.Answer(resp.ErrorCode, nil)
 		}
@@ -65,15 +68,10 @@ func (s *Store) isOtherRegistry(g kmsg.ListGroupsResponseGroup) bool {
 	return g.ProtocolType == schemausage.GroupProtocol && hasMembers && !slices.Contains(s.o.UnrelatedGroups, g.Group)
 }
 
-// coordinators returns the brokers that coordinate groups.
-func coordinators(image *metadata.Image) (brokers []int32) {
-	offsets := image.Topic(ident.OffsetsTopic)
-	if offsets == nil {
-		return nil
-	}
-	for _, p := range offsets.Partitions {
-		if p.Leader != metadata.NoLeader && !slices.Contains(brokers, p.Leader) {
-			brokers = append(brokers, p.Leader)
+func distinctBrokers(leaders []int32) (brokers []int32) {
+	for _, leader := range leaders {
+		if leader != metadata.NoLeader && !slices.Contains(brokers, leader) {
+			brokers = append(brokers, leader)
 		}
 	}
 	return brokers

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -38,7 +37,7 @@ func (s *Store) run() {
 		case <-s.wanted:
 			s.repeatRound(r)
 		case <-idle.C:
-			s.o.Problems.Track(health.SchemasTopicUnfit, s.o.Topic, s.checkTopic())
+			s.o.Problems.Track(health.SchemasTopicUnfit, s.o.Topic, s.o.Cluster.CheckTopic())
 			// Skip the periodic read while the topic does not exist, because each attempt would
 			// send a request to the controller.
 			if s.leadership().exists() || s.view.Load().leadership.exists() {
@@ -61,6 +60,7 @@ func (s *Store) repeatRound(r *reader) {
 			return
 		}
 		s.pending.Store(&pendingRound{since: since, cause: err})
+		s.o.Cluster.Refresh()
 		if !pauses.Wait(s.ctx) {
 			return
 		}
@@ -80,7 +80,7 @@ func (s *Store) round(r *reader) error {
 	// topic can be detected. An id is stored there only after its record is committed. So get these
 	// ids first, and read the topic afterwards. In the opposite order, a concurrent registration
 	// would look like a loss.
-	savedIDs := s.o.Image().SchemaIDs()
+	savedIDs := s.o.Cluster.SavedIDs()
 	if err := s.catchUp(r, v.leadership); err != nil {
 		if s.view.Load().state == nil && r.state != nil {
 			// The first load has failed partway. Publish the schemas read so far, for callers that
@@ -131,16 +131,16 @@ func (s *Store) awaitMetadataAfterPause() {
 
 func (s *Store) catchUp(r *reader, l Leadership) error {
 	if !l.exists() {
-		if err := s.confirmNoTopic(s.ctx); err != nil {
-			return err
+		if err := s.o.Cluster.ConfirmNoTopic(s.ctx); err != nil {
+			return fmt.Errorf("this registry does not know topic %s, and the controller does not confirm that there is none: %w", s.o.Topic, err)
 		}
 		r.noTopic()
 		return nil
 	}
 	if l.Leader == metadata.NoLeader {
-		return errors.New("partition " + l.Topic + "-0 is offline; start its replicas")
+		return errOffline(l.Topic)
 	}
-	if err := r.catchUp(s.ctx, s.o.Broker(l.Leader), l); err != nil {
+	if err := r.catchUp(s.ctx, s.o.Cluster.Broker(l.Leader), l); err != nil {
 		return fmt.Errorf("cannot read %s from broker %d: %w", l.Topic, l.Leader, err)
 	}
 	return nil

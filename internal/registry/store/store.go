@@ -11,8 +11,6 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/turn"
 	"gregor/internal/base/wake"
-	"gregor/internal/metadata"
-	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
 	"gregor/internal/registry/subjects"
 )
@@ -32,27 +30,21 @@ const (
 	firstLoadTimeout = 5 * time.Second
 )
 
-var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
+var errClosed = fmt.Errorf("%w: this registry is stopping", registry.ErrNoLeader)
 
-// Options holds the settings and dependencies of a Store. Only Problems may be nil.
+// Options holds the settings and dependencies of a Store. Problems may be nil.
 type Options struct {
-	NodeID            int32
-	Topic             string
-	ReplicationFactor int16 // used only if the store creates the topic
+	NodeID int32
+	Topic  string
 	// Group is the consumer group in which other schema registries, such as Confluent's, elect
 	// their leader.
 	Group           string
 	UnrelatedGroups []string // the groups of registries that use other topics
 
-	Image func() *metadata.Image
-	// AwaitMetadata returns when the controller has confirmed that Image is current.
+	Cluster Cluster
+	// AwaitMetadata returns when the controller has confirmed that the broker's metadata is current.
+	// It is called only while NodeID leads the topic, so a registry outside a broker leaves it nil.
 	AwaitMetadata func(context.Context) error
-	Broker        func(id int32) Broker
-	// Create and Allocate send CreateTopics and AllocateProducerIds requests to the active
-	// controller, with the broker's own identity.
-	Create, Allocate request.Controller
-	// CleanupPolicy returns the effective cleanup.policy of the topic.
-	CleanupPolicy func() ([]string, error)
 	Problems      *health.Board
 	Logger        *slog.Logger
 }
@@ -203,5 +195,5 @@ func (s *Store) whyNoView() error {
 	if pending := s.pending.Load(); pending != nil && pending.cause != nil {
 		return fmt.Errorf("%w: %v", registry.ErrNoLeader, pending.cause)
 	}
-	return fmt.Errorf("%w: this broker is still reading %s; try again", registry.ErrTimeout, s.o.Topic)
+	return fmt.Errorf("%w: this registry is still reading %s; try again", registry.ErrTimeout, s.o.Topic)
 }

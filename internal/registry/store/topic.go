@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
-	"gregor/internal/metadata/schemausage"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
 
@@ -42,73 +39,38 @@ func NewTopic(name string, replicationFactor int16) kmsg.CreateTopicsRequestTopi
 
 func (l Leadership) exists() bool { return l != Leadership{} }
 
-func (s *Store) leadership() Leadership {
-	topic := s.o.Image().Topic(s.o.Topic)
-	if topic == nil || len(topic.Partitions) == 0 {
-		return Leadership{}
-	}
-	p := topic.Partitions[0]
-	return Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: p.Leader, Epoch: p.LeaderEpoch, uncleanEpoch: p.UncleanEpoch()}
+func (s *Store) leadership() Leadership { return s.o.Cluster.Leadership() }
+
+func errOffline(topic string) error {
+	return fmt.Errorf("partition %s-0 is offline; start its replicas", topic)
+}
+
+func errForeignLeader(l Leadership) error {
+	return fmt.Errorf("broker %d leads topic %s, and is Apache Kafka or an older gregor, through which the registry cannot write; "+
+		"run this release of gregor on that broker, or give the topic another leader", l.Leader, l.Topic)
 }
 
 // confirmNoTopic verifies that the topic does not exist, with a validate-only CreateTopics request
 // to the controller. The local metadata is not enough: it may lag while another broker has already
 // created the topic and acknowledged a schema.
-func (s *Store) confirmNoTopic(ctx context.Context) error {
-	req := request.NewCreateTopic(NewTopic(s.o.Topic, 1), controllerTimeout)
+func confirmNoTopic(ctx context.Context, controller kmsg.Requestor, topic string) error {
+	req := request.NewCreateTopic(NewTopic(topic, 1), controllerTimeout)
 	req.ValidateOnly = true
-	_, err := request.CreateTopic(ctx, request.WithTimeout(s.o.Create, controllerTimeout), req, request.Answer)
-	if err != nil {
-		return fmt.Errorf("this broker does not know topic %s, and the controller does not confirm that there is none: %w",
-			s.o.Topic, explainCreateDenial(err))
-	}
-	return nil
+	_, err := request.CreateTopic(ctx, request.WithTimeout(controller, controllerTimeout), req, request.Answer)
+	return err
 }
 
-func (s *Store) createTopic(ctx context.Context) error {
-	controller := request.WithTimeout(s.o.Create, controllerTimeout)
-	err := request.EnsureTopic(ctx, controller, NewTopic(s.o.Topic, s.o.ReplicationFactor), controllerTimeout)
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("cannot create topic %s with %d replicas (schema.registry.topic.replication.factor): %w",
-		s.o.Topic, s.o.ReplicationFactor, explainCreateDenial(err))
+func ensureTopic(ctx context.Context, controller kmsg.Requestor, topic kmsg.CreateTopicsRequestTopic) error {
+	return request.EnsureTopic(ctx, request.WithTimeout(controller, controllerTimeout), topic, controllerTimeout)
 }
 
 // explainCreateDenial replaces an authorization error of CreateTopics with an error that names the
 // missing ACL.
-func explainCreateDenial(err error) error {
+func explainCreateDenial(err error, principal string) error {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return errors.New("the brokers' principal needs the ACL Create on that topic")
+		return errors.New(principal + " needs the ACL Create on that topic")
 	}
 	return err
-}
-
-// checkTopic returns an error if schemas would not be safe in the topic, which may have been
-// created or altered with unsuitable settings.
-func (s *Store) checkTopic() error {
-	if err := schemausage.CheckOnlyRegistry(s.o.Image(), s.o.Topic); err != nil {
-		return err
-	}
-	topic := s.o.Image().Topic(s.o.Topic)
-	if topic == nil {
-		return nil
-	}
-	if len(topic.Partitions) > 1 {
-		return fmt.Errorf(
-			"topic %s has %d partitions, and a registry reads only the first; copy its records into a topic with one partition, "+
-				"and name that in schema.registry.topic", topic.Name, len(topic.Partitions))
-	}
-	policy, err := s.o.CleanupPolicy()
-	if err != nil {
-		return fmt.Errorf("the settings of topic %s: %w", topic.Name, err)
-	}
-	if slices.Contains(policy, "delete") {
-		return fmt.Errorf(
-			"topic %s has cleanup.policy=%s, so retention would delete schemas; set cleanup.policy=compact with kafka-configs",
-			topic.Name, strings.Join(policy, ","))
-	}
-	return nil
 }
 
 // checkAlone returns an error if another registry, such as Confluent's or Karapace, has members in
@@ -133,15 +95,15 @@ func (s *Store) checkAlone(ctx context.Context) error {
 }
 
 func (s *Store) groupMembers(ctx context.Context) ([]kmsg.DescribeGroupsResponseGroupMember, error) {
-	offsets := s.o.Image().Topic(ident.OffsetsTopic)
-	if offsets == nil || len(offsets.Partitions) == 0 {
-		return nil, nil
+	leaders, err := s.o.Cluster.Coordinators(ctx)
+	if err != nil || len(leaders) == 0 {
+		return nil, err
 	}
-	leader := offsets.Partitions[coordinator.PartitionOf(s.o.Group, int32(len(offsets.Partitions)))].Leader
+	leader := leaders[coordinator.PartitionOf(s.o.Group, int32(len(leaders)))]
 	if leader == metadata.NoLeader {
 		return nil, request.Transient(kerr.CoordinatorNotAvailable)
 	}
-	resp, err := s.o.Broker(leader).DescribeGroups(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{s.o.Group}})
+	resp, err := s.o.Cluster.Broker(leader).DescribeGroups(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{s.o.Group}})
 	switch {
 	case err != nil:
 		return nil, request.Transient(err)
@@ -149,6 +111,8 @@ func (s *Store) groupMembers(ctx context.Context) ([]kmsg.DescribeGroupsResponse
 		return nil, request.Transient(kerr.CoordinatorNotAvailable)
 	case resp.Groups[0].ErrorCode == kerr.GroupIDNotFound.Code:
 		return nil, nil
+	case resp.Groups[0].ErrorCode == kerr.GroupAuthorizationFailed.Code:
+		return nil, errors.New(clientsPrincipal + " needs the ACL Describe or Read on that group")
 	}
 	return resp.Groups[0].Members, request.Answer(resp.Groups[0].ErrorCode, nil)
 }

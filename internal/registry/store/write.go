@@ -10,7 +10,6 @@ import (
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/broker/sequencer"
-	"gregor/internal/metadata/schemausage"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -84,7 +83,7 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 // It writes nothing if the cluster serves no schema registry and only validates records, because
 // the topic then belongs to another registry.
 func (s *Store) recordLostIDs() {
-	for schemausage.IsServed(s.o.Image(), s.o.Topic) {
+	for s.o.Cluster.IsServed() {
 		state, err := s.Write(s.ctx, func(state *subjects.State) (subjects.Decision, error) {
 			return subjects.Decision{Records: state.Repairs()}, nil
 		})
@@ -104,6 +103,7 @@ func (w *write) repeat(ctx context.Context) error {
 		if !request.IsTransient(err) {
 			return err
 		}
+		w.s.o.Cluster.Refresh()
 		if !pauses.Wait(ctx) {
 			return fmt.Errorf("%w, and nothing was stored: %v", registry.ErrTimeout, err)
 		}
@@ -119,11 +119,11 @@ func (w *write) attempt(ctx context.Context) error {
 	if err := w.update(ctx); err != nil || w.isEmpty() {
 		return err
 	}
-	if err := w.s.checkTopic(); err != nil {
+	if err := w.s.o.Cluster.CheckTopic(); err != nil {
 		return err
 	}
 	if !w.basis.leadership.exists() {
-		if err := w.s.createTopic(ctx); err != nil {
+		if err := w.s.o.Cluster.CreateTopic(ctx); err != nil {
 			return err
 		}
 		return request.Transient(errors.New("the topic has only just been created"))
@@ -253,11 +253,9 @@ func (w *write) append(ctx context.Context) error {
 // brokers. inDoubt is true if the request may have taken effect despite the error.
 func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step, offset int64, batch []byte) (inDoubt bool, err error) {
 	head := sequencer.Head{Step: step, BrokerID: s.o.NodeID, TopicID: l.TopicID, LeaderEpoch: l.Epoch, Offset: offset}
-	resp, err := s.o.Broker(l.Leader).Sequence(ctx, &sequencer.Request{Head: head, Batch: batch})
+	resp, err := s.o.Cluster.Broker(l.Leader).Sequence(ctx, &sequencer.Request{Head: head, Batch: batch})
 	if errors.Is(err, peer.ErrUnsupported) {
-		return false, fmt.Errorf(
-			"broker %d leads topic %s, and is Apache Kafka or an older gregor, through which the registry cannot write; "+
-				"finish the upgrade, or give the topic another leader", l.Leader, l.Topic)
+		return false, errForeignLeader(l)
 	}
 	if err != nil {
 		return true, request.Transient(fmt.Errorf("broker %d: %w", l.Leader, err))
@@ -265,7 +263,7 @@ func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step,
 	if resp.ErrorCode == 0 {
 		return false, nil
 	}
-	return resp.MayBeStored, request.Answer(resp.ErrorCode, &resp.ErrorMessage)
+	return resp.MayBeStored, request.Answer(resp.ErrorCode, &resp.Text)
 }
 
 // batchOf puts the records into one batch, so that they are stored atomically. The headers are
