@@ -102,6 +102,7 @@ func ServerCommands(serve func()) []tool.Command {
 		tutorial.Command(Scripts),
 		server.ZookeeperStartCommand(serve),
 		server.ZookeeperStopCommand(),
+		server.RegistryStartCommand(serve),
 		runclass.Command(),
 	}
 }

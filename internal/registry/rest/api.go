@@ -51,6 +51,8 @@ type Options struct {
 	// normally searches the other contexts. With ACLs that search is restricted, because contexts
 	// may belong to different users.
 	HasACLs bool
+	// FixedModes refuses each change of a mode. It is Confluent's mode.mutability=false.
+	FixedModes bool
 	// ClusterID, GroupID and Version are reported under /v1/metadata. GroupID defaults to
 	// "schema-registry".
 	ClusterID, GroupID, Version string

@@ -144,7 +144,12 @@ func getMode(c *call) (any, error) {
 
 // putMode sets the mode, or deletes it if the request's mode is null. The response echoes the
 // request body.
+var errFixedModes = decide.Errorf(decide.NotPermitted, "Modes cannot be changed, because this registry has mode.mutability=false.")
+
 func putMode(c *call) (any, error) {
+	if c.api.o.FixedModes {
+		return nil, errFixedModes
+	}
 	body := struct {
 		Mode *string `json:"mode"`
 	}{Mode: new("")}
@@ -165,6 +170,9 @@ func putMode(c *call) (any, error) {
 }
 
 func deleteMode(c *call) (any, error) {
+	if c.api.o.FixedModes {
+		return nil, errFixedModes
+	}
 	var old modeAnswer
 	err := c.write(func(d decide.Decider) (decision subjects.Decision, err error) {
 		old.Mode, decision, err = d.DeleteMode(c.scope, c.flag("recursive"))

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"time"
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/audit"
@@ -20,23 +19,6 @@ import (
 )
 
 const listenerKey = "schema.registry.listener"
-
-// apiVersion is the release of Confluent's registry whose API is implemented.
-const apiVersion = "8.3.1"
-
-// The limits of the HTTP server. It supports only HTTP/1, so a connection has one request at a
-// time, and closing the connection frees all its resources.
-const (
-	maxConnections  = 5000
-	maxHeaderBytes  = 16 << 10
-	headerTimeout   = 10 * time.Second
-	transferTimeout = 30 * time.Second // limits reading a request, and writing a large response
-	drainTimeout    = time.Second      // how long Close waits for running requests
-	requestTimeout  = 2 * time.Minute
-	// idleTimeout is longer than the idle timeouts of clients and proxies, so that they close an
-	// idle connection before the server does.
-	idleTimeout = 2 * time.Minute
-)
 
 // Options contains the dependencies that are available before the broker has started.
 type Options struct {
@@ -101,15 +83,11 @@ func (s *Service) Open(ctx context.Context) error {
 	}
 	allowed := s.o.Live.Load().List(hostsKey)
 	s.browsers = browserFilter{hosts: s.address.Hosts(allowed), origins: allowed}
-	server := &http.Server{
-		Handler: http.HandlerFunc(s.serve), MaxHeaderBytes: maxHeaderBytes,
-		ReadHeaderTimeout: headerTimeout, ReadTimeout: transferTimeout, WriteTimeout: requestTimeout, IdleTimeout: idleTimeout,
-	}
-	options := web.PortOptions{MaxConnections: min(maxConnections, max(1, s.o.Descriptors/4)), Logger: s.o.Logger, Problems: s.o.Problems}
+	options := web.PortOptions{MaxConnections: s.o.Descriptors / 4, Logger: s.o.Logger, Problems: s.o.Problems}
 	if s.address.TLS != nil {
 		options.TLS = s.address.TLS.HTTP1()
 	}
-	s.port = web.ServePort(socket, server, options)
+	s.port = ServePort(socket, http.HandlerFunc(s.serve), options)
 	return nil
 }
 
@@ -120,10 +98,10 @@ func (s *Service) Start(parts Parts) {
 		Audit: s.o.Audit, Logger: s.o.Logger, Denials: s.o.Denials, Problems: s.o.Problems,
 	})
 	v := s.o.Live.Load()
-	s.setAPI(limitMemory(rest.New(rest.Options{
+	s.setAPI(NewAPI(rest.Options{
 		Store: parts.Store, Guard: s.guard, HasACLs: parts.Authorizer != nil, DefaultLevel: v.String("schema.registry.compatibility.level"),
-		Logger: s.o.Logger, ClusterID: parts.Image().ClusterID(), GroupID: v.String("schema.registry.group.id"), Version: apiVersion,
-	})))
+		Logger: s.o.Logger, ClusterID: parts.Image().ClusterID(), GroupID: v.String("schema.registry.group.id"),
+	}))
 	s.o.Logger.Info("serving the schema registry", "url", s.URL())
 }
 
@@ -169,8 +147,7 @@ func (s *Service) Close() {
 	if s == nil || s.port == nil {
 		return
 	}
-	s.port.Drain(drainTimeout)
-	s.port.Close()
+	ClosePort(s.port)
 	s.setAPI(nil)
 	if s.guard != nil {
 		s.guard.Close()

@@ -26,14 +26,16 @@ const clientsPrincipal = "the registry's principal"
 // ClientOptions are the arguments of NewClient.
 type ClientOptions struct {
 	Topic string
-	// ReplicationFactor is the most replicas of a new topic. The topic gets fewer if fewer brokers run.
+	// ReplicationFactor is the most replicas of a new topic. The topic gets fewer if fewer brokers
+	// run.
 	ReplicationFactor int16
 	// Follower is Confluent's leader.eligibility=false. A follower takes changes only while a
 	// registry that is no follower runs, so followers alone never write to a mirrored topic.
 	Follower bool
 
 	// Any sends a request to a suitable broker, and To returns the requestor for one broker. The
-	// connections must name sequencer.ClientSoftware in ApiVersions. To must never repeat a request.
+	// connections must name sequencer.ClientSoftware in ApiVersions. To must never repeat a
+	// request.
 	Any    kmsg.Requestor
 	To     func(broker int32) kmsg.Requestor
 	Logger *slog.Logger
@@ -96,8 +98,8 @@ func (c *Client) head(l Leadership, step sequencer.Step) sequencer.Head {
 	return sequencer.Head{Step: step, BrokerID: c.id, TopicID: l.TopicID, LeaderEpoch: l.Epoch}
 }
 
-// Coordinators implements [Cluster]. If no coordinator is known, it asks again: the first group of a
-// cluster may be that of another registry, which has joined since the last update. A known
+// Coordinators implements [Cluster]. If no coordinator is known, it asks again: the first group of
+// a cluster may be that of another registry, which has joined since the last update. A known
 // coordinator may be stale, because a former coordinator refuses requests about its former groups.
 func (c *Client) Coordinators(ctx context.Context) ([]int32, error) {
 	known := c.known.Load()
@@ -134,7 +136,8 @@ func (c *Client) ConfirmNoTopic(ctx context.Context) error {
 func (c *Client) CreateTopic(ctx context.Context) error {
 	replicas := int16(min(int(c.o.ReplicationFactor), max(1, c.known.Load().brokers)))
 	protected := NewTopic(c.o.Topic, replicas)
-	protected.Configs = append(protected.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: config.DeletionProtectionKey, Value: new("true")})
+	protected.Configs = append(protected.Configs,
+		kmsg.CreateTopicsRequestTopicConfig{Name: config.DeletionProtectionKey, Value: new("true")})
 	err := ensureTopic(ctx, c.o.Any, protected)
 	if errors.Is(err, kerr.InvalidConfig) {
 		err = ensureTopic(ctx, c.o.Any, NewTopic(c.o.Topic, replicas))
@@ -143,7 +146,8 @@ func (c *Client) CreateTopic(ctx context.Context) error {
 		return fmt.Errorf("cannot create topic %s with %d replicas: %w", c.o.Topic, replicas, explainCreateDenial(err, clientsPrincipal))
 	}
 	if replicas < c.o.ReplicationFactor {
-		c.o.Logger.Warn("too few brokers run for kafkastore.topic.replication.factor; give the new topic more replicas when you add brokers",
+		c.o.Logger.Warn(
+			"too few brokers run for kafkastore.topic.replication.factor; give the new topic more replicas when you add brokers",
 			"topic", c.o.Topic, "replicas", replicas, "wanted", c.o.ReplicationFactor)
 	}
 	return nil

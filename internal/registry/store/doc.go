@@ -21,9 +21,10 @@
 //
 // # Outside a broker
 //
-// A Store reaches its cluster through [Cluster]. In a broker that is a [Member]. A registry that runs
-// as a process of its own uses a [Client], which gets the same facts from the [Leader] in the broker
-// that leads the topic. What the comments say about a broker's store holds for such a registry too.
+// A Store reaches its cluster through [Cluster]. In a broker that is a [Member]. A registry that
+// runs as a process of its own uses a [Client], which gets the same facts from the [Leader] in the
+// broker that leads the topic. What the comments say about a broker's store holds for such a
+// registry too.
 //
 // A Store does nothing until it is first used. The caller must Close it.
 package store

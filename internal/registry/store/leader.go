@@ -58,9 +58,9 @@ func NewLeader(member *Member, own *sequencer.Sequencer, find func(metadata.UUID
 
 // Serve answers a request that the caller has authorized for the named topic.
 func (l *Leader) Serve(ctx context.Context, name string, req *sequencer.Request) *sequencer.Response {
-	// All of a description comes from an image with the epoch that the client has named. So a client
-	// that reads in an epoch knows whether the epoch began with an unclean election, and has all ids
-	// that were saved before that election.
+	// All of a description comes from an image with the epoch that the client has named. So a
+	// client that reads in an epoch knows whether the epoch began with an unclean election, and has
+	// all ids that were saved before that election.
 	image := l.member.Image()
 	topic := image.Topic(name)
 	now := leadershipOf(topic)

@@ -132,7 +132,8 @@ func (s *Store) awaitMetadataAfterPause() {
 func (s *Store) catchUp(r *reader, l Leadership) error {
 	if !l.exists() {
 		if err := s.o.Cluster.ConfirmNoTopic(s.ctx); err != nil {
-			return fmt.Errorf("this registry does not know topic %s, and the controller does not confirm that there is none: %w", s.o.Topic, err)
+			return fmt.Errorf("this registry does not know topic %s, and the controller does not confirm that there is none: %w",
+				s.o.Topic, err)
 		}
 		r.noTopic()
 		return nil

@@ -42,8 +42,9 @@ type Options struct {
 	UnrelatedGroups []string // the groups of registries that use other topics
 
 	Cluster Cluster
-	// AwaitMetadata returns when the controller has confirmed that the broker's metadata is current.
-	// It is called only while NodeID leads the topic, so a registry outside a broker leaves it nil.
+	// AwaitMetadata returns when the controller has confirmed that the broker's metadata is
+	// current. It is called only while NodeID leads the topic, so a registry outside a broker
+	// leaves it nil.
 	AwaitMetadata func(context.Context) error
 	Problems      *health.Board
 	Logger        *slog.Logger

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -58,13 +59,21 @@ func (r *registrations) awaitMore() {
 func TestConcurrentRegistrationsAndKillsGiveNoIDTwiceAndLoseNoSchema(t *testing.T) {
 	t.Parallel()
 	c := startRegistries(t, kit.ClusterOptions{})
+	// A broker creates the topic, so that the topic has a replica on each broker.
+	kit.Eventually(t, func() error {
+		_, err := c.urls[0].ask("POST", sharedSubject(0), numbered(0))
+		return err
+	})
+	for range 2 {
+		c.urls = append(c.urls, standaloneAt(t, strings.Join(c.Addrs(), ",")).url())
+	}
 	r := &registrations{c: c, acknowledged: map[int]version{}}
 	ctx, stop := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	t.Cleanup(writers.Wait)
 	defer stop()
-	for i := range 6 {
-		writers.Go(func() { r.write(ctx, c.urls[i%3], c.urls[(i+1)%3]) })
+	for i := range 8 {
+		writers.Go(func() { r.write(ctx, c.urls[i%len(c.urls)], c.urls[(i+1)%len(c.urls)]) })
 	}
 	random := rand.New(rand.NewPCG(kit.Seed(), 0))
 	for round := range kit.Size(3, 40) {
