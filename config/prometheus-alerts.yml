@@ -473,6 +473,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The file with the server's messages cannot be rotated, so it grows without a limit."
           description: "Let the server's user create and rename files in LOG_DIR, and make room there. It tries again after a minute."
+      - alert: MemoryLow
+        expr: gregor_problems{kind="memory_low"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A server needs nearly all the memory that it may use. It becomes slow, and the kernel may kill it."
+          description: "Raise the memory limit of its container or unit, and GOMEMLIMIT if that is set. Then restart the server."
       - alert: RemoteStoreUnusable
         expr: gregor_problems{kind="remote_store_unusable"} > 0
         for: 0s

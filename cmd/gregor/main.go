@@ -40,12 +40,12 @@ const emptyHeap = 32 << 20
 // were allocated. A server uses only a few megabytes of heap, because record bytes are not in it.
 // Collecting after every two megabytes would cost a tenth of the CPU time with small requests.
 //
-// GOGC overrides this. There is no default for GOMEMLIMIT: a limit below what ten thousand
-// partitions need would make the collector run all the time.
+// GOGC overrides this. The empty heap counts against a memory limit too, so it takes at most an
+// eighth of that.
 func tuneServer() (heap []byte) {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
 	debug.SetGCPercent(50)
-	return make([]byte, emptyHeap)
+	return make([]byte, min(emptyHeap, debug.SetMemoryLimit(-1)/8))
 }

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/buildinfo"
 	"gregor/internal/base/health"
+	"gregor/internal/base/memory"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wake"
 	"gregor/internal/zookeeper/storage"
@@ -81,7 +82,7 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	s.certificates = tls.NewMonitor(log)
 	s.problems.Watch(s.certificates.ReportProblems)
 	s.problems.Watch(s.overLimit.Report)
-	s.limiter = newRequestLimiter(s.config.OutstandingLimit, waitingBytes)
+	s.limiter = newRequestLimiter(s.config.OutstandingLimit, memory.Fit[int64](waitingBytes))
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/admin/console/view"
 	"gregor/internal/auth/audit"
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/memory"
 	"gregor/internal/registry/serde"
 )
 
@@ -59,7 +60,7 @@ type Console struct {
 // New returns a console. It makes no connection before the first request.
 func New(o Options) (*Console, error) {
 	c := &Console{
-		o: o, mux: http.NewServeMux(), routes: pages.Routes(), schemaCache: serde.NewCache(schemaCacheBytes),
+		o: o, mux: http.NewServeMux(), routes: pages.Routes(), schemaCache: serde.NewCache(memory.Fit(schemaCacheBytes)),
 		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
 		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
 	}

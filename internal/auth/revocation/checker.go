@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/proxy"
+	"gregor/internal/base/memory"
 )
 
 // warnEvery is how often a Checker repeats a warning.
@@ -78,7 +79,7 @@ func New(settings func(key string) (value string, ok bool), o Options) (*Checker
 			responderPolicy: p.responder,
 			signers:         p.responder.findSigners(o.Trusted, o.FormatName),
 			fetcher:         newFetcher(routes, p.responder.timeouts, maxAnswerBytes, o.Trusted),
-			answers:         newCache(maxAnswersBytes, func(answer) int { return 0 }),
+			answers:         newCache(memory.Fit(maxAnswersBytes), func(answer) int { return 0 }),
 		},
 	}
 	if previous != nil {

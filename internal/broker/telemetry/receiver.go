@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/memory"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 )
@@ -101,7 +102,8 @@ func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 // unknown client, which may have obtained its subscription from another broker. The caller holds
 // r.mu.
 func (r *Receiver) instance(c Client, nowMs int64) *instance {
-	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isExpired(nowMs)); e = r.byAge.Front() {
+	limit := memory.Fit(maxKeptBytes)
+	for e := r.byAge.Front(); e != nil && (r.bytes > limit || e.Value.(*instance).isExpired(nowMs)); e = r.byAge.Front() {
 		old := r.byAge.Remove(e).(*instance)
 		r.bytes -= old.size()
 		delete(r.instances, old.Instance)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/logging"
+	"gregor/internal/base/memory"
 	"gregor/internal/cli/tool"
 )
 
@@ -22,13 +23,15 @@ type Service struct {
 	asked    <-chan struct{} // closed when the server is asked to stop
 	unwatch  func() bool
 	restore  func()
+	memory   memory.Limit
 }
 
 // StartService prepares the process for a server that runs until ctx ends. tune sets up the garbage
 // collector and the like.
 func StartService(ctx context.Context, tune func()) *Service {
+	limit := limitHeap()
 	tune()
-	s := &Service{socket: os.Getenv("NOTIFY_SOCKET"), stopping: make(chan struct{}), asked: ctx.Done()}
+	s := &Service{socket: os.Getenv("NOTIFY_SOCKET"), stopping: make(chan struct{}), asked: ctx.Done(), memory: limit}
 	s.restore = tool.SurvivePipe() // Keep running if the process that reads the log exits.
 	s.starting.Store(true)
 	s.notify("STATUS=starting")

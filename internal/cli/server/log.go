@@ -93,7 +93,9 @@ func (o *logOptions) open(service *process.Service, io *tool.IO, problems *healt
 			failures.Warn("cannot begin a new file for this log, so the present one goes on growing", "error", err)
 		}
 	})
-	return newLogs(service.Log(out), o.level)
+	logs := newLogs(service.Log(out), o.level)
+	service.WatchMemory(logs.Part("process"), problems)
+	return logs
 }
 
 // nodeLogName names a node's log file after its id. It falls back to the first port, and then to

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
@@ -140,7 +141,10 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 	}
 	service := process.StartService(ctx, serve)
 	defer service.Close()
-	n, err := node.Start(ctx, node.Options{Config: values, Logs: logging.New(io.Err, s.logLevel)})
+	var problems health.Board
+	logs := logging.New(io.Err, s.logLevel)
+	service.WatchMemory(logs.Part("process"), &problems)
+	n, err := node.Start(ctx, node.Options{Config: values, Logs: logs, ProcessProblems: &problems})
 	if ctx.Err() != nil && n == nil {
 		fmt.Fprintln(io.Out, "Stopped during startup.")
 		return 0

@@ -58,6 +58,24 @@ func (b *budget) acquire(ctx context.Context, n int64, begun bool) error {
 	return ctx.Err()
 }
 
+// tryAcquire takes n bytes if they are available and nobody waits, and reports whether it did.
+func (b *budget) tryAcquire(n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.begun)+len(b.notBegun) > 0 || b.used+n > b.limit {
+		return false
+	}
+	b.used += n
+	return true
+}
+
+// isAwaited reports whether a request waits for memory.
+func (b *budget) isAwaited() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.begun)+len(b.notBegun) > 0
+}
+
 // charge takes n bytes at once, even above the limit.
 func (b *budget) charge(n int64) {
 	b.mu.Lock()
@@ -103,6 +121,9 @@ func (b *budget) grantFirst(queue []*budgetWait) []*budgetWait {
 type connBudget struct {
 	conn *Conn
 	held atomic.Int64
+	// receivingSince is the time after Server.began at which an incomplete frame got memory from
+	// the heap's budget, or 0.
+	receivingSince atomic.Int64
 }
 
 // Acquire charges n bytes to the budget, and waits if they are not available. If no limit is
@@ -112,18 +133,30 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.mustLogIn() {
 		return 0, c.conn.chargeLogin(max(n, minLoginCharge))
 	}
-	if c.conn.server.limits.Load().queuedMaxBytes <= 0 {
+	l := c.conn.server.limits.Load()
+	if l.heapBudgetBytes > 0 {
+		return c.acquireOfHeap(n, begun)
+	}
+	if l.queuedMaxBytes <= 0 {
 		return 0, nil
 	}
-	// Before waiting for memory, finish the earlier requests that this connection has postponed.
-	// Only this goroutine can release their memory, so waiting first could deadlock.
-	c.conn.RunPostponed()
-	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
-		return 0, errConnClosing
+	if err := c.wait(n, begun); err != nil {
+		return 0, err
 	}
 	c.held.Add(int64(n))
 	c.conn.limitFrameTime(n)
 	return n, nil
+}
+
+// wait takes n bytes from the server's budget as soon as they are available.
+func (c *connBudget) wait(n int, begun bool) error {
+	// Before waiting for memory, finish the earlier requests that this connection has postponed.
+	// Only this goroutine can release their memory, so waiting first could deadlock.
+	c.conn.RunPostponed()
+	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
+		return errConnClosing
+	}
+	return nil
 }
 
 // If queued.max.request.bytes is set, a slow sender holds memory that other connections need. So a

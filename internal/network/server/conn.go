@@ -228,6 +228,7 @@ func (c *Conn) serveRequests() error {
 		if err := c.nextFrame(frames, &c.frame, l.requestMaxBytes); err != nil {
 			return c.unlessDraining(err)
 		}
+		c.budget.frameArrived()
 		c.more = frames.Whole()
 		if err := c.dispatch(&c.frame); err != nil {
 			return err

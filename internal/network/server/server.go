@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
+	"gregor/internal/base/memory"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 )
@@ -69,6 +71,8 @@ type Server struct {
 	loginBudget loginBudget
 	poller      poller
 
+	sendersWatched sync.Once // see watchSenders
+
 	unsubscribe func()
 	logLimit    *logging.Limiter
 	stats       Stats
@@ -96,6 +100,7 @@ type Server struct {
 type limits struct {
 	requestMaxBytes int           // socket.request.max.bytes
 	queuedMaxBytes  int64         // queued.max.request.bytes, -1: no limit
+	heapBudgetBytes int64         // applies instead if it is positive; see budget_heap.go
 	idle            time.Duration // connections.max.idle.ms
 	frameGrace      time.Duration // base timeout for receiving a request; see limitFrameTime
 	sendBuffer      int           // socket.send.buffer.bytes, -1: the system's default
@@ -140,8 +145,11 @@ func (s *Server) configure(v *config.Values) {
 	if l.idle <= 0 {
 		l.idle = forever
 	}
+	if v.Source("queued.max.request.bytes") == config.SourceDefault {
+		l.heapBudgetBytes = memory.RequestBytes()
+	}
 	s.limits.Store(l)
-	s.budget.resize(l.queuedMaxBytes)
+	s.budget.resize(cmp.Or(l.heapBudgetBytes, l.queuedMaxBytes))
 	s.limitConnections(newConnLimits(v, s.maxConnections))
 }
 

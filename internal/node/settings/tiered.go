@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/base/backoff"
+	"gregor/internal/base/memory"
 	"gregor/internal/config"
 	"gregor/internal/network/quota"
 	"gregor/internal/tiered/feed"
@@ -71,7 +72,7 @@ func BackupInterval(v *config.Values) time.Duration {
 func RemoteReads(live *config.Live) reader.Options {
 	v := live.Load()
 	return reader.Options{
-		CacheBytes:      v.Int64("remote.log.cache.bytes"),
+		CacheBytes:      bufferBytes(v, "remote.log.cache.bytes"),
 		IndexCacheBytes: indexCacheBytes(v),
 		Threads:         func() int { return live.Load().Int("remote.log.reader.threads") },
 		MaxBytesPerSecond: func() int64 {
@@ -86,9 +87,12 @@ func RemoteReads(live *config.Live) reader.Options {
 
 // indexCacheBytes returns the memory limit for cached indexes of remote segments. In Kafka,
 // remote.log.index.file.cache.total.size.bytes limits a cache on disk, and its default is too large
-// for a cache in memory. So the limit is capped at reader.DefaultIndexCacheBytes.
+// for a cache in memory. So the reader's default applies instead of a larger value.
 func indexCacheBytes(v *config.Values) int64 {
-	return min(reader.DefaultIndexCacheBytes, v.Int64("remote.log.index.file.cache.total.size.bytes"))
+	if bytes := v.Int64("remote.log.index.file.cache.total.size.bytes"); bytes <= reader.DefaultIndexCacheBytes {
+		return bytes
+	}
+	return memory.Fit[int64](reader.DefaultIndexCacheBytes)
 }
 
 // zeroIfUnlimited converts a rate limit for gregor's tiered storage. Kafka expresses "unlimited" as

@@ -100,7 +100,7 @@ func Cleaner(v *config.Values) logdirs.CleanerConfig {
 	return logdirs.CleanerConfig{
 		Disabled:       !v.Bool("log.cleaner.enable"),
 		Threads:        v.Int("log.cleaner.threads"),
-		DedupeBytes:    v.Int64("log.cleaner.dedupe.buffer.size"),
+		DedupeBytes:    bufferBytes(v, "log.cleaner.dedupe.buffer.size"),
 		LoadFactor:     v.Float("log.cleaner.io.buffer.load.factor"),
 		IOBytes:        v.Int("log.cleaner.io.buffer.size"),
 		BytesPerSecond: v.Float("log.cleaner.io.max.bytes.per.second"),

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/registry/lru"
 	"gregor/internal/registry/schema"
 )
@@ -49,8 +50,8 @@ func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), proc
 	return &Pool{
 		parse:      parse,
 		processors: make(chan struct{}, processors),
-		parsed:     lru.New[digest, withCost[schema.Parsed]](parsedCacheBytes),
-		texts:      lru.New[textKey, withCost[string]](textCacheBytes),
+		parsed:     lru.New[digest, withCost[schema.Parsed]](memory.Fit(parsedCacheBytes)),
+		texts:      lru.New[textKey, withCost[string]](memory.Fit(textCacheBytes)),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/registry"
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/lru"
@@ -82,7 +83,7 @@ func New(o Options) *API {
 		routes:   routes(),
 		decoding: lenientDecoding(),
 		pool:     parsing.NewPool(formats.Parse, max(1, runtime.GOMAXPROCS(0)/2)),
-		answers:  lru.New[*subjects.Version, []byte](answerCacheBytes),
+		answers:  lru.New[*subjects.Version, []byte](memory.Fit(answerCacheBytes)),
 		inflated: make(chan struct{}, maxInflated),
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/registry/access"
+	"gregor/internal/registry/rest"
 )
 
 const (
@@ -16,6 +18,8 @@ const (
 	// sharedBytes is the size of the two shared budgets for data beyond ownBytes: one for all
 	// request bodies, and one for all responses.
 	sharedBytes = 64 << 20
+	// minSharedBytes leaves room for two of the largest bodies under any memory limit.
+	minSharedBytes = 2 * rest.MaxBodyBytes
 )
 
 // memoryBudget counts the bytes that requests hold in memory, up to sharedBytes.
@@ -25,7 +29,7 @@ type memoryBudget struct{ used atomic.Int64 }
 // fits, so that even the largest response can eventually be sent.
 func (r *memoryBudget) take(bytes int) bool {
 	used := r.used.Add(int64(bytes))
-	if used > sharedBytes && used != int64(bytes) {
+	if used > max(memory.Fit[int64](sharedBytes), minSharedBytes) && used != int64(bytes) {
 		r.free(bytes)
 		return false
 	}

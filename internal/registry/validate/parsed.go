@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/lru"
@@ -53,7 +54,9 @@ type parsedSchemas struct {
 }
 
 func newParsedSchemas() *parsedSchemas {
-	return &parsedSchemas{recent: lru.New[*subjects.Version, parsed](maxParsedBytes), parse: formats.Parse, parsing: make(chan struct{}, 1)}
+	return &parsedSchemas{
+		recent: lru.New[*subjects.Version, parsed](memory.Fit(maxParsedBytes)), parse: formats.Parse, parsing: make(chan struct{}, 1),
+	}
 }
 
 // of returns the parsed schema of v. On a cache miss it may block, because only one schema is

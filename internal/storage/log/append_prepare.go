@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/protocol/record"
 )
 
@@ -51,7 +52,15 @@ func (l *Log) prepare(records []byte, cfg *Config, origin Origin, nowMs int64) (
 }
 
 // prepareBatch returns b, or a copy of it with the codec of the topic.
-func (l *Log) prepareBatch(b record.Batch, cfg *Config, origin Origin, rules *record.Rules) (record.Batch, error) {
+func (l *Log) prepareBatch(b record.Batch, cfg *Config, origin Origin, rules *record.Rules) (stored record.Batch, err error) {
+	if origin != Client || b.Codec() == record.None && !cfg.recompresses(b) {
+		return l.checkAndRecompress(b, cfg, origin, rules)
+	}
+	memory.WithCodec(func() { stored, err = l.checkAndRecompress(b, cfg, origin, rules) })
+	return stored, err
+}
+
+func (l *Log) checkAndRecompress(b record.Batch, cfg *Config, origin Origin, rules *record.Rules) (record.Batch, error) {
 	if origin == Client && cfg.recompresses(b) {
 		return l.recompressor.ValidateAndRecompress(b, *rules, cfg.codec(), cfg.CompressionLevel)
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/controller/journal"
 
 	etcd "go.etcd.io/raft/v3"
@@ -140,7 +141,7 @@ const observersBytes = 64 << 20
 func (e *Engine) observerShare() int {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
-	return observersBytes / max(len(e.shared.observers), 1)
+	return memory.Fit(observersBytes) / max(len(e.shared.observers), 1)
 }
 
 // oneBatch is a special fetch size. An observer uses it to request a single batch, which it

@@ -13,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"gregor/internal/auth/proxy"
+	"gregor/internal/base/memory"
 	"gregor/internal/storage/objstore/credentials"
 )
 
@@ -101,7 +102,7 @@ func (o *Options) complete() error {
 	o.Endpoint = cmp.Or(o.Endpoint, o.env("AWS_ENDPOINT_URL_S3"), o.env("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com")
 	o.CAFile = cmp.Or(o.CAFile, o.env("AWS_CA_BUNDLE"))
 	o.PartBytes = cmp.Or(o.PartBytes, DefaultPartBytes)
-	o.UploadBytes = cmp.Or(o.UploadBytes, defaultUploadBytes)
+	o.UploadBytes = cmp.Or(o.UploadBytes, memory.Fit[int64](defaultUploadBytes))
 	o.StallTimeout = cmp.Or(o.StallTimeout, defaultStallTimeout)
 	if o.StorageClass == "STANDARD" {
 		o.StorageClass = "" // STANDARD is the default, and some servers refuse the header.
