@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
@@ -82,7 +83,7 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = name
 	if internal, ok := v.InternalTopics()[name]; ok {
-		t.NumPartitions, t.ReplicationFactor = v.Int32(internal.PartitionsKey), int16(v.Int(internal.ReplicasKey))
+		t.NumPartitions, t.ReplicationFactor = v.Int32(internal.PartitionsKey), b.coordinatorReplicas(v, internal.ReplicasKey)
 		for _, key := range slices.Sorted(maps.Keys(internal.Config)) {
 			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(internal.Config[key])})
 		}
@@ -98,6 +99,19 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 		t.ReplicationFactor = int16(v.Int("default.replication.factor"))
 	}
 	return t
+}
+
+// othersStartWithin is how long a broker waits for the brokers that were started with it, before it
+// concludes that its cluster is small.
+const othersStartWithin = 5 * time.Second
+
+// coordinatorReplicas returns the replication factor for a new topic of a coordinator. A value that
+// the operator has set is never lowered, and brokers that are down count too.
+func (b *Broker) coordinatorReplicas(v *config.Values, key string) int16 {
+	if b.fitTopicsFrom.IsZero() || time.Now().Before(b.fitTopicsFrom) || v.Source(key) != config.SourceDefault {
+		return int16(v.Int(key))
+	}
+	return int16(min(v.Int(key), len(slices.Collect(b.image().Brokers()))))
 }
 
 // CreateTopic creates a topic that the broker itself needs. It blocks.

@@ -83,6 +83,9 @@ type Options struct {
 	ActiveController func() int32
 	// OtherBroker returns the connection to another broker. It may be nil.
 	OtherBroker func(id int32) kmsg.Requestor
+	// FitCoordinatorTopics lets the coordinators' topics have fewer replicas than their default, in
+	// a cluster that has fewer brokers. Kafka would not create these topics there.
+	FitCoordinatorTopics bool
 }
 
 // Broker answers the requests of clients and of other brokers.
@@ -97,6 +100,9 @@ type Broker struct {
 
 	validator    Validator
 	schemasTopic func(name string) kmsg.CreateTopicsRequestTopic
+
+	// fitTopicsFrom is when Options.FitCoordinatorTopics takes effect. It is zero without it.
+	fitTopicsFrom time.Time
 
 	fencing     fencing
 	fetches     *fetch.Service
@@ -133,6 +139,9 @@ func New(o Options) *Broker {
 	b.activeController = o.ActiveController
 	b.otherBroker = o.OtherBroker
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
+	if o.FitCoordinatorTopics {
+		b.fitTopicsFrom = time.Now().Add(othersStartWithin)
+	}
 	b.setDefaults()
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)

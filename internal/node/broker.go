@@ -67,8 +67,9 @@ func (n *Node) newRegistration() {
 func (n *Node) newBroker() {
 	n.broker.ready = make(chan struct{})
 	n.broker.server = n.plane.NewBroker(broker.Options{
-		ActiveController: n.plane.Controller().Leader,
-		OtherBroker:      n.broker.shares.settingsLinks.To,
+		ActiveController:     n.plane.Controller().Leader,
+		OtherBroker:          n.broker.shares.settingsLinks.To,
+		FitCoordinatorTopics: n.fitCoordinatorTopics,
 
 		NodeID:     n.NodeID(),
 		ClusterID:  n.ClusterID(),

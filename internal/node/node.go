@@ -37,6 +37,8 @@ type Options struct {
 	// InContainer says that clients may reach the node through published ports, which the node
 	// cannot reach itself.
 	InContainer bool
+	// FitCoordinatorTopics is the option of that name in [broker.Options].
+	FitCoordinatorTopics bool
 	// ProcessProblems holds health problems that concern the whole process. The node reports them
 	// along with its own. It may be nil.
 	ProcessProblems *health.Board
@@ -55,6 +57,8 @@ type Node struct {
 	log   *slog.Logger
 
 	problems health.Board
+
+	fitCoordinatorTopics bool
 
 	live          *config.Live
 	dynamicConfig *settings.Dynamic
@@ -76,6 +80,7 @@ type Node struct {
 
 func newNode(o Options) *Node {
 	n := &Node{hooks: o.Hooks, disk: o.Hooks.disk(vfs.OS{}), dial: o.Dial, now: o.Now, logs: o.Logs}
+	n.fitCoordinatorTopics = o.FitCoordinatorTopics
 	if n.logs == nil {
 		n.logs = logging.Discard()
 	}

@@ -87,14 +87,15 @@ func ParseConfig(path string, options jvm.Options) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := parse(props, options)
+	c, err := ParseProperties(props, options)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
 	}
 	return c, nil
 }
 
-func parse(props map[string]string, options jvm.Options) (*Config, error) {
+// ParseProperties is like ParseConfig for settings that come from no file. It may change props.
+func ParseProperties(props map[string]string, options jvm.Options) (*Config, error) {
 	for k, v := range props {
 		props[k] = strings.TrimSpace(v)
 	}
@@ -251,11 +252,14 @@ func (r *reader) compression(c *Config) {
 	}
 }
 
+// PrometheusProvider is the value of metricsProvider.className that turns the metrics on.
+const PrometheusProvider = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
+
 // metricsAddress returns the address at which to serve metrics, or "" unless ZooKeeper's Prometheus
 // provider is configured.
 func (r *reader) metricsAddress() string {
 	host, port := r.text("metricsProvider.httpHost"), r.number("metricsProvider.httpPort", 7000, 0, math.MaxUint16)
-	if r.text("metricsProvider.className") != "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider" {
+	if r.text("metricsProvider.className") != PrometheusProvider {
 		return ""
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port))

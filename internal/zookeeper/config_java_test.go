@@ -23,7 +23,7 @@ func parseWith(text, options string) (*Config, error) {
 		key, value, _ := strings.Cut(line, "=")
 		props[key] = value
 	}
-	return parse(props, kafkaOpts(options))
+	return ParseProperties(props, kafkaOpts(options))
 }
 
 // The server refuses to start if a security setting would have no effect, for example because it is
@@ -57,7 +57,7 @@ func TestProtectionIsNotDropped(t *testing.T) {
 // The server reads system properties from each of the JVM's environment variables. That includes
 // properties without the "zookeeper." prefix, and quoted values with spaces.
 func TestSystemPropertiesConfigureTheServer(t *testing.T) {
-	c, err := parse(map[string]string{"dataDir": "/a", "clientPort": "1", "requireClientAuthScheme": "digest"},
+	c, err := ParseProperties(map[string]string{"dataDir": "/a", "clientPort": "1", "requireClientAuthScheme": "digest"},
 		jvm.Read(jvm.ZooKeeperServer, func(name string) string {
 			return map[string]string{
 				"SERVER_JVMFLAGS":   "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=x509",

@@ -33,11 +33,13 @@ type Secure struct {
 
 	LoginConfig   string   // the file with the users of SASL (java.security.auth.login.config)
 	Section       string   // the section of LoginConfig to read; default "Server"
-	SASLACL       bool     // ACLs may use the scheme sasl; requires LoginConfig
+	SASLACL       bool     // ACLs may use the scheme sasl; requires LoginConfig or Users
 	SuperUsers    []string // SASL users who bypass all ACLs (superUser, superUser.*)
 	SuperPassword string   // overrides the password of the user "super" in LoginConfig
 	AnySASLUser   string   // a user whose ACLs apply to all SASL users (letAnySaslUserDoX)
 	KeepFailed    bool     // keep a connection open after a failed login (allowSaslFailedClients)
+	// Users has the passwords of SASL by user. If there are any, LoginConfig is not read.
+	Users map[string]string
 	// RequiredSchemes lists authentication schemes, one of which every client must use. If it is
 	// empty, anybody may use the server.
 	RequiredSchemes []string
@@ -176,7 +178,7 @@ func (s *Secure) check() error {
 			return fmt.Errorf("clients must authenticate with scheme %s, but there is no authProvider.%[1]s", scheme)
 		}
 	}
-	if s.SASLACL && s.LoginConfig == "" {
+	if s.SASLACL && s.LoginConfig == "" && len(s.Users) == 0 {
 		return fmt.Errorf(
 			"authProvider has %s, but there is no login configuration with its users: name a file with a section %s { ... }; "+
 				"in %s, here or in KAFKA_OPTS", saslProvider, s.section(), sasl.LoginConfigKey)

@@ -18,6 +18,9 @@ type users struct{ passwords map[string]string }
 // readUsers reads the SASL users and passwords from the JAAS file. It returns nil if SASL is not
 // configured.
 func readUsers(s Secure) (*users, error) {
+	if len(s.Users) > 0 {
+		return &users{s.Users}, nil
+	}
 	props := map[string]string{}
 	maps.Copy(props, s.Java)
 	if s.LoginConfig != "" {

@@ -111,6 +111,29 @@ func settingOf(key string) *setting {
 	return found
 }
 
+// SettingNamed returns the setting that the name of a variable stands for, such as tickTime for
+// TICK_TIME, or "" if there is none.
+func SettingNamed(variable string) (key string) {
+	letters := strings.NewReplacer(".", "", "_", "", "-", "")
+	words := strings.Split(strings.ToLower(variable), "_")
+	longest := 0
+	for _, s := range settings {
+		for name := range strings.FieldsSeq(s.names) {
+			prefix, many := strings.CutSuffix(name, "*")
+			for n := 1; n <= len(words); n++ {
+				switch {
+				case !strings.EqualFold(letters.Replace(prefix), strings.Join(words[:n], "")):
+				case !many && n == len(words):
+					return name
+				case many && n < len(words) && n > longest && prefix != "server.":
+					key, longest = prefix+strings.Join(words[n:], "."), n
+				}
+			}
+		}
+	}
+	return key
+}
+
 // checkUnusedKeys handles the configuration keys that the parser has not read. The settings table
 // says whether such a key causes an error, causes a warning, or is ignored.
 func (r *reader) checkUnusedKeys() {

@@ -4,142 +4,72 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"gregor/internal/cli/container/images"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/storage/log/logfile"
 )
 
-const (
-	bitnamiPrefix     = "KAFKA_CFG_"
-	bitnamiDataDir    = "/bitnami/kafka/data"
-	bitnamiMountedDir = "/bitnami/kafka/config" // Bitnami's image copies these files to bitnamiConfigDir.
-	bitnamiConfigDir  = "/opt/bitnami/kafka/config"
-	bitnamiOldDir     = "/opt/bitnami/kafka/conf"
-	bitnamiScriptsDir = "/docker-entrypoint-initdb.d"
-)
-
-// bitnamiVariables lists the variables of Bitnami's image that do not map directly to broker
-// properties.
-var bitnamiVariables = []string{
-	"KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_USER", "KAFKA_BROKER_PASSWORD",
-	"KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD",
-	"KAFKA_TLS_TYPE", "KAFKA_TLS_CLIENT_AUTH", "KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_CERTIFICATE_PASSWORD",
-	"KAFKA_ZOOKEEPER_PROTOCOL", "KAFKA_ZOOKEEPER_USER", "KAFKA_ZOOKEEPER_PASSWORD", "KAFKA_ZOOKEEPER_TLS_TYPE",
-	"KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE", "KAFKA_ZOOKEEPER_TLS_KEYSTORE_PASSWORD", "KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_PASSWORD",
-	"KAFKA_ZOOKEEPER_TLS_VERIFY_HOSTNAME",
-	"KAFKA_KRAFT_CLUSTER_ID", "KAFKA_KRAFT_VERSION", "KAFKA_INITIAL_CONTROLLERS", "KAFKA_SKIP_KRAFT_STORAGE_INIT", "KAFKA_MOUNTED_CONF_DIR",
-	"KAFKA_EXTRA_FLAGS", "KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND", "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND",
-	"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND", "KAFKA_INITIAL_CONTROLLERS_COMMAND",
-	// These variables only affect Bitnami's sample client files, or duplicate process.roles.
-	"KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_LISTENER", "KAFKA_CLIENT_SASL_MECHANISM", "KAFKA_ENABLE_KRAFT",
-}
+const bitnamiPrefix = "KAFKA_CFG_"
 
 func isBitnamiVariable(name string) bool {
-	return strings.HasPrefix(name, bitnamiPrefix) || slices.Contains(bitnamiVariables, name) ||
-		strings.HasPrefix(name, "KAFKA_TLS_") && strings.HasSuffix(name, "_AUTH")
+	return images.BitnamiKafka.Signs.Match(name) || strings.HasPrefix(name, "KAFKA_TLS_") && strings.HasSuffix(name, "_AUTH")
 }
 
-// readFileVariables replaces each supported variable NAME_FILE in env with a variable NAME that
-// holds the file's content.
-func readFileVariables(env map[string]string, root string) error {
+// mayBeInFile reports whether Bitnami's image takes a variable NAME from the file in NAME_FILE.
+func mayBeInFile(name string) bool {
+	if strings.HasPrefix(name, bitnamiPrefix) {
+		return config.Lookup(config.ScopeBroker, bitnamiKey(name)) != nil
+	}
 	others := []string{"KAFKA_OPTS", "KAFKA_HEAP_OPTS", "JAVA_TOOL_OPTIONS", "KAFKA_CLUSTER_ID"}
-	for _, variable := range sortedNames(env) {
-		name, ok := strings.CutSuffix(variable, "_FILE")
-		isKey := strings.HasPrefix(name, bitnamiPrefix) && config.Lookup(config.ScopeBroker, bitnamiKey(name)) != nil
-		if !ok || !isKey && !slices.Contains(bitnamiVariables, name) && !slices.Contains(others, name) {
-			continue
-		}
-		path := env[variable]
-		delete(env, variable)
-		if path == "" {
-			continue
-		}
-		text, err := readSecret(below(root, path))
-		if err != nil {
-			return fmt.Errorf("%s: %w; mount the file, readable for user %d", variable, err, os.Getuid())
-		}
-		env[name] = text
-	}
-	return nil
-}
-
-// below resolves an absolute container path against root. It returns a relative path unchanged.
-func below(root, path string) string {
-	if !strings.HasPrefix(path, "/") {
-		return path
-	}
-	return filepath.Join(root, path)
+	return images.BitnamiKafka.Signs.Match(name) || slices.Contains(others, name)
 }
 
 // bitnami emulates the startup scripts of Bitnami's image.
 type bitnami struct {
-	*Settings
-	env map[string]string
-	// dirs lists the configuration directories in search order.
-	dirs    []string
+	*Broker
 	hasFile bool // a server.properties is mounted, so Bitnami's defaults do not apply
 }
 
 // readBitnami adds the properties from KAFKA_CFG_* and from a mounted file. It returns nil if the
 // container has no Bitnami-specific variables or files.
-func (s *Settings) readBitnami(env map[string]string) (*bitnami, error) {
-	b := &bitnami{Settings: s, env: env}
-	for _, dir := range []string{cmp.Or(env["KAFKA_MOUNTED_CONF_DIR"], bitnamiMountedDir), bitnamiConfigDir, bitnamiOldDir} {
-		b.dirs = append(b.dirs, below(s.root, dir))
-	}
-	hasVariable := slices.ContainsFunc(sortedNames(env), func(name string) bool { return isBitnamiVariable(name) && env[name] != "" })
-	if !hasVariable && b.find("server.properties") == "" && b.find("certs") == "" && b.find(jaasFile) == "" {
+func (b *Broker) readBitnami() (*bitnami, error) {
+	hasVariable := slices.ContainsFunc(sortedNames(b.env), func(name string) bool { return isBitnamiVariable(name) && b.env[name] != "" })
+	if !hasVariable && b.findBitnami("server.properties") == "" && b.findBitnami("certs") == "" && b.findBitnami(jaasFile) == "" {
 		return nil, nil
 	}
-	if err := b.refuseCommands(); err != nil {
+	if b.env["KAFKA_EXTRA_FLAGS"] != "" {
+		return nil, errors.New("KAFKA_EXTRA_FLAGS of Bitnami's image is not supported; set a variable KAFKA_CFG_* for each --override")
+	}
+	scripts := &bitnami{Broker: b}
+	if err := scripts.addProperties(); err != nil {
 		return nil, err
 	}
-	if err := b.addProperties(); err != nil {
-		return nil, err
-	}
-	return b, b.addFile()
+	return scripts, scripts.addFile()
 }
 
-// find searches the configuration directories for a file, and returns its path or "".
-func (b *bitnami) find(name string) string {
-	for _, dir := range b.dirs {
-		if path := filepath.Join(dir, name); tool.MayExist(path) {
+// findBitnami searches Bitnami's configuration directories for a file, and returns its path or "".
+func (c *Container) findBitnami(name string) string {
+	mounted := cmp.Or(c.env["KAFKA_MOUNTED_CONF_DIR"], images.BitnamiMountedDir)
+	for _, dir := range []string{mounted, images.BitnamiConfigDir, images.BitnamiOldConfigDir} {
+		if path := filepath.Join(c.path(dir), name); tool.MayExist(path) {
 			return path
 		}
 	}
 	return ""
 }
 
-// mounted maps a path in bitnamiConfigDir to the mounted file that Bitnami's image would have
-// copied there. It returns other paths unchanged.
+// mounted maps a path in Bitnami's configuration directory to the mounted file that its image would
+// have copied there. It returns other paths unchanged.
 func (b *bitnami) mounted(path string) string {
-	name, ok := strings.CutPrefix(path, bitnamiConfigDir+"/")
+	name, ok := strings.CutPrefix(path, images.BitnamiConfigDir+"/")
 	if !ok {
 		return path
 	}
-	return cmp.Or(b.find(name), path)
-}
-
-func (b *bitnami) refuseCommands() error {
-	for _, name := range bitnamiVariables {
-		setting, isCommand := strings.CutSuffix(name, "_COMMAND")
-		if isCommand && b.env[name] != "" {
-			return fmt.Errorf("%s of Bitnami's image is not supported, because no commands are run; set %s to the result", name, setting)
-		}
-	}
-	if b.env["KAFKA_EXTRA_FLAGS"] != "" {
-		return errors.New("KAFKA_EXTRA_FLAGS of Bitnami's image is not supported; set a variable KAFKA_CFG_* for each --override")
-	}
-	if scripts, _ := os.ReadDir(below(b.root, bitnamiScriptsDir)); len(scripts) > 0 {
-		b.warn(bitnamiScriptsDir, "the scripts of this directory are not run; run them before the container starts")
-	}
-	return nil
+	return cmp.Or(b.findBitnami(name), path)
 }
 
 // bitnamiKey maps KAFKA_CFG_A_B to a.b. The names SASL_SSL and SASL_PLAINTEXT of listeners keep
@@ -209,7 +139,7 @@ func (b *bitnami) require(key, value, variable string) error {
 // addFile adds the settings of a mounted server.properties, if there is one. They override the
 // environment variables, because Bitnami's image ignores the variables when that file is mounted.
 func (b *bitnami) addFile() error {
-	path := b.find("server.properties")
+	path := b.findBitnami("server.properties")
 	if path == "" {
 		return nil
 	}
@@ -272,12 +202,11 @@ func (b *bitnami) prepareFormat() error {
 	if id := cmp.Or(b.Properties["cluster.id"], b.env["KAFKA_KRAFT_CLUSTER_ID"]); id != "" {
 		b.ClusterID = id
 	}
-	dir, _, _ := strings.Cut(cmp.Or(b.Properties["metadata.log.dir"], b.Properties["log.dirs"], b.Properties["log.dir"]), ",")
-	meta, err := config.ReadProperties(filepath.Join(strings.TrimSpace(dir), logfile.MetaPropertiesFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w; the data of Bitnami's image belongs to user 1001, so run the container as that user", err)
+	stored, err := b.storedClusterID()
+	if err != nil {
+		return err
 	}
-	b.ClusterID = cmp.Or(meta["cluster.id"], b.ClusterID)
+	b.ClusterID = cmp.Or(stored, b.ClusterID)
 	if isYes(b.env["KAFKA_SKIP_KRAFT_STORAGE_INIT"]) {
 		b.ClusterID = ""
 	}
@@ -285,7 +214,7 @@ func (b *bitnami) prepareFormat() error {
 		return nil
 	}
 	b.setDefault("controller.quorum.bootstrap.servers", "localhost:9093", "")
-	if meta != nil {
+	if stored != "" {
 		return nil
 	}
 	b.InitialControllers = b.env["KAFKA_INITIAL_CONTROLLERS"]

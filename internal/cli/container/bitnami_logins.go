@@ -101,8 +101,8 @@ func (b *bitnami) checkScramUsers() error {
 // mounted file overrides KAFKA_OPTS.
 func (b *bitnami) useJAASFile() bool {
 	const option = " -D" + sasl.LoginConfigKey + "="
-	named, _ := jvm.Read(jvm.Broker, func(name string) string { return b.env[name] }).Property(sasl.LoginConfigKey)
-	path := cmp.Or(b.find(jaasFile), b.mounted(named))
+	named, _ := jvm.Read(jvm.Broker, b.getenv).Property(sasl.LoginConfigKey)
+	path := cmp.Or(b.findBitnami(jaasFile), b.mounted(named))
 	if path != named {
 		b.env["EXTRA_ARGS"] += option + path
 	}
@@ -140,7 +140,7 @@ func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) 
 	}
 	// A mounted kafka_jaas.conf overrides the variables. Any other JAAS file applies only if the
 	// variables define no user for this listener.
-	if b.find(jaasFile) != "" || hasJAASFile && len(accepted) == 0 {
+	if b.findBitnami(jaasFile) != "" || hasJAASFile && len(accepted) == 0 {
 		return nil
 	}
 	for _, mechanism := range splitList(cmp.Or(b.Properties[l.prefix()+"sasl.enabled.mechanisms"],

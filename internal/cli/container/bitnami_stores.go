@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/cli/container/images"
 )
 
 const clientAuthVariable = "KAFKA_TLS_CLIENT_AUTH"
@@ -108,7 +110,7 @@ func (b *bitnami) addKeyStore(kind string) error {
 		return nil
 	}
 	if kind == "JKS" {
-		path := b.find("certs/kafka.keystore.jks")
+		path := b.findBitnami("certs/kafka.keystore.jks")
 		if path == "" {
 			return notMounted("kafka.keystore.jks", "or set KAFKA_TLS_TYPE=PEM or KAFKA_CFG_SSL_KEYSTORE_LOCATION")
 		}
@@ -119,7 +121,7 @@ func (b *bitnami) addKeyStore(kind string) error {
 		{"kafka.keystore.pem", "ssl.keystore.certificate.chain"},
 		{"kafka.keystore.key", "ssl.keystore.key"},
 	} {
-		path := b.find("certs/" + part.file)
+		path := b.findBitnami("certs/" + part.file)
 		if path == "" {
 			return notMounted(part.file, "or set KAFKA_CFG_SSL_KEYSTORE_LOCATION")
 		}
@@ -166,15 +168,15 @@ func (b *bitnami) addTrustStore(kind string) error {
 func (b *bitnami) trustStore(variable, file string) string {
 	path := b.env[variable]
 	if path == "" {
-		return b.find("certs/" + file)
+		return b.findBitnami("certs/" + file)
 	}
 	if mounted := b.mounted(path); mounted != path {
 		return mounted
 	}
-	return below(b.root, path)
+	return b.path(path)
 }
 
 func notMounted(file, otherwise string) error {
 	return fmt.Errorf("the variables of Bitnami's image ask for TLS, but %s is missing: mount it in %s/certs, %s",
-		file, bitnamiConfigDir, otherwise)
+		file, images.BitnamiConfigDir, otherwise)
 }

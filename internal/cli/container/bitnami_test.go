@@ -26,10 +26,10 @@ func compose(protocol string, more ...string) []string {
 	}, more...)
 }
 
-func read(t *testing.T, env []string, files pairs) (s *Settings, root string) {
+func read(t *testing.T, env []string, files pairs) (s *Broker, root string) {
 	t.Helper()
 	root = tooltest.WriteFiles(t, files)
-	s, err := Read(env, root)
+	s, err := Open(env, root).Broker(t.Context())
 	if err != nil {
 		t.Fatalf("%q: %v", env, err)
 	}
@@ -228,16 +228,13 @@ func TestUnsupportedOrUnsafeVariablesAreRefused(t *testing.T) {
 			env: compose("SASL_PLAINTEXT", "KAFKA_CFG_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512", "KAFKA_CLIENT_PASSWORDS=$(ANN_PASSWORD)"),
 		},
 		"KAFKA_EXTRA_FLAGS":                   {env: []string{"KAFKA_EXTRA_FLAGS=--override ssl.key.password=SECRET"}},
-		"set KAFKA_NODE_ID to the result":     {env: []string{"KAFKA_NODE_ID_COMMAND=hostname"}},
 		"ALLOW_PLAINTEXT_LISTENER is not yes": {env: compose("PLAINTEXT", "ALLOW_PLAINTEXT_LISTENER=no")},
 		"KAFKA_ZOOKEEPER_USER and": {
 			env: []string{"KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "KAFKA_ZOOKEEPER_PROTOCOL=SASL"},
 		},
 		"zookeeper.truststore.jks is missing": {env: onZooKeeper()},
-		"ZOOKEEPER_CLIENT_PORT is a variable": {env: []string{"ZOOKEEPER_CLIENT_PORT=2181", "KAFKA_OPTS=-Da=SECRET"}},
-		"ZOO_ENABLE_AUTH is a variable":       {env: []string{"ZOO_ENABLE_AUTH=yes", "ZOO_SERVER_PASSWORDS=SECRET"}},
 	} {
-		_, err := Read(c.env, tooltest.WriteFiles(t, c.files))
+		_, err := Open(c.env, tooltest.WriteFiles(t, c.files)).Broker(t.Context())
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECRET") {
 			t.Errorf("got %v, want %q", err, want)
 		}

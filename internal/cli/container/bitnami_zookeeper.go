@@ -52,8 +52,8 @@ func (b *bitnami) addZooKeeperStores() error {
 		return notMounted("zookeeper.truststore"+extension, "or set KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE")
 	}
 	b.setDefault("zookeeper.ssl.truststore.location", trusted, "KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE")
-	if own := b.find("certs/zookeeper.keystore" + extension); own != "" && b.Properties["zookeeper.ssl.keystore.location"] == "" {
-		if key := b.find("certs/zookeeper.keystore.key"); key != "" && kind == "PEM" {
+	if own := b.findBitnami("certs/zookeeper.keystore" + extension); own != "" && b.Properties["zookeeper.ssl.keystore.location"] == "" {
+		if key := b.findBitnami("certs/zookeeper.keystore.key"); key != "" && kind == "PEM" {
 			return fmt.Errorf("the key for ZooKeeper must be in one file with its certificate: append %s to %s, and remove it", key, own)
 		}
 		b.set("zookeeper.ssl.keystore.location", own, "KAFKA_ZOOKEEPER_PROTOCOL")

@@ -83,9 +83,9 @@ func (s *Settings) requireCertificates() {
 
 // refusePlaintext rejects plaintext broker listeners if ALLOW_PLAINTEXT_LISTENER, a variable of
 // Bitnami's older images, forbids them.
-func (s *Settings) refusePlaintext(env map[string]string) error {
+func (s *Settings) refusePlaintext() error {
 	const variable = "ALLOW_PLAINTEXT_LISTENER"
-	if env[variable] == "" || isYes(env[variable]) {
+	if s.env[variable] == "" || isYes(s.env[variable]) {
 		return nil
 	}
 	for _, l := range s.listeners() {
@@ -100,6 +100,10 @@ func (s *Settings) refusePlaintext(env map[string]string) error {
 
 func isYes(value string) bool {
 	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(strings.TrimSpace(value)))
+}
+
+func isNo(value string) bool {
+	return slices.Contains([]string{"no", "false", "0"}, strings.ToLower(strings.TrimSpace(value)))
 }
 
 func sortedNames(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,47 +1,69 @@
 package container
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
-	"slices"
+	"path"
 	"strings"
 
-	"gregor/internal/config"
+	"gregor/internal/auth/sasl"
+	"gregor/internal/cli/container/images"
+	"gregor/internal/cli/tool"
 )
 
-const registryKey = "schema.registry.listener"
+const registryPrefix = "SCHEMA_REGISTRY_"
 
-// onlyOpensHTTP reports whether the properties do nothing but enable the schema registry or the
-// console. The container then gets the same single-node defaults as one without any properties.
-//
-// For compatibility, the result is false if only web.listener is set. Existing containers use that
-// configuration, and the single-node defaults would give them a different data directory.
-func (s *Settings) onlyOpensHTTP() bool {
-	for key := range s.Properties {
-		if !strings.HasPrefix(key, "schema.registry.") && !strings.HasPrefix(key, "web.") {
-			return false
-		}
+// Registry derives the settings of a schema registry that runs beside the brokers. They have the
+// names of Confluent's registry.
+func (c *Container) Registry() (*Settings, error) {
+	s := c.newSettings()
+	isBitnami := c.signOf(images.BitnamiRegistry) != ""
+	if err := c.readFileVariables(func(name string) bool { return isBitnami && strings.HasPrefix(name, registryPrefix) }); err != nil {
+		return nil, err
 	}
-	return s.Properties[registryKey] != "" || s.Properties["web.console"] == "insecure"
-}
-
-// refuseRegistryImage rejects the environment variables that secure Confluent's Schema Registry
-// image, if this node runs a registry. gregor does not apply them, so they would protect nothing.
-// SCHEMA_REGISTRY_KAFKASTORE_* is allowed: it configures a connection to Kafka, which the built-in
-// registry does not need.
-func (s *Settings) refuseRegistryImage(env map[string]string) error {
-	if s.Properties[registryKey] == "" {
-		return nil
+	if err := s.addMountedFile(images.Registry); err != nil {
+		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		key, ok := strings.CutPrefix(name, "SCHEMA_REGISTRY_")
-		if !ok || env[name] == "" || strings.HasPrefix(key, "KAFKASTORE_") {
+	for _, variable := range sortedNames(c.env) {
+		key := propertyName(images.Registry, registryPrefix, variable)
+		if key == "" || c.isServiceLink(variable) {
 			continue
 		}
-		if config.IsAboutSecurity(key) || key == "LISTENERS" && strings.Contains(env[name], "https:") {
-			return fmt.Errorf("%s would protect nothing, because the variables of Confluent's registry are not read; remove it, and use "+
-				"KAFKA_SCHEMA_REGISTRY_AUTHENTICATION for logins, and https in KAFKA_SCHEMA_REGISTRY_LISTENER for TLS", name)
+		value, err := propertyValue(c.env[variable])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", variable, err)
+		}
+		s.set(key, value, variable)
+	}
+	if s.Properties["kafkastore.bootstrap.servers"]+s.Properties["kafkastore.connection.url"] == "" {
+		return nil, fmt.Errorf("this container is a schema registry, but knows no broker: set %sKAFKASTORE_BOOTSTRAP_SERVERS, "+
+			"or %s=broker if it is a broker", registryPrefix, RoleVariable)
+	}
+	if isBitnami {
+		s.addBitnamiRegistry()
+	}
+	return s, s.checkOtherFiles(images.Registry)
+}
+
+// addBitnamiRegistry adds the settings that Bitnami's image derives: the protocol of the brokers,
+// the login there, and the mounted stores.
+func (s *Settings) addBitnamiRegistry() {
+	const login = registryPrefix + "KAFKA_SASL_"
+	if protocol, _, ok := strings.Cut(s.Properties["kafkastore.bootstrap.servers"], "://"); ok {
+		s.setDefault("kafkastore.security.protocol", protocol, registryPrefix+"KAFKA_BROKERS")
+	}
+	names := splitList(cmp.Or(s.env[login+"USERS"], s.env[login+"USER"]))
+	passwords := splitList(cmp.Or(s.env[login+"PASSWORDS"], s.env[login+"PASSWORD"]))
+	if len(names) > 0 && len(passwords) > 0 {
+		s.setDefault("kafkastore.sasl.mechanism", sasl.Plain, "")
+		module := loginModule(s.Properties["kafkastore.sasl.mechanism"], user{name: names[0], password: passwords[0]}, nil)
+		s.setDefault("kafkastore.sasl.jaas.config", module, login+"USERS")
+	}
+	for prefix, name := range map[string]string{"kafkastore.ssl.": "schema-registry.", "ssl.": "ssl."} {
+		for _, store := range []string{"keystore", "truststore"} {
+			if file := s.path(path.Join(images.BitnamiRegistryCerts, name+store+".jks")); tool.MayExist(file) {
+				s.setDefault(prefix+store+".location", file, "")
+			}
 		}
 	}
-	return nil
 }

@@ -9,20 +9,23 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/cli/container/images"
 	"gregor/internal/config"
 )
 
-func (s *Settings) addVariables(env map[string]string) error {
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		key, ok := propertyName(name)
-		if !ok {
+const secretsDir = "/etc/kafka/secrets"
+
+func (s *Settings) addVariables() error {
+	for _, name := range sortedNames(s.env) {
+		key := propertyName(images.Broker, "KAFKA_", name)
+		if key == "" {
 			s.warnAboutPrefix(name)
 			continue
 		}
-		if isBitnamiVariable(name) || isEmptyListeners(key, env[name]) {
+		if isBitnamiVariable(name) || isEmptyListeners(key, s.env[name]) {
 			continue
 		}
-		value, err := propertyValue(env[name])
+		value, err := propertyValue(s.env[name])
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -35,16 +38,36 @@ func isEmptyListeners(key, value string) bool {
 	return value == "" && (key == "listeners" || key == "advertised.listeners")
 }
 
-// propertyName maps KAFKA_A_B__C___D to a.b_c-d. It returns false for variables that are not broker
-// properties, such as JVM and log4j options.
-func propertyName(variable string) (string, bool) {
-	name, ok := strings.CutPrefix(variable, "KAFKA_")
-	switch name {
-	case "", "VERSION", "OPTS", "HEAP_OPTS", "GC_LOG_OPTS", "JVM_PERFORMANCE_OPTS", "JMX_OPTS", "JMX_HOSTNAME", "JMX_PORT",
-		"LOG4J_OPTS", "LOG4J_ROOT_LOGLEVEL", "LOG4J_LOGGERS", "TOOLS_LOG4J_LOGLEVEL":
-		return "", false
+// propertyName maps PREFIX_A_B__C___D to a.b_c-d. It returns "" for variables that are not settings
+// of the role, such as JVM and log4j options.
+func propertyName(role images.Role, prefix, variable string) string {
+	name, hasPrefix := strings.CutPrefix(variable, prefix)
+	if key, isListed := renamed(role, variable); isListed || !hasPrefix {
+		return key
 	}
-	return dotted(name), ok
+	return dotted(name)
+}
+
+// readFileVariables replaces each variable NAME_FILE with a variable NAME that holds the file's
+// content, if isSupported(NAME).
+func (c *Container) readFileVariables(isSupported func(name string) bool) error {
+	for _, variable := range sortedNames(c.env) {
+		name, ok := strings.CutSuffix(variable, "_FILE")
+		if !ok || !isSupported(name) {
+			continue
+		}
+		path := c.env[variable]
+		delete(c.env, variable)
+		if path == "" {
+			continue
+		}
+		text, err := readSecret(c.path(path))
+		if err != nil {
+			return fmt.Errorf("%s: %w; mount the file, readable for user %d", variable, err, os.Getuid())
+		}
+		c.env[name] = text
+	}
+	return nil
 }
 
 func dotted(name string) string {

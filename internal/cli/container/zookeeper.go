@@ -1,87 +1,140 @@
 package container
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strings"
+
+	"gregor/internal/base/properties"
+	"gregor/internal/cli/container/images"
+	"gregor/internal/config"
+	"gregor/internal/config/jvm"
+	"gregor/internal/zookeeper"
 )
 
-// zooKeeperVariable is an environment variable that configures the ZooKeeper container image of
-// Confluent, Bitnami or Apache.
-type zooKeeperVariable struct {
-	name    string // if it ends in _, it matches all variables with this prefix
-	asksFor protection
-	instead string
+// ZooKeeper is the configuration of a ZooKeeper server.
+type ZooKeeper struct {
+	*Settings
+	Config   *zookeeper.Config
+	Ensemble *Ensemble // nil unless the container is one of several servers
 }
 
-type protection int8
-
-const (
-	noProtection protection = iota
-	encryption
-	login
-	requiredLogin
-)
-
-const loginSettings = "java.security.auth.login.config and authProvider.sasl"
-
-var zooKeeperVariables = []zooKeeperVariable{
-	{"ZOOKEEPER_SECURE_CLIENT_PORT", encryption, "secureClientPort and ssl.keyStore.location"},
-	{"ZOO_TLS_CLIENT_ENABLE", encryption, "secureClientPort and ssl.keyStore.location"},
-	{"ZOOKEEPER_REQUIRE_CLIENT_AUTH_SCHEME", requiredLogin, "enforce.auth.enabled and enforce.auth.schemes"},
-	{"ZOOKEEPER_ENFORCE_AUTH_ENABLED", requiredLogin, "enforce.auth.enabled and enforce.auth.schemes"},
-	{"ZOOKEEPER_SESSION_REQUIRE_CLIENT_SASL_AUTH", requiredLogin, "sessionRequireClientSASLAuth"},
-	{"ZOOKEEPER_AUTH_PROVIDER_", login, loginSettings},
-	{"ZOO_ENABLE_AUTH", login, loginSettings},
-	{"ZOO_SERVER_USERS", login, loginSettings},
-	{"ZOO_SERVER_USERS_FILE", login, loginSettings},
-	{"ZOOKEEPER_CLIENT_PORT", noProtection, "clientPort"},
-	{"ZOO_PORT_NUMBER", noProtection, "clientPort"},
-	{"ALLOW_ANONYMOUS_LOGIN", noProtection, "clientPort"},
-	{"ZOO_SERVER_ID", noProtection, "clientPort"},
-	{"ZOO_MY_ID", noProtection, "clientPort"},
-}
-
-// setIn returns the name under which the variable is set in env, or "". A security variable with
-// the value no, false or 0 counts as unset.
-func (v zooKeeperVariable) setIn(env map[string]string) string {
-	for _, name := range sortedNames(env) {
-		value := strings.ToLower(strings.TrimSpace(env[name]))
-		isOff := value == "" || v.asksFor != noProtection && (value == "no" || value == "false" || value == "0")
-		if !isOff && (name == v.name || strings.HasSuffix(v.name, "_") && strings.HasPrefix(name, v.name)) {
-			return name
+// ZooKeeper derives the settings of a ZooKeeper server.
+func (c *Container) ZooKeeper() (*ZooKeeper, error) {
+	z := &ZooKeeper{Settings: c.newSettings()}
+	for _, step := range []func() error{z.readProperties, z.readEnsemble, z.placeData, z.parse, z.addUsers} {
+		if err := step(); err != nil {
+			return nil, err
 		}
 	}
-	return ""
+	if len(z.Config.Whitelist) == 0 {
+		// ZooKeeper 3.4 answered all commands, and health checks rely on these. The commands that
+		// tell about clients are added only if anybody may use the server anyway.
+		z.Config.Whitelist = []string{"ruok", "isro"}
+		if ProtectionOf(z.Config) == (ZooKeeperProtection{}) {
+			z.Config.Whitelist = append(z.Config.Whitelist, "stat", "mntr", "conf")
+		}
+	}
+	return z, z.checkOtherFiles(images.ZooKeeper)
 }
 
-// refuseZooKeeperImage returns an error if the container is configured as a ZooKeeper server.
-// Without this check, a user who wanted ZooKeeper would get an unsecured broker.
-func refuseZooKeeperImage(env map[string]string) error {
-	for _, v := range zooKeeperVariables {
-		if name := v.setIn(env); name != "" {
-			return fmt.Errorf(
-				"%s is a variable of a ZooKeeper image, but this command starts a broker: mount a zookeeper.properties with %s, "+
-					"and run gregor zookeeper-server-start FILE", name, v.instead)
+func (z *ZooKeeper) readProperties() error {
+	err := z.readFileVariables(func(name string) bool {
+		_, isListed := images.BitnamiZooKeeper.Renamed[name]
+		return isListed || name == "JVMFLAGS"
+	})
+	if err != nil {
+		return err
+	}
+	if err := z.addMountedFile(images.ZooKeeper); err != nil {
+		return err
+	}
+	for _, variable := range sortedNames(z.env) {
+		if err := z.addVariable(variable); err != nil {
+			return err
 		}
+	}
+	for entry := range strings.FieldsSeq(z.env["ZOO_CFG_EXTRA"]) {
+		key, value, _ := strings.Cut(strings.Trim(entry, `"'`), "=")
+		z.set(key, value, "ZOO_CFG_EXTRA")
+	}
+	if isYes(z.env["ZOO_TLS_CLIENT_ENABLE"]) {
+		z.set("secureClientPort", cmp.Or(z.env["ZOO_TLS_PORT_NUMBER"], "3181"), "ZOO_TLS_CLIENT_ENABLE")
+	}
+	if isYes(z.env["ZOO_ENABLE_PROMETHEUS_METRICS"]) {
+		z.setDefault("metricsProvider.className", zookeeper.PrometheusProvider, "")
 	}
 	return nil
 }
 
-// ZooKeeperProtection lists the security features that a ZooKeeper server's settings enable.
-type ZooKeeperProtection struct{ TLS, Logins, RequiresLogin bool }
-
-// CheckZooKeeper checks the environment variables that configure other ZooKeeper container images.
-// gregor ignores these variables. So it is an error if one of them asks for a security feature that
-// the server's properties do not enable.
-func CheckZooKeeper(environ []string, has ZooKeeperProtection) error {
-	env := byName(environ)
-	given := map[protection]bool{noProtection: true, encryption: has.TLS, login: has.Logins, requiredLogin: has.RequiresLogin}
-	for _, v := range zooKeeperVariables {
-		if name := v.setIn(env); name != "" && !given[v.asksFor] {
-			return fmt.Errorf(
-				"%s asks for protection, but the variables of ZooKeeper's images are not read: set %s in the properties, or remove the variable",
-				name, v.instead)
+func (z *ZooKeeper) addVariable(variable string) error {
+	prefix, name, _ := strings.Cut(variable, "_")
+	value := z.env[variable]
+	if prefix != "ZOO" && prefix != "ZOOKEEPER" || value == "" || z.isServiceLink(variable) {
+		return nil
+	}
+	key, isListed := renamed(images.ZooKeeper, variable)
+	if !isListed {
+		key = zookeeper.SettingNamed(name)
+	}
+	switch {
+	case key != "":
+		if strings.Contains(name, "ENABLE") && (isYes(value) || isNo(value)) { // Bitnami's image writes yes and no.
+			value = fmt.Sprint(isYes(value))
 		}
+		z.set(key, value, variable)
+	case isListed:
+	case config.IsAboutSecurity(name) && !isNo(value):
+		return fmt.Errorf("%s asks for protection, but is not a setting of ZooKeeper; correct or remove the variable", variable)
+	default:
+		z.warn(variable, "unknown setting, ignored")
+	}
+	return nil
+}
+
+func (z *ZooKeeper) parse() (err error) {
+	// With a port for TLS alone, no other port may be opened. Only Bitnami's image always has both.
+	if z.Properties["secureClientPort"] == "" || z.variables["secureClientPort"] == "ZOO_TLS_CLIENT_ENABLE" {
+		z.setDefault("clientPort", "2181", "")
+	}
+	if z.Ensemble != nil {
+		z.setDefault("maxClientCnxns", "0", "") // All clients of another member have one address.
+	}
+	z.Config, err = zookeeper.ParseProperties(z.Properties, jvm.Read(jvm.ZooKeeperServer, z.getenv))
+	if err != nil {
+		return z.Explain(err)
+	}
+	return nil
+}
+
+// addUsers applies the variables with which Bitnami's image asks for logins.
+func (z *ZooKeeper) addUsers() error {
+	names, passwords := splitList(z.env["ZOO_SERVER_USERS"]), splitList(z.env["ZOO_SERVER_PASSWORDS"])
+	secure := &z.Config.Secure
+	switch {
+	case isNo(cmp.Or(z.env["ZOO_ENABLE_AUTH"], "no")):
+		if isNo(z.env["ALLOW_ANONYMOUS_LOGIN"]) && len(secure.RequiredSchemes) == 0 {
+			return errors.New("ALLOW_ANONYMOUS_LOGIN forbids clients without a login, but none is required: set ZOO_ENABLE_AUTH=yes")
+		}
+		if len(names) > 0 {
+			z.warn("ZOO_SERVER_USERS", "this variable protects nothing, because ZOO_ENABLE_AUTH is not yes")
+		}
+		return nil
+	case len(names) != len(passwords) || len(names) == 0 && secure.LoginConfig == "":
+		return fmt.Errorf("ZOO_ENABLE_AUTH asks for logins, but ZOO_SERVER_USERS has %d users and ZOO_SERVER_PASSWORDS %d passwords: "+
+			"name at least one user, and give each a password", len(names), len(passwords))
+	}
+	secure.Users = map[string]string{}
+	for i, name := range names {
+		if placeholder, found := properties.Placeholder(passwords[i]); found {
+			return fmt.Errorf("ZOO_SERVER_PASSWORDS has %s, which nothing has replaced; give user %s a password", placeholder, name)
+		}
+		secure.Users[name] = passwords[i]
+	}
+	secure.SASLACL = true
+	if len(secure.RequiredSchemes) == 0 {
+		secure.RequiredSchemes = []string{"sasl"}
 	}
 	return nil
 }

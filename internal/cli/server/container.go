@@ -4,87 +4,88 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"gregor/internal/base/logging"
 	"gregor/internal/cli/container"
-	"gregor/internal/cli/storage"
+	"gregor/internal/cli/container/images"
 	"gregor/internal/cli/tool"
-	"gregor/internal/config"
-	"gregor/internal/metadata"
-	"gregor/internal/node/controlplane"
 )
 
-// containerStarted contains the phrases from Apache Kafka's log that Testcontainers and scripts
-// wait for.
-const containerStarted = "Transitioning from RECOVERY to RUNNING. Kafka Server started"
+const containerCommand = "gregor container"
 
 // ContainerCommand returns the command `gregor container`, which the container image runs. The
-// serve function is called before the broker starts, to apply process-wide settings.
+// serve function is called before the server starts, to apply process-wide settings.
 func ContainerCommand(serve func()) tool.Command {
 	return tool.Command{
-		Name: "container", Summary: "Start a broker from the variables of Apache Kafka's container image.", NoArgs: true, Raw: true,
+		Name: "container", Summary: "Start a server from the variables of a container image.", NoArgs: true, Raw: true,
 		Build: func(f *tool.Flags) tool.Action {
-			f.About = "Starts a broker as Apache Kafka's container image does. A variable such as KAFKA_NODE_ID sets the property node.id."
+			f.About = "Starts a broker, ZooKeeper or a schema registry, as the images of Apache, Confluent, Bitnami and wurstmeister do. " +
+				"A variable such as KAFKA_NODE_ID sets the property node.id. An argument NAME=VALUE sets a variable."
 			f.Examples = []string{"gregor container", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092 gregor container"}
+			f.TakesWords()
+			role := f.String("role", "broker|zookeeper|registry", "The server to start. By default the container's variables tell.")
+			configure := f.Switch("configure", "Only write the settings of a broker to "+images.ConfluentFile+".")
 			return func(ctx context.Context, io tool.IO) error {
-				b, err := containerBroker(ctx, io)
-				if err != nil {
+				if role.Value() != "" {
+					f.Rest = append(f.Rest, container.RoleVariable+"="+role.Value())
+				}
+				if err := setVariables(f.Rest); err != nil {
 					return err
 				}
-				return tool.Exit(b.run(ctx, io, serve))
+				return runContainer(ctx, configure.Seen(), io, serve)
 			}
 		},
 	}
 }
 
-// containerBroker configures a broker from the container's environment, and formats its log
-// directories if they are empty.
-func containerBroker(ctx context.Context, io tool.IO) (*broker, error) {
-	s, err := container.Read(os.Environ(), "/")
-	if err != nil {
-		return nil, err
-	}
-	b := &broker{command: "gregor container", started: containerStarted, log: defaultLogOptions()}
-	if err := b.log.readEnvironment(); err != nil {
-		return nil, err
-	}
-	if b.log.level, err = logging.ParseLevel(s.LogLevel); err != nil {
-		return nil, fmt.Errorf("KAFKA_LOG4J_ROOT_LOGLEVEL: %w", err)
-	}
-	if err := container.LinkMounted("/"); err != nil {
-		b.warning = "name mounted files by their mounted path: " + err.Error()
-	}
-	if b.values, b.warnings, err = config.ParseBroker(s.Properties); err != nil {
-		return nil, s.Explain(err)
-	}
-	b.warnings = s.WithVariables(b.warnings)
-	return b, b.prepareCluster(ctx, s, io)
-}
-
-// prepareCluster formats empty log directories, and creates the SCRAM users that the environment
-// variables define.
-func (b *broker) prepareCluster(ctx context.Context, s *container.Settings, io tool.IO) error {
-	var users []*metadata.UserScramCredentialRecord
-	for _, u := range s.ScramUsers {
-		record, err := storage.NewScramUser(u.Mechanism, u.Name, u.Password)
-		if err != nil {
-			return fmt.Errorf("the password of user %s: %w", u.Name, err)
+func setVariables(args []string) error {
+	for i, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		if !ok || strings.ContainsAny(name, "-. ") || os.Setenv(name, value) != nil {
+			// Do not print the argument, which may have a password.
+			return tool.Usagef("Argument %d is not a variable. Write each setting as one, such as KAFKA_NODE_ID=1", i+1)
 		}
-		users = append(users, record)
-	}
-	switch {
-	case s.ClusterID != "":
-		c := storage.NewCluster{ID: s.ClusterID, InitialControllers: s.InitialControllers, Standalone: s.Standalone, Users: users}
-		if err := storage.FormatEmpty(b.values, c, io); err != nil {
-			return fmt.Errorf("user %d cannot prepare the data directories for CLUSTER_ID=%s: %w", os.Getuid(), s.ClusterID, err)
-		}
-	case len(users) > 0 && b.values.OnZooKeeper():
-		if err := controlplane.AddScramUsers(ctx, b.values, users); err != nil {
-			return fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
-		}
-	case len(users) > 0:
-		b.warnings = append(b.warnings, config.Warning{Key: "KAFKA_CLIENT_USERS",
-			Message: "the SCRAM users are not created, because this container formats no directory; create them with kafka-configs"})
 	}
 	return nil
+}
+
+func runContainer(ctx context.Context, onlyConfigure bool, io tool.IO, serve func()) error {
+	c := container.Open(os.Environ(), "/")
+	role, err := c.Role(func() images.Role { return c.RoleOfName(ctx) })
+	if err != nil {
+		return err
+	}
+	log := defaultLogOptions()
+	if err := log.readEnvironment(); err != nil {
+		return err
+	}
+	level, variable := c.LogLevel(role)
+	if log.level, err = logging.ParseLevel(level); err != nil {
+		return fmt.Errorf("%s: %w", variable, err)
+	}
+	switch {
+	case onlyConfigure && role == images.Broker:
+		return c.Configure(ctx)
+	case onlyConfigure:
+		return nil
+	case role == images.ZooKeeper:
+		return runContainerZookeeper(ctx, c, log, io, serve)
+	case role == images.Registry:
+		s, err := c.Registry()
+		if err != nil {
+			return err
+		}
+		return tool.Exit(runRegistry(ctx, containerCommand, s.Properties, s.Warnings, log, io, serve))
+	}
+	return runContainerBroker(ctx, c, log, io, serve)
+}
+
+// logReady logs the lines that Testcontainers and scripts wait for, whatever the log level.
+func logReady(logs *logging.Logs, role images.Role, idOrPort int) {
+	log := logs.Part("container")
+	logs.Set("container", "INFO")
+	for _, line := range container.ReadyLines(role, fmt.Sprint(idOrPort)) {
+		log.Info(line)
+	}
 }

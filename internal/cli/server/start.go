@@ -68,9 +68,10 @@ type broker struct {
 	values   *config.Values
 	log      logOptions
 	warnings []config.Warning
-	warning  string // an optional warning that belongs to no single setting
-	// started, if set, is logged when the node is ready, regardless of the log level.
-	started string
+	warning  string       // an optional warning that belongs to no single setting
+	options  node.Options // run adds the settings and the log
+	// started, if set, is called when the node is ready.
+	started func(context.Context, *node.Node, *logging.Logs)
 }
 
 // run runs the node until ctx ends, and returns the exit code.
@@ -87,7 +88,10 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 	if b.warning != "" {
 		logs.Part("config").Warn(b.warning)
 	}
-	n, err := node.Start(ctx, node.Options{Config: b.values, Logs: logs, ProcessProblems: &problems, InContainer: b.inContainer()})
+	b.options.Config = b.values
+	b.options.Logs = logs
+	b.options.ProcessProblems = &problems
+	n, err := node.Start(ctx, b.options)
 	if ctx.Err() != nil && n == nil {
 		logs.Part("node").Info("stopped during startup")
 		return 0
@@ -96,17 +100,12 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 		fmt.Fprintln(io.Err, b.command+":", err)
 		return 1
 	}
-	if b.started != "" {
-		log := logs.Part("container")
-		logs.Set("container", "INFO")
-		log.Info(b.started)
+	if b.started != nil {
+		b.started(ctx, n, logs)
 	}
 	service.Ready()
 	return ServeUntil(ctx, n, io)
 }
-
-// inContainer reports whether the node was started by the entry point of the container image.
-func (b *broker) inContainer() bool { return strings.HasSuffix(b.command, "container") }
 
 // warn logs settings without effect, one line for each reason.
 func warn(logs *logging.Logs, warnings []config.Warning) {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/base/health"
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
@@ -129,79 +128,23 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	if err != nil {
 		return notStarted(err, zookeeperStartUsage, io)
 	}
-	fail := func(code int, err error) int {
-		fmt.Fprintln(io.Err, "zookeeper-server-start:", err)
-		return code
-	}
+	z := zookeeperServer{command: "zookeeper-server-start", log: f.log}
 	c, err := zookeeper.ParseConfig(f.file, jvm.Read(jvm.ZooKeeperServer, os.Getenv))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fail(zookeeperBadConfig, errors.New(tool.NoSuchFile(f.file, "zookeeper.properties")))
+		return z.fail(io, zookeeperBadConfig, errors.New(tool.NoSuchFile(f.file, "zookeeper.properties")))
 	case err != nil:
-		return fail(zookeeperBadConfig, err)
+		return z.fail(io, zookeeperBadConfig, err)
 	}
-	has := container.ZooKeeperProtection{
-		TLS: c.Secure.Listen || c.Secure.Unified, Logins: c.Secure.LoginConfig != "", RequiresLogin: len(c.Secure.RequiredSchemes) > 0,
-	}
-	if err := container.CheckZooKeeper(os.Environ(), has); err != nil {
-		return fail(zookeeperBadConfig, err)
+	if err := container.CheckZooKeeper(os.Environ(), container.ProtectionOf(c)); err != nil {
+		return z.fail(io, zookeeperBadConfig, err)
 	}
 	if f.daemon {
 		return process.StartDaemon(ctx, "zookeeper-server-start", zookeeperLogName(c, f.file), args, io)
 	}
-	ctx, release := process.AcceptStop(ctx)
-	defer release()
-	service := process.StartService(ctx, serve)
-	defer service.Close()
-	ctx, stop := process.EndWithInput(ctx, io)
-	defer stop()
-	var problems health.Board
-	logs := f.log.open(service, &io, &problems)
-	_, pathWarnings, _ := config.ReadServerProperties(f.file, nil) // ParseConfig has reported any error
-	warn(logs, pathWarnings)
-	log := logs.Part("zookeeper")
-	for _, w := range c.Warnings {
-		log.Warn(w)
-	}
-	s, err := zookeeper.Start(ctx, *c, log)
-	if ctx.Err() != nil && s == nil {
-		log.Info("stopped during startup")
-		return 0
-	}
-	if errors.Is(err, zookeeper.ErrConfig) {
-		return fail(zookeeperBadConfig, err)
-	}
-	if err != nil {
-		return fail(zookeeperUnexpected, err)
-	}
-	s.Problems().Include(&problems)
-	if c.MetricsAddress != "" {
-		listener, err := serveZookeeperMetrics(c.MetricsAddress, s, log)
-		if err != nil {
-			return fail(zookeeperUnexpected, errors.Join(err, s.Close(ctx)))
-		}
-		defer listener.Close()
-	}
-	service.Ready()
-	return serveZookeeper(ctx, s, io)
-}
-
-// serveZookeeper waits until the context ends or the server fails, and closes the server.
-func serveZookeeper(ctx context.Context, s *zookeeper.Server, io tool.IO) int {
-	code := 0
-	select {
-	case <-ctx.Done():
-	case <-s.Done():
-		fmt.Fprintln(io.Err, "zookeeper-server-start:", s.Err())
-		code = zookeeperUnexpected
-	}
-	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-	defer cancel()
-	if err := s.Close(drain); err != nil && code == 0 {
-		fmt.Fprintln(io.Err, "zookeeper-server-start:", err)
-		return zookeeperUnexpected
-	}
-	return code
+	z.config = c
+	_, z.warnings, _ = config.ReadServerProperties(f.file, nil) // ParseConfig has reported any error
+	return z.run(ctx, io, serve)
 }
 
 func runZookeeperStop(ctx context.Context, args []string, io tool.IO) int {

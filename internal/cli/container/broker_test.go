@@ -53,12 +53,12 @@ func TestSettingsComeFromVariablesAndMountedFiles(t *testing.T) {
 			want:  pairs{"ssl.keystore.location": "/etc/kafka/secrets/k", "ssl.key.password": "a\\b ", "ssl.key.credentials": ""},
 		},
 		"data in the volume": {
-			env: []string{"CLUSTER_ID=auto"}, files: pairs{"var/lib/kafka/data/meta.properties": ""}, want: pairs{"log.dirs": volumeDir},
+			env: []string{"CLUSTER_ID=auto"}, files: pairs{"var/lib/kafka/data/meta.properties": ""}, want: pairs{"log.dirs": "/var/lib/kafka/data"},
 		},
 		"no format on ZooKeeper": {env: []string{"KAFKA_ZOOKEEPER_CONNECT=z:2181", "CLUSTER_ID=mine"}},
 	} {
 		root := tooltest.WriteFiles(t, c.files)
-		s, err := Read(c.env, root)
+		s, err := Open(c.env, root).Broker(t.Context())
 		if err != nil || s.ClusterID != c.clusterID {
 			t.Fatalf("%s: %+v, %v", name, s, err)
 		}
@@ -72,7 +72,7 @@ func TestSettingsComeFromVariablesAndMountedFiles(t *testing.T) {
 
 func TestErrorsNameTheVariable(t *testing.T) {
 	for name, value := range map[string]string{"KAFKA_SSL_TRUSTSTORE_FILENAME": "missing", "KAFKA_A": `\u12`} {
-		if _, err := Read([]string{name + "=" + value}, t.TempDir()); err == nil || !strings.HasPrefix(err.Error(), name+": ") {
+		if _, err := Open([]string{name + "=" + value}, t.TempDir()).Broker(t.Context()); err == nil || !strings.HasPrefix(err.Error(), name+": ") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -82,7 +82,7 @@ func TestProtectionsOfConfluentsRegistryAreRefused(t *testing.T) {
 	for name, value := range map[string]string{
 		"SCHEMA_REGISTRY_AUTHENTICATION_METHOD": "BASIC", "SCHEMA_REGISTRY_LISTENERS": "https://:8081",
 	} {
-		_, err := Read([]string{name + "=" + value, "KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081"}, t.TempDir())
+		_, err := Open([]string{name + "=" + value, "KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081"}, t.TempDir()).Broker(t.Context())
 		if err == nil || !strings.HasPrefix(err.Error(), name) {
 			t.Errorf("%s: got %v, want an error with its name", name, err)
 		}

@@ -1,0 +1,40 @@
+package container
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"gregor/internal/cli/container/images"
+)
+
+func TestEachMountedFileIsRead(t *testing.T) {
+	for _, file := range append(images.ApacheKafka.Files, images.ConfluentKafka.Files...) {
+		c := fixture{node, images.Volume, pairs{file[1:]: "listeners=SSL://:1\r\nnode.id=2"}}.open(t)
+		wantSettings(t, brokerOf(t, c).Settings, pairs{"listeners": "SSL://:1", "node.id": "1"}, "")
+	}
+}
+
+func TestASecondFileIsRefusedIfItAsksForProtection(t *testing.T) {
+	files := pairs{"mnt/shared/config/server.properties": "node.id=1", "etc/kafka/server.properties": "node.id=2"}
+	wantSettings(t, brokerOf(t, fixture{files: files}.open(t)).Settings, pairs{"node.id": "1"}, "this file is ignored")
+	files["etc/kafka/server.properties"] = "listeners=SASL_SSL://:1"
+	_, err := fixture{files: files}.open(t).Broker(t.Context())
+	wantRefusal(t, err, "/etc/kafka/server.properties sets listeners")
+}
+
+func TestEditsOfTheWrittenFileApply(t *testing.T) {
+	c := fixture{"KAFKA_A=1 KAFKA_B=1 KAFKA_C=1", images.Volume, pairs{"etc/kafka/secrets/x": ""}}.open(t)
+	for range 2 { // the second time is a restart
+		if err := c.Configure(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		text, _ := os.ReadFile(c.path(images.ConfluentFile))
+		edited := strings.Replace(string(text), "a=1\n", "", 1) + "b=2\nd=2\n"
+		if err := os.WriteFile(c.path(images.ConfluentFile), []byte(edited), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.env["KAFKA_C"] += "0"
+		wantSettings(t, brokerOf(t, c).Settings, pairs{"a": "", "b": "2", "c": c.env["KAFKA_C"], "d": "2"}, "")
+	}
+}

@@ -1,0 +1,79 @@
+package container
+
+import (
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/container/images"
+)
+
+// volumeKind says what a directory is stored on. A greater kind is a better place for data.
+type volumeKind int
+
+const (
+	noVolume volumeKind = iota // the container's own file system
+	// imageVolume is a volume without a name that exists only because gregor's image declares it.
+	// Compose passes it on when it replaces a container, but not after `down`.
+	imageVolume
+	temporaryVolume // a tmpfs, an emptyDir or a volume without a name that the user has asked for
+	lastingVolume
+)
+
+type mount struct {
+	point string
+	kind  volumeKind
+}
+
+// mounts lists the file systems of a container, in the order in which they were mounted.
+type mounts []mount
+
+// readMounts parses a file in the format of /proc/self/mountinfo. It returns nil without that file.
+func readMounts(file string) (all mounts) {
+	text, _ := os.ReadFile(file)
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+	// Docker, Podman and containerd give a volume without a name 64 random digits.
+	unnamed := regexp.MustCompile(`/volumes/[0-9a-f]{64}(/_data)?$`)
+	for line := range strings.Lines(string(text)) {
+		head, fileSystem, _ := strings.Cut(line, " - ")
+		fields := strings.Fields(head)
+		if len(fields) < 5 {
+			continue
+		}
+		source := fields[3]
+		m := mount{point: unescape.Replace(fields[4]), kind: lastingVolume}
+		switch {
+		case m.point == "/":
+			m.kind = noVolume
+		case unnamed.MatchString(source) && m.point == images.Volume:
+			m.kind = imageVolume
+		case unnamed.MatchString(source), strings.Contains(source, "kubernetes.io~empty-dir"):
+			m.kind = temporaryVolume
+		case strings.HasPrefix(fileSystem, "tmpfs ") && source == "/":
+			m.kind = temporaryVolume
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// of returns the mount that contains an absolute path.
+func (all mounts) of(file string) (found mount) {
+	for _, m := range all {
+		if isBelow(file, m.point) && len(m.point) >= len(found.point) {
+			found = m
+		}
+	}
+	return found
+}
+
+func (all mounts) has(point string) bool {
+	return slices.ContainsFunc(all, func(m mount) bool { return m.point == point })
+}
+
+// isBelow reports whether file is dir or lies below it.
+func isBelow(file, dir string) bool {
+	return strings.HasPrefix(path.Clean(file)+"/", strings.TrimSuffix(dir, "/")+"/")
+}

@@ -1,0 +1,120 @@
+package container
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/cli/container/images"
+	"gregor/internal/config"
+	"gregor/internal/protocol/request"
+	"gregor/internal/storage/log/logfile"
+)
+
+// mayBeForWurstmeister reports whether wurstmeister's image would start with the variables.
+func (c *Container) mayBeForWurstmeister() bool {
+	return c.env["KAFKA_ZOOKEEPER_CONNECT"] != "" &&
+		c.env["KAFKA_LISTENERS"]+c.env["KAFKA_ADVERTISED_HOST_NAME"]+c.env["HOSTNAME_COMMAND"] != ""
+}
+
+// addOldAddresses turns the settings for hosts and ports that Kafka 3 has removed into listeners.
+// As in Kafka 2, they count only where no listeners are given.
+func (s *Settings) addOldAddresses() {
+	if s.Properties["process.roles"] != "" || s.Properties["advertised.listeners"] != "" {
+		return
+	}
+	take := func(key string) string {
+		value := strings.TrimSpace(s.Properties[key])
+		delete(s.Properties, key)
+		if s.isServiceLink(s.variables[key]) {
+			return ""
+		}
+		return value
+	}
+	host, port := take("host.name"), take("port")
+	if s.Properties["listeners"] == "" && host+port != "" {
+		s.set("listeners", plaintext(host, port), cmp.Or(s.variables["port"], s.variables["host.name"]))
+	}
+	if !slices.Contains(s.listeners(), listener{"PLAINTEXT", "PLAINTEXT"}) {
+		return
+	}
+	advertisedHost, advertisedPort := cmp.Or(take("advertised.host.name"), s.env["HOSTNAME_VALUE"]), take("advertised.port")
+	if advertisedHost+advertisedPort == "" {
+		return
+	}
+	if advertisedPort == "" && s.Properties["listeners"] == "" && (s.mounts.has("/run/docker.sock") || s.mounts.has("/var/run/docker.sock")) {
+		s.warn("KAFKA_ADVERTISED_PORT", "Docker is not asked for the published port; set this variable if that port is not 9092")
+	}
+	s.setDefault("listeners", plaintext("", ""), "")
+	s.set("advertised.listeners", plaintext(cmp.Or(advertisedHost, host), cmp.Or(advertisedPort, port)),
+		cmp.Or(s.variables["advertised.port"], s.variables["advertised.host.name"]))
+}
+
+func plaintext(host, port string) string {
+	return "PLAINTEXT://" + net.JoinHostPort(strings.Trim(host, "[]"), cmp.Or(port, "9092"))
+}
+
+// readTopics parses KAFKA_CREATE_TOPICS, a list of NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY].
+func (b *Broker) readTopics() {
+	const variable = "KAFKA_CREATE_TOPICS"
+	// The manual of wurstmeister's image writes a line break in bash's quotes.
+	separators := strings.NewReplacer(`$'\n'`, "\n", "$'\n'", "\n").Replace(cmp.Or(b.env[variable+"_SEPARATOR"], ","))
+	for _, entry := range strings.FieldsFunc(b.env[variable], func(r rune) bool { return strings.ContainsRune(separators, r) }) {
+		entry = strings.Trim(entry, " \t\r\n\"'")
+		if entry == "" {
+			continue
+		}
+		// That image pastes the policy into a command, so users append options to it.
+		parts := regexp.MustCompile(`^([\w.-]+):(\d{1,9}):(\d{1,4})(?::([a-z,]*))?((?:\s+--config[ =]\S+=\S+)*)$`).FindStringSubmatch(entry)
+		if parts == nil {
+			b.warn(variable, fmt.Sprintf("the topic %.300q is not created; write NAME:PARTITIONS:REPLICAS, and maybe :compact", entry))
+			continue
+		}
+		configs := map[string]string{}
+		if parts[4] != "" {
+			configs["cleanup.policy"] = parts[4]
+		}
+		for option := range strings.FieldsSeq(parts[5]) {
+			if key, value, ok := strings.Cut(strings.TrimPrefix(option, "--config="), "="); ok {
+				configs[key] = value
+			}
+		}
+		partitions, _ := strconv.Atoi(parts[2])
+		replicas, _ := strconv.Atoi(parts[3])
+		b.Topics = append(b.Topics, request.NewTopic(parts[1], int32(partitions), int16(replicas), configs))
+	}
+}
+
+// wurstmeisterDir returns the broker's directory below /kafka, which is named after the host.
+//
+// Docker gives each new container another host name, so that image leaves its data behind. The
+// directory of a former container is taken over if it is the only one that can be this broker's.
+// Several brokers may share the volume, so it must not be in use or have another broker's id.
+func (b *Broker) wurstmeisterDir() string {
+	own := strings.Replace(images.WurstmeisterDir, "*", b.env["HOSTNAME"], 1)
+	if b.isFormatted(own) || b.Properties["log.dirs"] != "" {
+		return own
+	}
+	id := cmp.Or(b.Properties["broker.id"], b.Properties["node.id"], "-1")
+	containerID := strings.Repeat("[0-9a-f]", 12)
+	former, _ := filepath.Glob(b.path(strings.Replace(images.WurstmeisterDir, "*", containerID, 1)))
+	former = slices.DeleteFunc(former, func(dir string) bool {
+		meta, err := config.ReadProperties(filepath.Join(dir, logfile.MetaPropertiesFile))
+		isOfOtherBroker := id != "-1" && id != cmp.Or(meta["broker.id"], meta["node.id"])
+		return err != nil || isOfOtherBroker || vfs.CheckUnlocked(vfs.OS{}, filepath.Join(dir, logfile.LockFile)) != nil
+	})
+	if len(former) == 1 {
+		return path.Join(path.Dir(own), filepath.Base(former[0]))
+	}
+	if len(former) > 1 {
+		b.warn(path.Dir(own), "several former containers have left data here, which is not used; name one directory in KAFKA_LOG_DIRS")
+	}
+	return own
+}

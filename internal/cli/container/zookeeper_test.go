@@ -1,0 +1,95 @@
+package container
+
+import (
+	"reflect"
+	"testing"
+)
+
+func zooKeeperOf(t *testing.T, c *Container) *ZooKeeper {
+	t.Helper()
+	z, err := c.ZooKeeper()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return z
+}
+
+func TestVariablesBecomeSettingsOfZooKeeper(t *testing.T) {
+	const saslProvider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
+	for env, want := range map[string]pairs{
+		"": {"clientPort": "2181"},
+		"ZOOKEEPER_REQUIRE_CLIENT_AUTH_SCHEME=sasl ZOOKEEPER_AUTH_PROVIDER_1=" + saslProvider: {
+			"requireClientAuthScheme": "sasl", "authProvider.1": saslProvider,
+		},
+		"ZOOKEEPER_CLIENT_PORT=1 ZOOKEEPER_JUTE_MAX_BUFFER=9 ZOOKEEPER_SASL_ENABLED=true ZOOKEEPER_SERVICE_HOST=a": {
+			"clientPort": "1", "jute.maxbuffer": "9",
+		},
+		"ZOOKEEPER_SECURE_CLIENT_PORT=2 ZOOKEEPER_SSL_KEYSTORE_LOCATION=k ZOOKEEPER_SSL_CLIENT_AUTH=none": {
+			"clientPort": "", "secureClientPort": "2", "ssl.keyStore.location": "k",
+		},
+		"ZOO_TLS_CLIENT_ENABLE=true ZOO_TLS_CLIENT_KEYSTORE_FILE=k ZOO_TLS_CLIENT_AUTH=none ZOO_ENABLE_ADMIN_SERVER=no": {
+			"clientPort": "2181", "secureClientPort": "3181", "admin.enableServer": "false",
+		},
+		"ZOO_TLS_CLIENT_ENABLE=yes ZOO_TLS_CLIENT_KEYSTORE_FILE=k ZOO_TLS_CLIENT_AUTH=none ZOOKEEPER_SSL_ENABLED_PROTOCOLS=TLSv1.3": {
+			"ssl.enabledProtocols": "TLSv1.3",
+		},
+		"ZOO_SERVERS=server.1=z:2888:3888;127.0.0.1:5 ZOO_4LW_COMMANDS_WHITELIST=* ZOO_CFG_EXTRA=snapCount=9": {
+			"clientPort": "5", "clientPortAddress": "127.0.0.1", "4lw.commands.whitelist": "*", "snapCount": "9",
+		},
+	} {
+		wantSettings(t, zooKeeperOf(t, fixture{env: env, volumes: "/data"}.open(t)).Settings, want, "")
+	}
+}
+
+func TestZooKeeperKeepsItsLogOnAVolume(t *testing.T) {
+	const data, log = "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"
+	for name, c := range map[string]struct {
+		fixture
+		data, log, warning string
+	}{
+		"no volume":          {fixture{}, "/var/lib/kafka/data/zookeeper", "/var/lib/kafka/data/zookeeper", "on no volume"},
+		"both volumes":       {fixture{volumes: data + " " + log}, data, log, ""},
+		"only the snapshots": {fixture{volumes: data}, data, data, ""},
+		"a volume is added":  {fixture{"", data + " " + log, pairs{data[1:] + "/version-2/log.1": ""}}, data, data, ""},
+		"an ignored variable": {
+			fixture{"ZOOKEEPER_DATA_DIR=/var/lib/zookeeper", "/var/lib/zookeeper", pairs{log[1:] + "/version-2/log.1": ""}}, data, log, "",
+		},
+		"a file": {fixture{"", "/z /data", pairs{"conf/zoo.cfg": "dataDir=/z"}}, "/z", "/z", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantSettings(t, zooKeeperOf(t, c.open(t)).Settings, pairs{"dataDir": c.data, "dataLogDir": c.log}, c.warning)
+		})
+	}
+}
+
+func TestAllMembersOfAnEnsembleAgreeOnTheFirst(t *testing.T) {
+	for env, want := range map[string]Ensemble{
+		"ZOOKEEPER_SERVER_ID=1 ZOOKEEPER_SERVERS=a:1:2;b:3:4":             {"a:1", true},
+		"ZOOKEEPER_SERVER_ID=2 ZOOKEEPER_SERVERS=a:1:2;0.0.0.0:3:4":       {"a:1", false},
+		"ZOO_SERVER_ID=2 ZOO_SERVERS=a:1:2;b:3:4":                         {"a:1", false},
+		"ZOO_SERVER_ID=0 ZOO_SERVERS=a:1:2::5,b:3:4::0":                   {"b:3", true},
+		"ZOO_MY_ID=9 ZOO_SERVERS=server.9=a:1:2;2181,server.4=b:3:4;2181": {"b:3", false},
+	} {
+		z := zooKeeperOf(t, fixture{env: env}.open(t))
+		wantSettings(t, z.Settings, nil, "not replicated")
+		if !reflect.DeepEqual(z.Ensemble, &want) {
+			t.Errorf("%s: got %+v, want %+v", env, z.Ensemble, want)
+		}
+	}
+}
+
+func TestWhatZooKeeperCannotHonourIsRefused(t *testing.T) {
+	const ensemble = "ZOO_SERVERS=a:1:2,b:1:2 "
+	for want, f := range map[string]fixture{
+		"has 0 users":              {env: "ZOO_ENABLE_AUTH=yes ZOO_SERVER_PASSWORDS=SECRET"},
+		"forbids clients":          {env: "ALLOW_ANONYMOUS_LOGIN=no"},
+		"asks for protection":      {env: "ZOOKEEPER_REQUIRE_AUTH=SECRET"},
+		"lacks the id":             {env: ensemble},
+		"ZOO_TLS_QUORUM_ENABLE":    {env: ensemble + "ZOO_MY_ID=1 ZOO_TLS_QUORUM_ENABLE=true"},
+		"may lack changes":         {ensemble + "ZOO_MY_ID=1", "/data", pairs{"data/version-2/currentEpoch": "3"}},
+		"give this server that id": {ensemble + "ZOO_MY_ID=2", "/data", pairs{"data/version-2/log.1": ""}},
+	} {
+		_, err := f.open(t).ZooKeeper()
+		wantRefusal(t, err, want)
+	}
+}
