@@ -127,7 +127,7 @@ func (s *source) minimalFiles(gregor program) (tree, error) {
 		{path: "etc/group", mode: 0o644, data: []byte("root:x:0:\nappuser:x:1000:\n")},
 		{path: "etc/ssl/certs/ca-certificates.crt", mode: 0o644, data: rootCertificates()},
 	}
-	return slices.Concat(home.under(imageHome), samples.under("usr/share/gregor"), system, commonLayout(tools)), nil
+	return slices.Concat(home.under(imageHome), samples.under("usr/share/gregor"), system, s.commonLayout(tools)), nil
 }
 
 // shellFiles returns the top layer of the full image.
@@ -138,7 +138,7 @@ func (s *source) shellFiles(below tree, debian *debianLayer) tree {
 		text := s.files.only("packaging/image/" + path.Base(installed))[0].data
 		t = append(t, file{path: installed[1:], mode: 0o755, data: text})
 	}
-	return slices.Concat(t, scriptLayout(), tree{debian.notice()})
+	return slices.Concat(t, s.scriptLayout(), tree{debian.notice()})
 }
 
 const rootsNotice = "==== /etc/ssl/certs/ca-certificates.crt\n\nMozilla's root certificates, from golang.org/x/crypto/x509roots/fallback.\n" +

@@ -19,6 +19,8 @@ type source struct {
 	time time.Time
 	// files contains only files that git tracks, so that no local file gets into a release.
 	files tree
+	// standIns describes the images that gregor's image replaces.
+	standIns []standIn
 }
 
 func readSource() (*source, error) {
@@ -48,7 +50,8 @@ func readSource() (*source, error) {
 		}
 		s.files = append(s.files, file{path: name, mode: 0o644, data: data})
 	}
-	return s, nil
+	s.standIns, err = readStandIns()
+	return s, err
 }
 
 // program is a compiled gregor.
