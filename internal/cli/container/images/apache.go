@@ -41,7 +41,7 @@ var ApacheKafka = &Image{
 
 const runScript = `for variable in "$@"; do export "$variable"; done
 steps=` + StartScripts + `
-is_edited() { [ "$1" -nt ` + gregor + ` ] || [ "$1" -ot ` + gregor + ` ]; }
+is_edited() { [ "$1" -nt $steps/configureDefaults ] || [ "$1" -ot $steps/configureDefaults ]; }
 # The step launch needs no preparation, so the other steps run only if a user has added to them.
 if is_edited $steps/configure || is_edited $steps/ensure; then
   for step in $steps/configure $steps/ensure; do
