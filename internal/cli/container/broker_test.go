@@ -53,7 +53,8 @@ func TestSettingsComeFromVariablesAndMountedFiles(t *testing.T) {
 			want:  pairs{"ssl.keystore.location": "/etc/kafka/secrets/k", "ssl.key.password": "a\\b ", "ssl.key.credentials": ""},
 		},
 		"data in the volume": {
-			env: []string{"CLUSTER_ID=auto"}, files: pairs{"var/lib/kafka/data/meta.properties": ""}, want: pairs{"log.dirs": "/var/lib/kafka/data"},
+			env: []string{"CLUSTER_ID=auto"}, files: pairs{"var/lib/kafka/data/meta.properties": ""},
+			want: pairs{"log.dirs": "/var/lib/kafka/data"},
 		},
 		"no format on ZooKeeper": {env: []string{"KAFKA_ZOOKEEPER_CONNECT=z:2181", "CLUSTER_ID=mine"}},
 	} {
@@ -72,7 +73,8 @@ func TestSettingsComeFromVariablesAndMountedFiles(t *testing.T) {
 
 func TestErrorsNameTheVariable(t *testing.T) {
 	for name, value := range map[string]string{"KAFKA_SSL_TRUSTSTORE_FILENAME": "missing", "KAFKA_A": `\u12`} {
-		if _, err := Open([]string{name + "=" + value}, t.TempDir()).Broker(t.Context()); err == nil || !strings.HasPrefix(err.Error(), name+": ") {
+		_, err := Open([]string{name + "=" + value}, t.TempDir()).Broker(t.Context())
+		if err == nil || !strings.HasPrefix(err.Error(), name+": ") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -83,7 +83,8 @@ func (c *Container) RunScripts(ctx context.Context, out io.Writer) (warnings []c
 		command := c.bash(ctx, args...)
 		command.Stdout, command.Stderr = out, out
 		if err := command.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-			warnings = append(warnings, config.Warning{Key: name, Message: "the broker starts although this script has failed: " + err.Error()})
+			message := "the broker starts although this script has failed: " + err.Error()
+			warnings = append(warnings, config.Warning{Key: name, Message: message})
 		}
 	}
 	if script := c.env["CUSTOM_INIT_SCRIPT"]; script != "" {

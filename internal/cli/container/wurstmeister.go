@@ -49,7 +49,8 @@ func (s *Settings) addOldAddresses() {
 	if advertisedHost+advertisedPort == "" {
 		return
 	}
-	if advertisedPort == "" && s.Properties["listeners"] == "" && (s.mounts.has("/run/docker.sock") || s.mounts.has("/var/run/docker.sock")) {
+	hasSocket := s.mounts.has("/run/docker.sock") || s.mounts.has("/var/run/docker.sock")
+	if hasSocket && advertisedPort == "" && s.Properties["listeners"] == "" {
 		s.warn("KAFKA_ADVERTISED_PORT", "Docker is not asked for the published port; set this variable if that port is not 9092")
 	}
 	s.setDefault("listeners", plaintext("", ""), "")

@@ -19,7 +19,7 @@ type Ensemble struct {
 	IsFirst bool
 }
 
-// readEnsemble removes the list of servers from the settings, and sets z.Ensemble if it has several.
+// readEnsemble removes the servers from the settings, and sets z.Ensemble if there are several.
 func (z *ZooKeeper) readEnsemble() error {
 	servers, err := z.takeServers()
 	if err != nil || len(servers) == 0 {
@@ -31,7 +31,8 @@ func (z *ZooKeeper) readEnsemble() error {
 		// There is no default id: all members would take it, and each would serve its own tree.
 		own, err = strconv.Atoi(cmp.Or(z.env["ZOOKEEPER_SERVER_ID"], z.env["ZOO_SERVER_ID"], z.env["ZOO_MY_ID"]))
 		if _, isListed := servers[own]; err != nil || !isListed {
-			return errors.New("the list of ZooKeeper's servers lacks the id of this one: set ZOOKEEPER_SERVER_ID, ZOO_SERVER_ID or ZOO_MY_ID")
+			return errors.New("the list of ZooKeeper's servers lacks the id of this one: " +
+				"set ZOOKEEPER_SERVER_ID, ZOO_SERVER_ID or ZOO_MY_ID")
 		}
 		for _, key := range []string{"sslQuorum", "quorum.auth.enableSasl"} {
 			if isYes(z.Properties[key]) {

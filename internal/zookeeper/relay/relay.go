@@ -50,7 +50,7 @@ func Serve(ctx context.Context, l net.Listener, address string, isSecure bool, l
 		var sending sync.WaitGroup
 		sending.Go(func() {
 			_, _ = io.Copy(server, client)
-			// The sender of a four-letter command may close its side, and still wait for the answer.
+			// The sender of a four-letter command may close its side before the answer comes.
 			_ = server.CloseWrite()
 		})
 		_, _ = io.Copy(client, server)

@@ -6,6 +6,8 @@ package images
 import (
 	"maps"
 	"strings"
+
+	"gregor/internal/base/words"
 )
 
 // Role is the kind of server that a container runs.
@@ -92,7 +94,9 @@ const (
 	nothing = "# gregor container does the work of this script."
 )
 
-func start(role Role) string { return "exec " + gregor + " container --role " + string(role) }
+func start(role Role) string {
+	return "exec " + gregor + " container --role " + words.Command(string(role))
+}
 
 // notSettings returns entries of Image.Renamed for variables that are not settings.
 func notSettings(prefix string, names ...string) map[string]string {
