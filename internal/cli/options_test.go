@@ -43,7 +43,7 @@ func TestEveryCommandHelps(t *testing.T) {
 // Tutorials from before Kafka 3.0 pass --zookeeper to the tools. The error must suggest
 // --bootstrap-server instead.
 func TestZooKeeperOptionSuggestsBootstrapServer(t *testing.T) {
-	code, _, stderr := tooltest.Run(t, topics.Command(), "", "--zookeeper", "localhost:2181", "--list")
+	code, _, stderr := tooltest.Run(t, topics.GetOffsetsCommand(), "", "--zookeeper", "localhost:2181")
 	if code != 1 || !strings.HasPrefix(stderr, "zookeeper is not a recognized option (the tools ask the brokers: use --bootstrap-server") {
 		t.Error(code, stderr)
 	}

@@ -20,6 +20,7 @@ func Command() tool.Command {
 type options struct {
 	*tool.Flags
 	connection *client.Connection
+	zookeeper  zooKeeperOptions
 	io         tool.IO
 
 	add, remove, list                                         *tool.Flag
@@ -39,6 +40,7 @@ func build(flags *tool.Flags) tool.Action {
 		"kafka-acls.sh --bootstrap-server localhost:9092 --remove --topic orders --force",
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
+	f.zookeeper = declareZooKeeper(flags)
 	f.add = f.Switch("add", "Add ACLs.")
 	f.remove = f.Switch("remove", "Remove ACLs.")
 	f.list = f.Switch("list", "List ACLs: all, or those of --topic, --group, --cluster, ...")
@@ -74,6 +76,9 @@ func build(flags *tool.Flags) tool.Action {
 // check rejects the same combinations of options as Kafka's tool.
 func (f *options) check() error {
 	c := f.connection
+	if err := f.zookeeper.apply(c); err != nil {
+		return err
+	}
 	actions := 0
 	for _, action := range []*tool.Flag{f.add, f.remove, f.list} {
 		if action.Seen() {
@@ -83,7 +88,7 @@ func (f *options) check() error {
 	switch {
 	case c.Bootstrap.Seen() && c.Controllers.Seen():
 		return tool.Usagef("Only one of --bootstrap-server or --bootstrap-controller must be specified")
-	case !c.Bootstrap.Seen() && !c.Controllers.Seen():
+	case !c.Bootstrap.Seen() && !c.Controllers.Seen() && c.Find == nil:
 		return tool.Usagef("One of --bootstrap-server or --bootstrap-controller must be specified")
 	case f.JSON() && !f.list.Seen():
 		return tool.Usagef("--output json is for --list only")

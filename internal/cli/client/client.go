@@ -21,6 +21,8 @@ type Connection struct {
 	Bootstrap   *tool.Flag
 	Controllers *tool.Flag // --bootstrap-controller, nil if the tool does not have it
 	Config      *tool.Flag
+	// Find, if set, gives Dial the addresses in place of --bootstrap-server.
+	Find func(ctx context.Context, io tool.IO, props map[string]string) (string, error)
 }
 
 // NewConnection declares --bootstrap-server and --command-config. configAliases are other names for
@@ -54,9 +56,15 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 	if err != nil {
 		return nil, nil, nil, err
 	}
+	bootstrap := c.Bootstrap.Value()
+	if c.Find != nil {
+		if bootstrap, err = c.Find(ctx, io, props); err != nil {
+			return nil, nil, nil, err
+		}
+	}
 	changed, warned := new(changeTracker), &warnings{to: io.Err}
 	io.Err = warned
-	client, err := New(io, c.Bootstrap.Value(), props, kgo.WithHooks(changed))
+	client, err := New(io, bootstrap, props, kgo.WithHooks(changed))
 	if err != nil {
 		return nil, nil, nil, err
 	}

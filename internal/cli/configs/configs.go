@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/zkadmin"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,15 +27,17 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	if f.zookeeper.Seen() {
+	switch {
+	case f.zookeeper.Seen() && slices.ContainsFunc(entities, needsBrokers):
+		if err := zkadmin.FindBrokers(f.connection, f.zookeeper, f.zookeeper.Value(), f.zookeeperTLS); err != nil {
+			return err
+		}
+	case f.zookeeper.Seen():
 		return f.runOnZooKeeper(ctx, io, entities)
-	}
-	if f.zookeeperTLS.Seen() {
+	case f.zookeeperTLS.Seen():
 		//nolint:staticcheck // Kafka's words
 		return errors.New("Only the --zookeeper option can be used with the --zk-tls-config-file option.")
-	}
-	switch both := f.connection.Bootstrap.Seen() && f.connection.Direct(); {
-	case both:
+	case f.connection.Bootstrap.Seen() && f.connection.Direct():
 		return errors.New("Only one of --bootstrap-server or --bootstrap-controller can be specified")
 	case !f.connection.Bootstrap.Seen() && !f.connection.Direct():
 		//nolint:staticcheck // Kafka's words

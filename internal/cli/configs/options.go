@@ -51,7 +51,7 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
 	f.zookeeper = f.String("zookeeper", "host:port[/path]",
-		"Work in ZooKeeper itself: for SCRAM users and settings of brokers, also before the brokers start.")
+		"Work in ZooKeeper itself: for SCRAM users and settings of brokers, also before the brokers start. Otherwise find the brokers there.")
 	f.zookeeperTLS = zkadmin.TLSFileFlag(flags)
 	f.describe = f.Switch("describe", "Show settings.")
 	f.alter = f.Switch("alter", "Change settings.")

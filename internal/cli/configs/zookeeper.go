@@ -74,13 +74,11 @@ func (f *options) runOnZooKeeper(ctx context.Context, io tool.IO, entities []con
 	return nil
 }
 
+// needsBrokers reports whether --zookeeper only finds the brokers for an entity. Kafka 2 changed
+// such entities in ZooKeeper too, and old scripts still ask for that.
+func needsBrokers(e configEntity) bool { return e.kind != userEntities && e.kind != brokerEntities }
+
 func (f *options) checkForZooKeeper(entities []configEntity) error {
-	for _, e := range entities {
-		if e.kind != userEntities && e.kind != brokerEntities {
-			//nolint:staticcheck // Kafka's words
-			return fmt.Errorf("Invalid entity type %s, the entity type must be one of users, brokers with a --zookeeper argument", e.kind)
-		}
-	}
 	switch {
 	case f.connection.Bootstrap.Seen() || f.connection.Direct():
 		//nolint:staticcheck // Kafka's words

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -47,6 +46,9 @@ type registryStore struct {
 // It waits even after a refused login or a missing ACL, because another service of the same stack
 // may still have to create the user.
 func (r *registryStore) open(ctx context.Context) error {
+	if err := client.CheckProperties(r.settings.Client); err != nil {
+		return fmt.Errorf("the settings kafkastore.*: %w", err)
+	}
 	if err := r.await(ctx, r.join); err != nil {
 		return err
 	}
@@ -86,39 +88,35 @@ func (r *registryStore) join(ctx context.Context) error {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(sequencer.ClientKey, 0)
 	tryOnce := tool.Merge(r.settings.Client, map[string]string{"default.api.timeout.ms": "1"})
-	r.kafka, err = client.New(tool.IO{Err: r}, strings.Join(addresses, ","), tryOnce,
+	r.kafka, err = client.New(tool.IO{Err: r}, addresses, tryOnce,
 		kgo.MaxVersions(versions), kgo.SoftwareNameAndVersion(sequencer.ClientSoftware, tool.KafkaVersion), kgo.RequestRetries(2))
 	if err != nil {
-		return fmt.Errorf("the settings kafkastore.*: %w", err)
+		return fmt.Errorf("kafkastore.bootstrap.servers: %w", err)
 	}
 	r.cluster = store.NewClient(store.ClientOptions{
 		Topic: r.settings.Topic, ReplicationFactor: r.settings.ReplicationFactor, Follower: r.settings.Follower,
 		Any: r.kafka, To: func(id int32) kmsg.Requestor { return r.kafka.Broker(int(id)) }, Logger: r.log,
 	})
-	err = r.cluster.Join(ctx)
-	if unreachable, ok := errors.AsType[*client.UnreachableError](err); ok {
-		err = unreachable.Last // The advice of the outer error names options of the tools.
-	}
-	if err != nil {
-		return request.Transient(err)
+	if err := r.cluster.Join(ctx); err != nil {
+		return request.Transient(client.WithoutAdvice(err))
 	}
 	return nil
 }
 
-func (r *registryStore) bootstrap(ctx context.Context) ([]string, error) {
+func (r *registryStore) bootstrap(ctx context.Context) (string, error) {
 	if len(r.settings.Bootstrap) > 0 {
-		return r.settings.Bootstrap, nil
+		return strings.Join(r.settings.Bootstrap, ","), nil
 	}
 	dialer, err := secure.NewToolDialer(nil, r.java)
 	if err == nil {
 		_, _, err = zkclient.ParseConnectString(r.settings.ZooKeeper)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("kafkastore.connection.url: %w", err)
+		return "", fmt.Errorf("kafkastore.connection.url: %w", err)
 	}
-	addresses, err := zkadmin.Brokers(ctx, r.settings.ZooKeeper, dialer, r.settings.Client["security.protocol"])
+	addresses, err := zkadmin.Brokers(ctx, r.settings.ZooKeeper, dialer, r.settings.Client)
 	if err != nil {
-		return nil, request.Transient(err)
+		return "", request.Transient(err)
 	}
 	return addresses, nil
 }

@@ -5,12 +5,14 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/zkadmin"
 )
 
 // options are the options of kafka-topics.
 type options struct {
 	*tool.Flags
 	connection                                   *client.Connection
+	zookeeper, zookeeperTLS                      *tool.Flag
 	list, create, delete, alter, describe        *tool.Flag
 	topic, topicID, config, deleteConfig         *tool.Flag
 	partitions, replicationFactor, assignment    *tool.Flag
@@ -37,6 +39,8 @@ func buildTopics(flags *tool.Flags) tool.Action {
 		"kafka-topics.sh --bootstrap-server localhost:9092 --delete --topic orders --if-exists",
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags)}
+	f.zookeeper = f.String("zookeeper", "host:port[/path]", "For old scripts: find the brokers in ZooKeeper.")
+	f.zookeeperTLS = zkadmin.TLSFileFlag(flags)
 	f.list = f.Switch("list", "List all topics.")
 	f.create = f.Switch("create", "Create a topic.")
 	f.delete = f.Switch("delete", "Delete a topic.")
@@ -72,7 +76,11 @@ func (f *options) check() error {
 	if !tool.ExactlyOne(f.list, f.create, f.delete, f.alter, f.describe) {
 		return tool.Usagef("Command must include exactly one action: --list, --describe, --create, --alter or --delete")
 	}
-	if !f.connection.Bootstrap.Seen() {
+	if f.zookeeper.Seen() {
+		if err := zkadmin.FindBrokers(f.connection, f.zookeeper, f.zookeeper.Value(), f.zookeeperTLS); err != nil {
+			return err
+		}
+	} else if !f.connection.Bootstrap.Seen() {
 		return tool.Usagef("--bootstrap-server must be specified")
 	}
 	if f.describe.Seen() && f.ifExists.Seen() && !f.topic.Seen() && !f.topicID.Seen() {

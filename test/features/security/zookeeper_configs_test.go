@@ -127,7 +127,6 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 		"--user ann --add-config SCRAM-SHA-256=[iterations=1,password=x]":     "Iterations 1 is less than the minimum 4096",
 		"--user ann --add-config SCRAM-SHA-256=[password=${ANNS_PASSWORD}]":   "${ANNS_PASSWORD}, which nothing has replaced",
 		"--user ann --delete-config SCRAM-SHA-256":                            "Invalid config(s): SCRAM-SHA-256",
-		"--topic t --add-config retention.ms=1":                               "must be one of users, brokers with a --zookeeper argument",
 		"--user ann --delete-config SCRAM-SHA-256 --bootstrap-server [::1]:1": "Only one of",
 	} {
 		_, err := z.configs("", strings.Fields("--alter "+line)...)
