@@ -6,6 +6,7 @@ import (
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/configs"
 	"gregor/internal/cli/console"
+	"gregor/internal/cli/cub"
 	"gregor/internal/cli/doctor"
 	"gregor/internal/cli/dumplog"
 	"gregor/internal/cli/groups"
@@ -87,6 +88,9 @@ func Commands() []tool.Command {
 		tiered.Command(),
 		trash.Command(),
 		schemas.Command(),
+		cub.Command("cub"),
+		cub.Command("dub"),
+		cub.Command("ub"),
 	}
 }
 

@@ -34,7 +34,7 @@ type running struct {
 func start(t *testing.T, p *peer, timeout string, stdin io.Reader, line string) *running {
 	dir := t.TempDir()
 	values := strings.NewReplacer("$PEER", p.addr, "$DIR", filepath.ToSlash(dir),
-		"$NAME", rand.Text(), "$TIMEOUT", timeout, "$SECURITY", p.security)
+		"$NAME", rand.Text(), "$TIMEOUT", timeout, "$SECONDS", strings.TrimSuffix(timeout, "000"), "$SECURITY", p.security)
 	for name, text := range inputFiles {
 		if !strings.Contains(line, "$DIR/"+name) {
 			continue

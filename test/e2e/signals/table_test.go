@@ -14,6 +14,7 @@ import (
 // row is a test case: a command line that connects to a server. It can use these variables:
 //   - $PEER is the server's address.
 //   - $DIR is the directory with the input files.
+//   - $SECONDS is $TIMEOUT in seconds.
 //   - $NAME is a name that is unique to this run.
 type row struct {
 	line string
@@ -102,6 +103,10 @@ var rows = []row{
 	{line: "tiered claim" + toBroker, outlastsOutages: true},
 	{line: "tiered restore" + toBroker, outlastsOutages: true},
 	{line: "topics --describe" + toBroker},
+	{line: "cub kafka-ready -b $PEER -c $DIR/client 1 $SECONDS"},
+	{line: "cub zk-ready $PEER $SECONDS"},
+	{line: "dub http-ready http://$PEER $SECONDS"},
+	{line: "ub kafka-ready -z $PEER 1 $SECONDS"},
 	{line: "transactions list" + toBroker},
 	{line: "verifiable-consumer --topic orders --group-id $NAME" + toBroker, hasNoTimeout: true},
 	{line: "verifiable-producer --topic out --max-messages 1" + toBroker, failure: "producer_send_error"},
