@@ -107,6 +107,7 @@ func ServerCommands(serve func()) []tool.Command {
 		server.ZookeeperStartCommand(serve),
 		server.ZookeeperStopCommand(),
 		server.RegistryStartCommand(serve),
+		server.RegistryStopCommand(),
 		runclass.Command(),
 	}
 }

@@ -23,6 +23,8 @@
 // and the end offset are still the same as when the state was read. Otherwise the broker reads and
 // decides again (decision 34).
 //
+// Package standalone runs the same API and store as a process of its own.
+//
 // # Other users of schemas
 //
 // Package validate refuses produced records whose schema is not registered. The tools and the web

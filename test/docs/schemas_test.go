@@ -17,7 +17,10 @@ func TestSchemaRegistryPage(t *testing.T) {
 	p := page.Open(t, "docs/schema-registry.md", "curl")
 	p.Start("gregor up").Prints("Ctrl-C", "http://localhost:8081")
 	p.Run("console-consumer", `{"item":"tea"}`)
-	p.Run("curl", `"subject":"orders-value"`, `"version":1`)
+	p.Run("versions/latest", `"subject":"orders-value"`, `"version":1`)
+	p.Write("schema-registry.properties", p.Block("kafkastore.bootstrap.servers="))
+	p.Run("/config", "BACKWARD")
+	p.Run("schema-registry-stop", "schema-registry.properties")
 }
 
 func TestSchemaToolsPage(t *testing.T) {

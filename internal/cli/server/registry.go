@@ -33,8 +33,8 @@ brokers of kafkastore.bootstrap.servers, and ends on SIGTERM or Ctrl-C.
 ` + logUsage + `  --version                  Print the version and end.
 
 Examples
-  schema-registry-start schema-registry.properties
-  schema-registry-start schema-registry.properties --override listeners=http://localhost:8082
+  gregor schema-registry-start schema-registry.properties
+  gregor schema-registry-start schema-registry.properties --override listeners=http://localhost:8082
 `
 
 // RegistryStartCommand returns the command schema-registry-start. Before the registry starts, the

@@ -4,4 +4,6 @@
 //
 // The caller calls New, Open, Start and Close, in this order. It may stop after any step, but must
 // call Close if it has called Open.
+//
+// A registry outside a broker uses only [NewAPI] and [ServePort]; see package standalone.
 package service

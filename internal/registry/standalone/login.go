@@ -41,7 +41,7 @@ func readLogin(p *properties, java map[string]string) *loginSettings {
 	if p.choice("authentication.method", "NONE", "BASIC") != "BASIC" {
 		for _, key := range []string{realmKey, rolesKey} {
 			if p.text(key) != "" {
-				p.warn(key, "everybody may use the registry in spite of these settings; set authentication.method=BASIC")
+				p.addWarning(key, "everybody may use the registry in spite of these settings; set authentication.method=BASIC")
 			}
 		}
 		return nil

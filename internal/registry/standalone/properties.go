@@ -30,7 +30,7 @@ func (p *properties) refuse(key, reason string) {
 
 func (p *properties) fail(err error) { p.err = cmp.Or(p.err, err) }
 
-func (p *properties) warn(key, message string) {
+func (p *properties) addWarning(key, message string) {
 	p.warnings = append(p.warnings, config.Warning{Key: key, Message: message})
 }
 

@@ -41,9 +41,9 @@ func checkUnused(p *properties) {
 			p.fail(&config.Error{Key: key, Value: new("[hidden]"), Reason: "this registry does not have that protection, and cannot " +
 				"load Java classes; remove the setting to serve without it, or use authentication.method=BASIC or ssl.client.authentication"})
 		case strings.HasPrefix(name, "ssl."):
-			p.warn(key, "no https listener uses these settings, so they protect nothing")
+			p.addWarning(key, "no https listener uses these settings, so they protect nothing")
 		default:
-			p.warn(key, "these settings have no effect on the schema registry")
+			p.addWarning(key, "these settings have no effect on the schema registry")
 		}
 	}
 }

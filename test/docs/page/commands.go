@@ -20,7 +20,7 @@ type Command struct {
 const (
 	assignment    = `[A-Z_][A-Z0-9_]*=(?:'[^']*'|"[^"]*"|\$\(.*\)|\S*)`
 	beforeProgram = `^\(?(?:` + assignment + ` +)*`
-	ourPrograms   = `(?:bin/)?(?:gregor|(?:kafka|zookeeper)-[a-z0-9-]+(?:\.sh)?)`
+	ourPrograms   = `(?:bin/)?(?:gregor|(?:kafka|zookeeper)-[a-z0-9-]+(?:\.sh)?|schema-registry-st(?:art|op))`
 	otherPrograms = `(?:\./|\.\\|bin[/\\]|build/|"?\$\w+"?/)\S+|\S+\.(?:sh|bat|exe)|apt|apt-get|aws|brew|cat|cd|chmod|chown|cp|curl|dnf|docker|dpkg|` +
 		`echo|export|for|git|go|grep|helm|java|journalctl|jq|kcat|keytool|kill|kinit|kubectl|ln|ls|make|mkdir|mv|nc|openssl|printf|` +
 		`prometheus|promtool|rm|rpm|sed|seq|sha256sum|skopeo|source|ssh|sudo|systemctl|tail|tar|touch|ulimit|until|unzip|while|xattr`

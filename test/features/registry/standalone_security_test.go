@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -88,4 +90,12 @@ func TestAppendSchemasOfAClientStoresOnlyWhatProduceWould(t *testing.T) {
 			t.Errorf("topic %s: the error is %v, want %v", c.topic, got, c.want)
 		}
 	}
+
+	b.configs("--user", "ann", "--add-config", "producer_byte_rate=1")
+	kit.Until(t, "the quota mutes the connection", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := ann.Broker(1).Request(ctx, &sequencer.ClientRequest{Request: sequencer.Request{Batch: batch}})
+		return errors.Is(err, context.DeadlineExceeded)
+	})
 }

@@ -17,6 +17,20 @@ var schemas = []mutation{{
 	pkg:  "internal/registry/store",
 	test: "TestStaleDecisionIsMadeAgain",
 }, {
+	name: "any client may append schemas",
+	file: "broker/registry_clients.go",
+	old:  "!b.caller(r).May(needed, topics, topic)",
+	new:  "!b.caller(r).May(needed, topics, topic) && false",
+	pkg:  "test/features/registry",
+	test: "TestAppendSchemasOfAClientStoresOnlyWhatProduceWould",
+}, {
+	name: "a registry of its own accepts any password",
+	file: "registry/standalone/login.go",
+	old:  "!user.hasPassword(password)",
+	new:  "!user.hasPassword(password) && false",
+	pkg:  "internal/registry/standalone",
+	test: "TestALoginNeedsTheCurrentPasswordAndARole",
+}, {
 	name: "the registry writes beside another",
 	file: "registry/store/topic.go",
 	old:  "if len(members) > 0 {",

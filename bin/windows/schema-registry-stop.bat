@@ -1,0 +1,1 @@
+@"%~dp0gregor.bat" schema-registry-stop %*
