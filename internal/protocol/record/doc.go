@@ -1,6 +1,6 @@
 // Package record reads, validates, modifies and writes Kafka's record batches (magic 2, KIP-98),
-// and reads the two older message formats (magic 0 and 1). Start with [Next] for batches in memory,
-// [Scanner] for files, and [Builder] for new batches.
+// and reads and writes the two older message formats (magic 0 and 1). Start with [Next] for batches
+// in memory, [Scanner] for files, and [Builder] for new batches.
 //
 // A batch is a byte slice. Header fields are read and changed in place, and records are decoded
 // only on request. The memory belongs to the caller: a [Batch] refers to its input, and a [Record]

@@ -143,12 +143,17 @@ type OpenMessage struct {
 //
 // Messages checks the checksum of each inner message. The errors are those of Batch.Records.
 func (m Message) Messages() iter.Seq2[OpenMessage, error] {
+	return m.MessagesWithin(maxMessageSetBytes)
+}
+
+// MessagesWithin is like Messages, with a given limit for the decompressed size in bytes.
+func (m Message) MessagesWithin(limit int64) iter.Seq2[OpenMessage, error] {
 	return func(yield func(OpenMessage, error) bool) {
 		if m.Codec() == None {
 			yield(OpenMessage{m.record(), m}, nil)
 			return
 		}
-		if err := m.unwrap(yield); err != nil {
+		if err := m.unwrap(limit, yield); err != nil {
 			yield(OpenMessage{}, fmt.Errorf("message at offset %d: %w", m.Offset(), err))
 		}
 	}
@@ -159,7 +164,7 @@ func (m Message) record() Record {
 	return Record{Offset: m.Offset(), Timestamp: m.Timestamp(), Key: key, Value: value}
 }
 
-func (m Message) unwrap(yield func(OpenMessage, error) bool) error {
+func (m Message) unwrap(limit int64, yield func(OpenMessage, error) bool) error {
 	payload := m.Value()
 	if payload == nil || !m.Codec().Valid() || m.Codec() == Zstd {
 		return unsupported(m.Codec())
@@ -167,7 +172,7 @@ func (m Message) unwrap(yield func(OpenMessage, error) bool) error {
 	if m.Codec() == LZ4 && m.Magic() == 0 {
 		payload = repairLZ4Header(payload)
 	}
-	s, err := openSource(m.Codec(), payload, maxMessageSetBytes)
+	s, err := openSource(m.Codec(), payload, limit)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,13 @@ func repairLZ4Header(frame []byte) []byte {
 	return fixed
 }
 
+// breakLZ4Header gives a frame from appendLZ4 the wrong header checksum that readers of message
+// format 0 expect.
+func breakLZ4Header(frame []byte) {
+	const sumAt = 6
+	frame[sumAt] = byte(shortXXH32(frame[:sumAt]) >> 8)
+}
+
 // shortXXH32 computes xxHash32 with seed 0 for fewer than 16 bytes.
 func shortXXH32(p []byte) uint32 {
 	const (

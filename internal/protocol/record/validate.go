@@ -81,9 +81,7 @@ func (e *RecordErrors) Unwrap() error {
 //   - ErrMisnumbered, which Renumber can correct
 //   - *RecordErrors, which names the invalid records
 //
-// Messages of format 0 or 1 need no validation. Only Produce versions before 3 may carry them, and
-// Apache Kafka 4 has dropped those versions (KIP-896). The Produce handler answers such messages
-// with INVALID_RECORD.
+// Messages of format 0 or 1 are converted to a batch first, and then get the same checks.
 func ValidateProduced(b Batch, rules Rules) error {
 	var s source
 	defer s.close()

@@ -27,7 +27,7 @@ type Part struct {
 	After []byte
 }
 
-// FetchResponse is a Fetch response of versions 4 to 18. Unlike kmsg.FetchResponse, it can refer to
+// FetchResponse is a Fetch response of versions 0 to 18. Unlike kmsg.FetchResponse, it can refer to
 // records in files without loading them into memory.
 type FetchResponse struct {
 	Version    int16
@@ -153,7 +153,9 @@ type fetchWriter struct {
 }
 
 func (w *fetchWriter) response(f *FetchResponse) {
-	w.int32(f.ThrottleMs)
+	if w.version >= 1 {
+		w.int32(f.ThrottleMs)
+	}
 	if w.version >= 7 {
 		w.int16(f.ErrorCode)
 		w.int32(f.SessionID)
@@ -187,19 +189,8 @@ func (w *fetchWriter) partition(p *FetchPartition) {
 	w.int32(p.Partition)
 	w.int16(p.ErrorCode)
 	w.int64(p.HighWatermark)
-	w.int64(p.LastStableOffset)
-	if w.version >= 5 {
-		w.int64(p.LogStartOffset)
-	}
-	if p.Aborted == nil {
-		w.arrayLen(-1)
-	} else {
-		w.arrayLen(len(p.Aborted))
-	}
-	for _, a := range p.Aborted {
-		w.int64(a.ProducerID)
-		w.int64(a.FirstOffset)
-		w.noTags()
+	if w.version >= 4 {
+		w.offsetsAndAborted(p)
 	}
 	if w.version >= 11 {
 		w.int32(p.PreferredReadReplica)
@@ -217,6 +208,23 @@ func (w *fetchWriter) partition(p *FetchPartition) {
 	}
 	if w.flexible {
 		w.partitionTags(p)
+	}
+}
+
+func (w *fetchWriter) offsetsAndAborted(p *FetchPartition) {
+	w.int64(p.LastStableOffset)
+	if w.version >= 5 {
+		w.int64(p.LogStartOffset)
+	}
+	if p.Aborted == nil {
+		w.arrayLen(-1)
+	} else {
+		w.arrayLen(len(p.Aborted))
+	}
+	for _, a := range p.Aborted {
+		w.int64(a.ProducerID)
+		w.int64(a.FirstOffset)
+		w.noTags()
 	}
 }
 

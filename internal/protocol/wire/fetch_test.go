@@ -43,7 +43,7 @@ func TestFetchResponseAgreesWithTheCodec(t *testing.T) {
 	rack := "r1"
 	first, second := &memory{b: bytes.Repeat([]byte("ab"), 500)}, &memory{b: []byte("xyz")}
 	none := &memory{}
-	for v := int16(4); v <= 18; v++ {
+	for v := int16(0); v <= 18; v++ {
 		in := &FetchResponse{
 			Version: v, ThrottleMs: 3, ErrorCode: 4, SessionID: 5,
 			Topics: []FetchTopic{
@@ -98,8 +98,8 @@ func TestFetchResponseAgreesWithTheCodec(t *testing.T) {
 			t.Fatalf("version %d:\n%+v\nwant\n%+v", v, got, want)
 		}
 	}
-	if first.closed != 15 || second.closed != 15 || none.closed != 15 {
-		t.Fatalf("ranges were closed %d, %d and %d times, want 15 each", first.closed, second.closed, none.closed)
+	if first.closed != 19 || second.closed != 19 || none.closed != 19 {
+		t.Fatalf("ranges were closed %d, %d and %d times, want 19 each", first.closed, second.closed, none.closed)
 	}
 }
 
@@ -108,7 +108,10 @@ func TestFetchResponseAgreesWithTheCodec(t *testing.T) {
 func asKmsg(f *FetchResponse) kmsg.FetchResponse {
 	v := f.Version
 	out := kmsg.NewFetchResponse()
-	out.Version, out.ThrottleMillis = v, f.ThrottleMs
+	out.Version = v
+	if v >= 1 {
+		out.ThrottleMillis = f.ThrottleMs
+	}
 	if v >= 7 {
 		out.ErrorCode, out.SessionID = f.ErrorCode, f.SessionID
 	}
@@ -120,6 +123,9 @@ func asKmsg(f *FetchResponse) kmsg.FetchResponse {
 			ot.Topic = t.Topic
 		}
 		for _, p := range t.Partitions {
+			if v < 4 {
+				p.LastStableOffset, p.Aborted = -1, nil
+			}
 			op := kmsg.NewFetchResponseTopicPartition()
 			op.Partition, op.ErrorCode, op.HighWatermark, op.LastStableOffset =
 				p.Partition, p.ErrorCode, p.HighWatermark, p.LastStableOffset

@@ -9,7 +9,7 @@ import (
 )
 
 // DecodeProduce decodes the body of a Produce request, with fewer allocations than kmsg.
-// req.Version must be between 3 and 13. Strings and records alias body, and the slices of req are
+// req.Version must be between 0 and 13. Strings and records alias body, and the slices of req are
 // reused if they are large enough. Tagged fields are skipped, because no version defines any.
 //
 // Like [Shapes.Check], it validates array lengths, and returns the size of the decoded request in
@@ -32,9 +32,11 @@ type produceDecoder struct {
 
 func (d *produceDecoder) request(req *kmsg.ProduceRequest) {
 	req.TransactionID = nil
-	if s, ok := d.str(true); ok {
-		id := s
-		req.TransactionID = &id
+	if d.version >= 3 {
+		if s, ok := d.str(true); ok {
+			id := s
+			req.TransactionID = &id
+		}
 	}
 	req.Acks, req.TimeoutMillis = d.int16(), d.int32()
 	req.Topics = resize(req.Topics, d.count(int(unsafe.Sizeof(kmsg.ProduceRequestTopic{})), 6))
@@ -138,7 +140,7 @@ func resize[T any](s []T, n int) []T {
 }
 
 // AppendProduceResponse is like [AppendResponse] for a Produce response, but allocates less.
-// resp.Version must be between 3 and 13.
+// resp.Version must be between 0 and 13.
 func AppendProduceResponse(dst []byte, correlationID int32, resp *kmsg.ProduceResponse) []byte {
 	w := produceWriter{encoder: encoder{b: dst, flexible: resp.Version >= 9}, version: resp.Version}
 	start := len(dst)
@@ -159,7 +161,9 @@ func AppendProduceResponse(dst []byte, correlationID int32, resp *kmsg.ProduceRe
 		}
 		w.noTags()
 	}
-	w.int32(resp.ThrottleMillis)
+	if w.version >= 1 {
+		w.int32(resp.ThrottleMillis)
+	}
 	if w.flexible {
 		w.brokers(resp.Brokers)
 	}
@@ -176,7 +180,9 @@ func (w *produceWriter) partition(p *kmsg.ProduceResponseTopicPartition) {
 	w.int32(p.Partition)
 	w.int16(p.ErrorCode)
 	w.int64(p.BaseOffset)
-	w.int64(p.LogAppendTime)
+	if w.version >= 2 {
+		w.int64(p.LogAppendTime)
+	}
 	if w.version >= 5 {
 		w.int64(p.LogStartOffset)
 	}

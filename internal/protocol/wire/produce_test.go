@@ -61,10 +61,10 @@ func sameProduce(a, b *kmsg.ProduceRequest) bool {
 // over from one to the next.
 func TestDecodeProduceCanReuseARequest(t *testing.T) {
 	var got kmsg.ProduceRequest
-	for version := int16(3); version <= 13; version++ {
+	for version := int16(0); version <= 13; version++ {
 		for _, size := range [][2]int{{1, 1}, {3, 4}, {0, 0}, {2, 3}, {300, 1}} {
 			want := someProduce(version, size[0], size[1])
-			if size[0] == 2 {
+			if size[0] == 2 || version < 3 {
 				want.TransactionID = nil
 			}
 			got.Version = version
@@ -86,14 +86,14 @@ func TestDecodeProduceCanReuseARequest(t *testing.T) {
 // request and then decodes it with kmsg. DecodeProduce reuses a struct that holds another request,
 // to expose stale fields.
 func FuzzDecodeProduce(f *testing.F) {
-	for version := int16(3); version <= 13; version++ {
+	for version := int16(0); version <= 13; version++ {
 		f.Add(uint8(version), someProduce(version, 2, 3).AppendTo(nil))
 		f.Add(uint8(version), someProduce(version, 1, 1).AppendTo(nil))
 	}
 	f.Add(uint8(9), []byte{0, 0, 1, 0, 0, 0, 0, 2, 2, 't', 1, 1, 5, 2, 'x', 'y', 0})
 	shapes := NewShapes()
 	f.Fuzz(func(t *testing.T, version uint8, body []byte) {
-		if version < 3 || version > 13 {
+		if version < 0 || version > 13 {
 			return
 		}
 		got, want := someProduce(int16(version), 3, 3), new(kmsg.ProduceRequest)
@@ -124,7 +124,7 @@ func TestProduceResponsesAreEncodedAsByKmsg(t *testing.T) {
 	}
 	for range 2000 {
 		resp := kmsg.NewPtrProduceResponse()
-		resp.Version, resp.ThrottleMillis = int16(3+rng.IntN(11)), rng.Int32()
+		resp.Version, resp.ThrottleMillis = int16(rng.IntN(14)), rng.Int32()
 		for i := range rng.IntN(4) {
 			out := kmsg.NewProduceResponseTopic()
 			out.Topic, out.TopicID = fmt.Sprint("t", i), [16]byte{byte(i), 9}
