@@ -641,3 +641,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The topic of the schema registry has damaged or unknown records, which the registry skips."
           description: "Let only registries write to the topic. Write a tombstone for each such key; the report ends at the first start after compaction."
+      - alert: OldClient
+        expr: gregor_problems{kind="old_client"} > 0
+        for: 0s
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: Clients use request versions that Apache Kafka 4 has removed."
+          description: "They are served. Upgrade their libraries before you set old.clients.enable=false or add brokers of Apache Kafka 4."
+      - alert: OldClientRefused
+        expr: gregor_problems{kind="old_client_refused"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Clients are refused because they use old request versions."
+          description: "Upgrade their libraries, or set old.clients.enable=true."

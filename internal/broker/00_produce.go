@@ -19,7 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Produce: versions 3-13, with the record batches of KIP-98. Later versions add:
+// Produce: versions 0-13. produce_old.go has what is special before version 3. Later versions add:
+//   - 3: record batches and transactions (KIP-98)
 //   - 7: zstd (KIP-110)
 //   - 8: errors for single records (KIP-467)
 //   - 10: the current leader in error responses (KIP-951)
@@ -43,7 +44,7 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.unwritten.Store(1)
 	p.caughtUp = false
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
-	p.postponing = r.MayPostpone() && p.TransactionID == nil
+	p.postponing = r.MayPostpone() && p.TransactionID == nil && p.Version >= produceWithBatches
 	if !p.postponing {
 		// Earlier requests on this connection may have batches that are still queued for writing.
 		// This request bypasses that queue, so write them first. Otherwise a producer's records
@@ -113,6 +114,9 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	// replica during that time.
 	if err == nil && !p.mayWriteNamed(part.Topic()) {
 		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
+		return
+	}
+	if err == nil && batch == nil { // an empty message set, which Kafka accepts
 		return
 	}
 	var refusal error
@@ -223,7 +227,12 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 	if err != nil {
 		return nil, nil, err
 	}
-	batch, err := checkProduced(p.Version, in.Records, p.TransactionID)
+	var batch record.Batch
+	if p.Version >= produceWithBatches {
+		batch, err = checkProduced(p.Version, in.Records, p.TransactionID)
+	} else {
+		batch, err = p.convert(part, in.Records)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -287,7 +296,7 @@ func checkProduced(version int16, records []byte, transactionalID *string) (reco
 		}
 	case err != nil:
 		return nil, refused{kerr.CorruptMessage, err.Error()}
-	case batch.Codec() == record.Zstd && version < 7:
+	case batch.Codec() == record.Zstd && version >= produceWithBatches && version < 7:
 		return nil, refused{
 			kerr.UnsupportedCompressionType,
 			fmt.Sprintf("Produce requests with version %d are not allowed to use ZStandard compression", version),
@@ -409,6 +418,9 @@ func (p *produceState) done() {
 		p.timer.Stop()
 	}
 	p.mu.Unlock()
+	if p.Version < produceWithBatches {
+		p.replaceStorageErrors()
+	}
 	if p.Acks != replica.AcksNone {
 		p.request.ReplyProduce(&p.resp)
 	} else {

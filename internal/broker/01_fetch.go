@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"gregor/internal/broker/convert"
 	"gregor/internal/broker/fetch"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/wire"
@@ -12,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fetch: versions 4-18 (KIP-98 isolation, KIP-227 sessions from 7, KIP-320 leader epochs from 9,
+// Fetch: versions 0-18 (KIP-98 isolation, KIP-227 sessions from 7, KIP-320 leader epochs from 9,
 // KIP-392 preferred replica from 11, KIP-595 diverging epochs from 12, KIP-516 topic ids from 13,
 // KIP-951 leaders from 16). Package fetch does the work. This file supplies the connection,
-// permissions and quotas of a request.
+// permissions and quotas of a request. fetch/old.go has what is special for old clients.
 //
 // The records of a response are ranges of segment files, and are not read into memory. The first
 // batch of the first partition with records is sent even if it exceeds the limits, so that a
@@ -37,7 +38,12 @@ import (
 //   - A failure of the remote store is KAFKA_STORAGE_ERROR, not UNKNOWN_SERVER_ERROR.
 func (b *Broker) fetch(_ context.Context, r *server.Request) {
 	f := &servedFetch{Request: r, b: b, principal: r.Conn.Principal()}
-	b.fetches.Serve(&f.call, f, r.Body.(*kmsg.FetchRequest))
+	req := r.Body.(*kmsg.FetchRequest)
+	if fetch.NeedsMessages(req) || fetch.NeedsOldCommits(req) && b.server.ServesOld() {
+		b.fetches.ServeOld(&f.call, f, req)
+		return
+	}
+	b.fetches.Serve(&f.call, f, req)
 }
 
 func (b *Broker) newFetchService() *fetch.Service {
@@ -45,6 +51,7 @@ func (b *Broker) newFetchService() *fetch.Service {
 		Replicas:     b.replicas,
 		SessionSlots: b.config.Load().Int("max.incremental.fetch.session.cache.slots"),
 		RemoteWait:   func() time.Duration { return b.config.Load().Millis("remote.fetch.max.wait.ms") },
+		Converter:    b.converter,
 		Now:          b.now,
 		Logger:       b.log,
 	})
@@ -127,6 +134,19 @@ func (f *servedFetch) Throttle(follower bool, size int) (throttleMs int32, send 
 	}
 	wait, send := f.b.quotas.fetched.Ask(quotaClient(f.Request), float64(size), f.b.now())
 	return int32(wait.Milliseconds()), send
+}
+
+// Client implements [fetch.OldRequest].
+func (f *servedFetch) Client() convert.Client {
+	return convert.Client{Context: f.Conn.Context(), Disconnect: f.Conn.CloseSlow}
+}
+
+// CountConversion implements [fetch.OldRequest].
+func (f *servedFetch) CountConversion(took time.Duration) (throttleMs int32) {
+	if !f.b.quotas.worked.IsOn() {
+		return 0
+	}
+	return int32(workQuota{f.b.quotas.worked, f.b.now}.Count(f.Request, took).Milliseconds())
 }
 
 // AddLeaders implements [fetch.Request].

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ListOffsets: versions 1-11 (KIP-98 isolation from 2, KIP-207 and KIP-320 from 4 and 5, KIP-734
+// ListOffsets: versions 0-11 (KIP-98 isolation from 2, KIP-207 and KIP-320 from 4 and 5, KIP-734
 // max timestamp from 7, KIP-405 earliest local from 8, KIP-1005 latest tiered from 9, KIP-1075
 // timeout from 10, KIP-1023 earliest pending upload from 11).
 //
@@ -30,6 +30,10 @@ import (
 // KAFKA_STORAGE_ERROR, which clients retry. Kafka answers UNKNOWN_SERVER_ERROR.
 func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListOffsetsRequest)
+	if r.Version == 0 {
+		r.Reply(b.listSegmentOffsets(req))
+		return
+	}
 	resp, searches := b.listLocalOffsets(req)
 	if len(searches) == 0 {
 		r.Reply(resp)

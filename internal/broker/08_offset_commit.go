@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetCommit: versions 2-10 (KIP-211 retention, KIP-320 leader epochs, KIP-345 static members,
+// OffsetCommit: versions 0-10 (KIP-211 retention, KIP-320 leader epochs, KIP-345 static members,
 // KIP-848 from 9, KIP-516 topic ids in 10).
 //
 // The handler fails unknown partitions itself, and passes the remaining partitions to the group
@@ -58,7 +58,7 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 		return
 	}
 	req.Topics = known
-	b.groups.OffsetCommit(groupCaller(r), req, func(answer *kmsg.OffsetCommitResponse) {
+	reply := func(answer *kmsg.OffsetCommitResponse) {
 		for i := range answer.Topics {
 			for j := range answer.Topics[i].Partitions {
 				unanswered[0].ErrorCode = answer.Topics[i].Partitions[j].ErrorCode
@@ -66,7 +66,12 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 			}
 		}
 		r.Reply(resp)
-	})
+	}
+	if r.Version == 0 {
+		reply(b.commitToZooKeeper(r, req))
+		return
+	}
+	b.groups.OffsetCommit(groupCaller(r), req, reply)
 }
 
 // groupTopic looks up a topic that a group request names by id or by name. It returns an error if

@@ -11,12 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetFetch: versions 1-10 (KIP-447 require stable in 7, KIP-709 several groups in 8, KIP-848
+// OffsetFetch: versions 0-10 (KIP-447 require stable in 7, KIP-709 several groups in 8, KIP-848
 // member epochs in 9, KIP-516 topic ids in 10). The coordinator checks the member epoch only for
 // streams groups and KIP-848 consumer groups.
 func (b *Broker) offsetFetch(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetFetchRequest)
 	switch {
+	case r.Version == 0:
+		r.Reply(b.fetchFromZooKeeper(r, req))
 	case r.Version < 8:
 		b.offsetFetchOne(r, req)
 	case r.Version < 10:

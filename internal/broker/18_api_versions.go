@@ -43,8 +43,11 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 		}
 	}
 	resp.ApiKeys = n.apiKeys
+	if n.server.ServesOld() {
+		resp.ApiKeys = n.apiKeysWithOld
+	}
 	if n.keysFor != nil {
-		resp.ApiKeys = n.keysFor(req.ClientSoftwareName, r.ClientID)
+		resp.ApiKeys = n.keysFor(resp.ApiKeys, req.ClientSoftwareName, r.ClientID)
 	}
 	if r.Version >= 3 {
 		n.addFeatures(resp, r.Version)
@@ -56,13 +59,15 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 }
 
 // apiKeysOf returns the APIs and version ranges of table that ApiVersions lists for clients.
-func apiKeysOf(table *server.Table) []kmsg.ApiVersionsResponseApiKey {
+func apiKeysOf(table *server.Table, withOld bool) []kmsg.ApiVersionsResponseApiKey {
 	keys := make([]kmsg.ApiVersionsResponseApiKey, 0, len(table.Public()))
 	for _, api := range table.Public() {
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey, k.MinVersion, k.MaxVersion = int16(api.Key), api.Min, api.Max
-		if api.Key == kmsg.Produce {
-			k.MinVersion = 0 // as in Kafka: librdkafka does not compress unless it sees version 0 (KAFKA-18659)
+		// As in Kafka, Produce is always listed from version 0, because librdkafka would otherwise
+		// not compress (KAFKA-18659).
+		if api.Key == kmsg.Produce || api.Old && withOld {
+			k.MinVersion = 0
 		}
 		keys = append(keys, k)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DeleteTopics: versions 1-6 (KIP-516: by topic id from version 6). The request is forwarded to the
+// DeleteTopics: versions 0-6 (KIP-516: by topic id from version 6). The request is forwarded to the
 // controller, except in two cases, where it is refused:
 //   - delete.topic.enable is false.
 //   - deleted.topic.retention.ms is set, but the active controller does not support it and would

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetForLeaderEpoch: versions 2-4 (KIP-101, KIP-279, KIP-320 current leader epoch). It returns
+// OffsetForLeaderEpoch: versions 0-4 (KIP-101, KIP-279, KIP-320 current leader epoch). It returns
 // the largest leader epoch up to the requested one, and the end offset of that epoch.
 func (b *Broker) offsetForLeaderEpoch(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetForLeaderEpochRequest)

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteTxnMarkers: versions 1-2 (KIP-98, KIP-1228 transaction version in 2). A transaction
+// WriteTxnMarkers: versions 0-2 (KIP-98, KIP-1228 transaction version in 2). A transaction
 // coordinator sends it to the leaders of the transaction's partitions, which write the markers.
 // Markers in __consumer_offsets go through the group coordinator, which then applies the
 // transaction's offsets.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeAcls: versions 1-3 (KIP-140, KIP-290). It is answered from this node's copy of the ACLs.
+// DescribeAcls: versions 0-3 (KIP-140, KIP-290). It is answered from this node's copy of the ACLs.
 func (n *node) describeACLs(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeACLsRequest)
 	resp := kmsg.NewPtrDescribeACLsResponse()

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeConfigs: versions 1-4 (KIP-226 sources and synonyms, KIP-412 loggers, KIP-569 types and
+// DescribeConfigs: versions 0-4 (KIP-226 sources and synonyms, KIP-412 loggers, KIP-569 types and
 // documentation, KIP-714 client metrics, KIP-1043 groups).
 //
 // Unlike in Kafka, a resource that is named twice is described only once, because a description can

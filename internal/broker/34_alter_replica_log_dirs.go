@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AlterReplicaLogDirs: versions 1-2 (KIP-113). It starts to move replicas of this broker to other
+// AlterReplicaLogDirs: versions 0-2 (KIP-113). It starts to move replicas of this broker to other
 // log directories, and does not wait for the moves to finish. DescribeLogDirs shows the progress. A
 // replica that does not exist here yet gets REPLICA_NOT_AVAILABLE, and is later created in the
 // requested directory.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeLogDirs: versions 1-5 (KIP-113 with future logs, KIP-784 error code, KIP-827 volume
+// DescribeLogDirs: versions 0-5 (KIP-113 with future logs, KIP-784 error code, KIP-827 volume
 // sizes, KIP-1066 cordoned directories).
 func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeLogDirsRequest)

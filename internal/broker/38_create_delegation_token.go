@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CreateDelegationToken: versions 1-3 (KIP-48, KIP-373 owners). A client needs no ACL to create a
+// CreateDelegationToken: versions 0-3 (KIP-48, KIP-373 owners). A client needs no ACL to create a
 // token for itself. To create a token for another user, it needs CreateTokens on that user.
 func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.CreateDelegationTokenRequest)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// RenewDelegationToken: versions 1-2 (KIP-48). The controller checks that the client may renew the
+// RenewDelegationToken: versions 0-2 (KIP-48). The controller checks that the client may renew the
 // token.
 func (n *node) renewDelegationToken(ctx context.Context, r *server.Request) {
 	if !r.Conn.MayGetTokens() {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ExpireDelegationToken: versions 1-2 (KIP-48). The controller checks that the client may expire
+// ExpireDelegationToken: versions 0-2 (KIP-48). The controller checks that the client may expire
 // the token.
 func (n *node) expireDelegationToken(ctx context.Context, r *server.Request) {
 	if !r.Conn.MayGetTokens() {

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeDelegationToken: versions 1-3 (KIP-48), from the metadata of this broker. Clients see the
+// DescribeDelegationToken: versions 0-3 (KIP-48), from the metadata of this broker. Clients see the
 // tokens that they own, have requested or may renew. For others they need Describe on the token, or
 // DescribeTokens on its owner.
 func (n *node) describeDelegationToken(_ context.Context, r *server.Request) {

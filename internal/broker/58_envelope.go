@@ -94,7 +94,8 @@ func (p *controlPlane) open(r *server.Request, e *kmsg.EnvelopeRequest) (from Ca
 	if api == nil || !api.Enveloped {
 		return from, h, nil, kerr.InvalidRequest
 	}
-	if !api.Serves(h.Version) {
+	// A broker of Kafka 3 forwards a request in the version of its client.
+	if !api.Serves(h.Version) && !api.IsOld(h.Version) {
 		return from, h, nil, kerr.UnsupportedVersion
 	}
 	if req, err = r.ReadInner(api, h, body); err != nil {

@@ -24,11 +24,11 @@ func (b *Broker) getTelemetrySubscriptions(_ context.Context, r *server.Request)
 
 // offeredKeys returns the APIs that ApiVersions lists for a client. The telemetry APIs are served
 // even if they are not listed, because a client may have cached an earlier list.
-func (b *Broker) offeredKeys(software, clientID string) []kmsg.ApiVersionsResponseApiKey {
+func (b *Broker) offeredKeys(keys []kmsg.ApiVersionsResponseApiKey, software, clientID string) []kmsg.ApiVersionsResponseApiKey {
 	if b.offersTelemetry(software, clientID) {
-		return b.apiKeys
+		return keys
 	}
-	return slices.DeleteFunc(slices.Clone(b.apiKeys), func(k kmsg.ApiVersionsResponseApiKey) bool {
+	return slices.DeleteFunc(slices.Clone(keys), func(k kmsg.ApiVersionsResponseApiKey) bool {
 		return k.ApiKey == kmsg.GetTelemetrySubscriptions.Int16() || k.ApiKey == kmsg.PushTelemetry.Int16()
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/broker/clientview"
+	"gregor/internal/broker/convert"
 	"gregor/internal/broker/fetch"
 	"gregor/internal/broker/telemetry"
 	"gregor/internal/config"
@@ -60,6 +61,8 @@ type Options struct {
 	// ControlPlane is set if the metadata is in ZooKeeper. Any broker can then become the
 	// controller, so the broker also serves the controller's APIs.
 	ControlPlane *ControlPlane
+	// ZooKeeperOffsets is nil unless the metadata is in ZooKeeper.
+	ZooKeeperOffsets ZooKeeperOffsets
 	// Ready is closed when the broker may serve clients. If it is nil, the broker serves at once.
 	// Until it is closed, all requests wait except:
 	//   - logins
@@ -116,6 +119,9 @@ type Broker struct {
 	appendsPool sync.Pool         // *postponedAppends for reuse
 	control     *zooKeeperControl // nil unless the metadata is in ZooKeeper
 
+	converter  *convert.Converter
+	oldOffsets oldOffsets
+
 	fetchMaxBytes atomic.Int32 // fetch.max.bytes, cached because every Fetch reads it
 	unsubscribe   func()
 
@@ -145,6 +151,8 @@ func New(o Options) *Broker {
 	b.setDefaults()
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)
+	b.converter = convert.New()
+	b.oldOffsets.store = o.ZooKeeperOffsets
 	b.fetches = b.newFetchService()
 	b.searches.start = b.startWorker
 	b.searches.limits = b.searchLimits
@@ -163,7 +171,8 @@ func New(o Options) *Broker {
 		apis = append(apis, b.control.apis()...)
 	}
 	b.table = b.tableOf(apis)
-	b.apiKeys = apiKeysOf(b.table)
+	b.apiKeys = apiKeysOf(b.table, false)
+	b.apiKeysWithOld = apiKeysOf(b.table, true)
 	b.keysFor = b.offeredKeys
 	b.server = server.New(server.Options{
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,

@@ -80,7 +80,8 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l := &ControllerListener{controlPlane: newControlPlane(n, o.Controller, o.Dial), quorum: o.Quorum}
 	l.controller = forward.Direct{Local: o.Controller, AfterPublished: o.AfterPublished}
 	l.table = l.tableOf(append(l.apis(), privateAPIs(o.Private)...))
-	l.apiKeys = apiKeysOf(l.table)
+	l.apiKeys = apiKeysOf(l.table, false)
+	l.apiKeysWithOld = apiKeysOf(l.table, true)
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
 		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections,

@@ -26,7 +26,7 @@ func FuzzHandlers(f *testing.F) {
 	tb.createTopic(ident.TransactionsTopic, 1)
 	for _, k := range fuzzed {
 		h := tb.b.table.Find(int16(k))
-		for v := h.Min; v <= h.Max; v++ {
+		for v := range h.Max + 1 {
 			for _, req := range []kmsg.Request{produceRequest(v, "t", 0, -1, batch("a", "b")), fetchRequest(v, "t", 0, 1), k.Request()} {
 				if req.Key() == int16(k) {
 					req.SetVersion(v)
@@ -38,7 +38,7 @@ func FuzzHandlers(f *testing.F) {
 	shapes := wire.NewShapes()
 	f.Fuzz(func(t *testing.T, key, version uint8, body []byte) {
 		h := tb.b.table.Find(int16(key))
-		if h == nil || int16(version) < h.Min || int16(version) > h.Max {
+		if h == nil || !h.Serves(int16(version)) && !h.IsOld(int16(version)) {
 			return
 		}
 		known := false

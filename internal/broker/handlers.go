@@ -14,7 +14,7 @@ import (
 // which handler. ApiVersions and docs/compatibility.md are generated from them, so add a row only
 // when its handler works. The versions match Apache Kafka 4.4.0. A handler is in the file
 // NN_name.go, where NN is the API key. Rows whose handler is forward have no file, because the
-// active controller answers.
+// active controller answers. Rows with Old also serve the versions from 0, as Kafka 3.9.2 does.
 //
 // The second column is the authorization rule. For example, OnTopics(toRead) requires Read on each
 // topic of the request. Without an authorizer every client may do everything. The third column is
@@ -23,15 +23,15 @@ import (
 // apis returns the APIs for clients of brokers.
 func (b *Broker) apis() []api {
 	return append(b.node.apis(), []api{
-		{server.API{Key: kmsg.Produce, Min: 3, Max: 13, Serve: b.produce, Pooled: true, New: b.newProduceState},
+		{server.API{Key: kmsg.Produce, Min: 3, Max: 13, Old: true, Serve: b.produce, Pooled: true, New: b.newProduceState},
 			authorize.CheckedByHandler(toWrite, topics), change.None},
-		{server.API{Key: kmsg.Fetch, Min: 4, Max: 18, Serve: b.fetch, Pooled: true},
+		{server.API{Key: kmsg.Fetch, Min: 4, Max: 18, Old: true, Serve: b.fetch, Pooled: true},
 			authorize.CheckedByHandler(toRead, topics), change.None},
-		{server.API{Key: kmsg.ListOffsets, Min: 1, Max: 11, Serve: b.listOffsets}, authorize.OnTopics(toDescribe), change.None},
+		{server.API{Key: kmsg.ListOffsets, Min: 1, Max: 11, Old: true, Serve: b.listOffsets}, authorize.OnTopics(toDescribe), change.None},
 		{server.API{Key: kmsg.Metadata, Min: 0, Max: 13, Serve: b.metadata}, authorize.CheckedByHandler(toDescribe, topics), change.None},
-		{server.API{Key: kmsg.OffsetCommit, Min: 2, Max: 10, Serve: b.offsetCommit},
+		{server.API{Key: kmsg.OffsetCommit, Min: 2, Max: 10, Old: true, Serve: b.offsetCommit},
 			authorize.All(authorize.OnGroup(toRead), authorize.OnTopics(toRead)), change.ResetOffsets},
-		{server.API{Key: kmsg.OffsetFetch, Min: 1, Max: 10, Serve: b.offsetFetch}, authorize.OnOffsets, change.None},
+		{server.API{Key: kmsg.OffsetFetch, Min: 1, Max: 10, Old: true, Serve: b.offsetFetch}, authorize.OnOffsets, change.None},
 		{server.API{Key: kmsg.FindCoordinator, Min: 0, Max: 6, Serve: b.findCoordinator}, authorize.OnCoordinators, change.None},
 		{server.API{Key: kmsg.JoinGroup, Min: 0, Max: 9, Serve: b.joinGroup, Parks: true}, authorize.OnGroup(toRead), change.None},
 		{server.API{Key: kmsg.Heartbeat, Min: 0, Max: 4, Serve: b.heartbeat}, authorize.OnGroup(toRead), change.None},
@@ -45,14 +45,15 @@ func (b *Broker) apis() []api {
 		{server.API{Key: kmsg.AddOffsetsToTxn, Min: 0, Max: 4, Serve: b.addOffsetsToTxn},
 			authorize.All(authorize.OnTransactional, authorize.OnGroup(toRead)), change.None},
 		{server.API{Key: kmsg.EndTxn, Min: 0, Max: 5, Serve: b.endTxn}, authorize.OnTransactional, change.None},
-		{server.API{Key: kmsg.WriteTxnMarkers, Min: 1, Max: 2, Serve: b.writeTxnMarkers}, authorize.OnMarkers, change.Markers},
+		{server.API{Key: kmsg.WriteTxnMarkers, Min: 1, Max: 2, Old: true, Serve: b.writeTxnMarkers}, authorize.OnMarkers, change.Markers},
 		{server.API{Key: kmsg.TxnOffsetCommit, Min: 0, Max: 6, Serve: b.txnOffsetCommit},
 			authorize.All(authorize.OnTransactional, authorize.OnGroup(toRead), authorize.OnTopics(toRead)), change.None},
-		{server.API{Key: kmsg.OffsetForLeaderEpoch, Min: 2, Max: 4, Serve: b.offsetForLeaderEpoch},
+		{server.API{Key: kmsg.OffsetForLeaderEpoch, Min: 2, Max: 4, Old: true, Serve: b.offsetForLeaderEpoch},
 			authorize.OnTopics(toDescribe), change.None},
-		{server.API{Key: kmsg.AlterReplicaLogDirs, Min: 1, Max: 2, Serve: b.alterReplicaLogDirs},
+		{server.API{Key: kmsg.AlterReplicaLogDirs, Min: 1, Max: 2, Old: true, Serve: b.alterReplicaLogDirs},
 			authorize.OnCluster(toAlter), change.LogDirs},
-		{server.API{Key: kmsg.DescribeLogDirs, Min: 1, Max: 5, Serve: b.describeLogDirs}, authorize.OnCluster(toDescribe), change.None},
+		{server.API{Key: kmsg.DescribeLogDirs, Min: 1, Max: 5, Old: true, Serve: b.describeLogDirs},
+			authorize.OnCluster(toDescribe), change.None},
 		{server.API{Key: kmsg.DeleteGroups, Min: 0, Max: 3, Serve: b.deleteGroups}, authorize.OnGroups(toDelete), change.DeletedGroups},
 		{server.API{Key: kmsg.OffsetDelete, Min: 0, Max: 0, Serve: b.offsetDelete},
 			authorize.All(authorize.OnGroup(toDelete), authorize.OnTopics(toRead)), change.DeletedOffsets},
@@ -115,10 +116,11 @@ func (n *node) apis() []api {
 		{server.API{Key: kmsg.ApiVersions, Min: 0, Max: 5, Serve: n.apiVersions, BeforeReady: isNodeOrDoctor},
 			authorize.Everybody, change.None},
 		// KIP-464, KIP-525, KIP-516
-		{server.API{Key: kmsg.CreateTopics, Min: 2, Max: 7, Serve: n.forward, Enveloped: true}, authorize.OnNewTopics, change.NewTopics},
-		{server.API{Key: kmsg.DeleteTopics, Min: 1, Max: 6, Serve: n.deleteTopics, Enveloped: true},
+		{server.API{Key: kmsg.CreateTopics, Min: 2, Max: 7, Old: true, Serve: n.forward, Enveloped: true},
+			authorize.OnNewTopics, change.NewTopics},
+		{server.API{Key: kmsg.DeleteTopics, Min: 1, Max: 6, Old: true, Serve: n.deleteTopics, Enveloped: true},
 			authorize.OnDeletedTopics, change.DeletedTopics},
-		{server.API{Key: kmsg.DescribeConfigs, Min: 1, Max: 4, Serve: n.describeConfigs},
+		{server.API{Key: kmsg.DescribeConfigs, Min: 1, Max: 4, Old: true, Serve: n.describeConfigs},
 			authorize.OnConfigs(toDescribeConfigs), change.None},
 		{server.API{Key: kmsg.AlterConfigs, Min: 0, Max: 2, Serve: n.alterConfigs, Enveloped: true},
 			authorize.OnConfigs(toAlterConfigs), change.AllSettings},
@@ -142,18 +144,20 @@ func (n *node) apis() []api {
 			authorize.Everybody, change.None},
 		{server.API{Key: kmsg.SASLAuthenticate, Min: 0, Max: 2, Serve: n.saslAuthenticate, BeforeReady: server.Always},
 			authorize.Everybody, change.None},
-		{server.API{Key: kmsg.DescribeACLs, Min: 1, Max: 3, Serve: n.describeACLs}, authorize.OnCluster(toDescribe), change.None},
+		{server.API{Key: kmsg.DescribeACLs, Min: 1, Max: 3, Old: true, Serve: n.describeACLs},
+			authorize.OnCluster(toDescribe), change.None},
 		// KIP-140, KIP-290
-		{server.API{Key: kmsg.CreateACLs, Min: 1, Max: 3, Serve: n.forward, Enveloped: true}, authorize.OnCluster(toAlter), change.NewACLs},
-		{server.API{Key: kmsg.DeleteACLs, Min: 1, Max: 3, Serve: n.forward, Enveloped: true},
+		{server.API{Key: kmsg.CreateACLs, Min: 1, Max: 3, Old: true, Serve: n.forward, Enveloped: true},
+			authorize.OnCluster(toAlter), change.NewACLs},
+		{server.API{Key: kmsg.DeleteACLs, Min: 1, Max: 3, Old: true, Serve: n.forward, Enveloped: true},
 			authorize.OnCluster(toAlter), change.DeletedACLs},
-		{server.API{Key: kmsg.CreateDelegationToken, Min: 1, Max: 3, Serve: n.createDelegationToken, Enveloped: true},
+		{server.API{Key: kmsg.CreateDelegationToken, Min: 1, Max: 3, Old: true, Serve: n.createDelegationToken, Enveloped: true},
 			authorize.CheckedByHandler(toCreateTokens, users), change.NewToken},
-		{server.API{Key: kmsg.RenewDelegationToken, Min: 1, Max: 2, Serve: n.renewDelegationToken, Enveloped: true},
+		{server.API{Key: kmsg.RenewDelegationToken, Min: 1, Max: 2, Old: true, Serve: n.renewDelegationToken, Enveloped: true},
 			authorize.Everybody, change.RenewedToken},
-		{server.API{Key: kmsg.ExpireDelegationToken, Min: 1, Max: 2, Serve: n.expireDelegationToken, Enveloped: true},
+		{server.API{Key: kmsg.ExpireDelegationToken, Min: 1, Max: 2, Old: true, Serve: n.expireDelegationToken, Enveloped: true},
 			authorize.Everybody, change.ExpiredToken},
-		{server.API{Key: kmsg.DescribeDelegationToken, Min: 1, Max: 3, Serve: n.describeDelegationToken},
+		{server.API{Key: kmsg.DescribeDelegationToken, Min: 1, Max: 3, Old: true, Serve: n.describeDelegationToken},
 			authorize.CheckedByHandler(toDescribeTokens, users), change.None},
 		{server.API{Key: kmsg.DescribeUserSCRAMCredentials, Min: 0, Max: 0, Serve: n.describeUserScramCredentials},
 			authorize.OnCluster(toDescribe), change.None},

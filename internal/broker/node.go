@@ -44,9 +44,11 @@ type node struct {
 
 	table   *server.Table
 	apiKeys []kmsg.ApiVersionsResponseApiKey // the public APIs of table, shared by all ApiVersions responses
-	// keysFor returns the subset of apiKeys that is offered to a client. If it is nil, all APIs are
+	// apiKeysWithOld replaces apiKeys while old.clients.enable is true.
+	apiKeysWithOld []kmsg.ApiVersionsResponseApiKey
+	// keysFor returns the subset of keys that is offered to a client. If it is nil, all APIs are
 	// offered.
-	keysFor func(software, clientID string) []kmsg.ApiVersionsResponseApiKey
+	keysFor func(keys []kmsg.ApiVersionsResponseApiKey, software, clientID string) []kmsg.ApiVersionsResponseApiKey
 	server  *server.Server
 
 	askNodes         AskNodes

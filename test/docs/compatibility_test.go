@@ -10,5 +10,5 @@ func TestCompatibilityPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/compatibility.md")
 	p.Broker()
-	p.Run("api-versions", "Fetch(1): 4 to 18")
+	p.Run("api-versions", "Fetch(1): 0 to 18")
 }

@@ -403,7 +403,7 @@ func unknownKeys(t *testing.T, s *kit.Server) {
 		c.Write(kit.Frame(header(key, 0, 1, false)...))
 		closed(t, c, fmt.Sprintf("API key %d", key))
 	}
-	for _, version := range []int16{-1, 2, 99} { // Kafka 4 supports no Produce version below 3
+	for _, version := range []int16{-1, 99} {
 		c := kit.Dial(t, s.Addr).Net
 		c.Write(kit.Frame(append(header(0, version, 1, true), 0)...))
 		closed(t, c, fmt.Sprintf("Produce in version %d", version))

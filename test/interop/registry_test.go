@@ -85,7 +85,7 @@ func TestRegistryWithPython(t *testing.T) {
 // omits the message indexes of Confluent's wire format, so only KafkaJS reads those records back.
 func TestRegistryWithJavaScript(t *testing.T) {
 	t.Parallel()
-	env := []string{"NODE_PATH=" + nodeModules(t)}
+	env := []string{"NODE_PATH=" + nodeModules(t, "registry")}
 	b := startRegistryBroker(t)
 	b.runClient(env, "node", "kafkajs.js", "write")
 	for _, format := range []string{"avro", "json-schema"} {
@@ -94,17 +94,17 @@ func TestRegistryWithJavaScript(t *testing.T) {
 	b.runClient(env, "node", "kafkajs.js", "read")
 }
 
-// nodeModules returns a directory with the packages of registry/package-lock.json.
-func nodeModules(t *testing.T) string {
+// nodeModules returns a directory with the packages of the package-lock.json in project.
+func nodeModules(t *testing.T, project string) string {
 	t.Helper()
 	home, err := reference.Home()
 	succeed(t, err)
-	lock, err := os.ReadFile("registry/package-lock.json")
+	lock, err := os.ReadFile(filepath.Join(project, "package-lock.json"))
 	succeed(t, err)
-	dir := filepath.Join(home, fmt.Sprintf("kafkajs-%.6x", sha256.Sum256(lock)))
+	dir := filepath.Join(home, fmt.Sprintf("npm-%.6x", sha256.Sum256(lock)))
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
 		succeed(t, os.RemoveAll(dir))
-		succeed(t, os.CopyFS(dir, os.DirFS("registry")))
+		succeed(t, os.CopyFS(dir, os.DirFS(project)))
 		install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier")
 		install.Dir = dir
 		if out, err := install.CombinedOutput(); err != nil {

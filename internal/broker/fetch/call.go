@@ -15,6 +15,9 @@ import (
 
 // Versions of Fetch that change how a request is handled.
 const (
+	versionTimestamps    = 2  // messages have format 1 (KIP-32)
+	versionSoftLimits    = 3  // the first message may exceed the size limits (KIP-74)
+	versionBatches       = 4  // clients read record batches (KIP-98)
 	versionStorageError  = 6  // clients know KAFKA_STORAGE_ERROR
 	versionSessions      = 7  // fetch sessions (KIP-227)
 	versionFromFollowers = 11 // consumers may fetch from followers (KIP-392)
@@ -29,6 +32,7 @@ const (
 type Call struct {
 	service *Service
 	request Request
+	old     *oldCall // nil unless records are converted
 
 	version   int16
 	maxBytes  int
@@ -86,6 +90,11 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		return
 	}
 	found := c.readFirst(body)
+	c.replyOrWait(&found)
+}
+
+// replyOrWait continues a request after its first read.
+func (c *Call) replyOrWait(found *readResult) {
 	// If a follower's request creates a fetch session, answer at once instead of starting a long
 	// poll. The follower's next request can then wait as part of the session, which wakes it for
 	// new records or a leader change.
@@ -94,7 +103,7 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 	case found.ready || firstOfFollower:
 		c.reply(found.answers)
 	case found.awaitsTier():
-		c.waitForTier(&found)
+		c.waitForTier(found)
 	case c.maxWait == 0:
 		c.reply(found.answers)
 	default:

@@ -30,7 +30,12 @@ func (r *readResult) awaitsTier() bool { return len(r.pending) > 0 || r.failed >
 // read reads records from all of c.parts, within the size limits of the request.
 func (c *Call) read() readResult {
 	found := readResult{answers: c.newAnswers()}
-	for i := range c.parts {
+	first := c.firstPart()
+	for n := range c.parts {
+		i := first + n
+		if i >= len(c.parts) {
+			i -= len(c.parts)
+		}
 		p := &c.parts[i]
 		answer := &found.answers[i]
 		*answer = emptyAnswer(p.key.Partition)
@@ -68,7 +73,13 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult)
 	options := p.options
 	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-found.size, 0))
 	options.AtLeastOne = found.size == 0 // the first batch may exceed the size limits (KIP-74)
-	result, err := p.replica.Read(options)
+	var result replica.ReadResult
+	var err error
+	if c.old == nil {
+		result, err = p.replica.Read(options)
+	} else {
+		result, err = c.old.read(p, options, found)
+	}
 	p.awaitsTier = result.Pending != nil
 	if result.MovedBack {
 		found.movedBack = append(found.movedBack, p.key)

@@ -25,6 +25,11 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 		c.request.ReplyFetch(resp)
 		return
 	}
+	// Charge a conversion only if its records are sent. Otherwise each attempt could exceed the
+	// quota again, and the client would never get records.
+	if c.old != nil {
+		resp.ThrottleMs = max(throttleMs, c.old.request.CountConversion(c.old.client.Worked))
+	}
 	c.countTraffic(answers)
 	switch {
 	case c.session != nil:

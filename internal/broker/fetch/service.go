@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/broker/convert"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
@@ -81,6 +82,8 @@ type Timer interface{ Stop() bool }
 // Options configures a Service. Replicas is required.
 type Options struct {
 	Replicas *replica.Manager
+	// Converter is required only for ServeOld.
+	Converter *convert.Converter
 	// SessionSlots limits the number of sessions. A follower gets a session even if the limit is
 	// reached.
 	SessionSlots int

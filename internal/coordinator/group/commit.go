@@ -49,7 +49,10 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 			p := &topic.Partitions[j]
 			rt.Partitions[j].Partition = p.Partition
 			o := offset{at: p.Offset, leaderEpoch: p.LeaderEpoch, committedMs: m.wallMs, expiresMs: expiresMs, topicID: topic.TopicID}
-			record, bytes, ok := offsetToStore(req.Group, topic.Topic, p.Partition, &o, p.Metadata, config.OffsetMetadataMaxBytes)
+			if c.Version == 1 && p.Timestamp != -1 { // only this version lets the client set the time
+				o.committedMs = p.Timestamp
+			}
+			record, bytes, ok := offsetToStore(req.Group, topic.Topic, p.Partition, &o, p.Metadata, &config)
 			if !ok {
 				rt.Partitions[j].ErrorCode = kerr.OffsetMetadataTooLarge.Code
 				continue
@@ -72,17 +75,21 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 
 // offsetToStore builds the __consumer_offsets record for a committed offset and the client's
 // metadata string. It also returns the record's estimated size in a batch. ok is false if the
-// metadata string is longer than limit.
+// metadata string is too long.
 func offsetToStore(
-	group, topic string, partition int32, o *offset, metadata *string, limit int,
+	group, topic string, partition int32, o *offset, metadata *string, config *Config,
 ) (r coordinator.Record, bytes int, ok bool) {
 	if metadata != nil {
 		o.metadata = *metadata
 	}
-	if longerThan(o.metadata, limit) {
+	if longerThan(o.metadata, config.OffsetMetadataMaxBytes) {
 		return r, 0, false
 	}
-	r = offsetRecord(group, topic, partition, o)
+	version := int16(offsetValueVersion)
+	if config.OldOffsetValues {
+		version = offsetValueVersionOfKafka3
+	}
+	r = offsetRecordIn(version, group, topic, partition, o)
 	// The header with the topic id does not count, so that a commit that Kafka's format can hold is
 	// not refused. If the headers make the batch too large, divideIfLarge splits it.
 	withoutHeaders := coordinator.Record{Key: r.Key, Value: r.Value}

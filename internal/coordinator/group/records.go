@@ -30,6 +30,10 @@ const (
 	groupValueVersion            = 3
 )
 
+// offsetValueVersionOfKafka3 is the newest version that many programs which read __consumer_offsets
+// can decode. It has no topic id.
+const offsetValueVersionOfKafka3 = 3
+
 // topicIDHeader is the record header for a topic id that the value cannot hold. For example, no
 // version of the value has both an id and an expiry time. Apache Kafka and older releases ignore
 // the header.
@@ -161,13 +165,19 @@ func offsetKey(group, topic string, partition int32) []byte {
 }
 
 func offsetRecord(group, topic string, partition int32, o *offset) coordinator.Record {
+	return offsetRecordIn(offsetValueVersion, group, topic, partition, o)
+}
+
+func offsetRecordIn(version int16, group, topic string, partition int32, o *offset) coordinator.Record {
 	v := kmsg.OffsetCommitValue{
-		Version: offsetValueVersion, Offset: o.at, LeaderEpoch: o.leaderEpoch, Metadata: o.metadata,
+		Version: version, Offset: o.at, LeaderEpoch: o.leaderEpoch, Metadata: o.metadata,
 		CommitTimestamp: o.committedMs, ExpireTimestamp: o.expiresMs, TopicID: o.topicID,
 	}
 	r := coordinator.Record{Key: offsetKey(group, topic, partition), ProducerID: coordinator.NoProducer}
 	if o.expiresMs != -1 {
 		v.Version = offsetValueVersionWithExpiry
+	}
+	if v.Version < offsetValueVersion {
 		r.Headers = topicIDHeaders(o.topicID)
 	}
 	r.Value = v.AppendTo(make([]byte, 0, 48+len(o.metadata)))

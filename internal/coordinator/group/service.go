@@ -37,6 +37,7 @@ type Config struct {
 	OffsetsTopicPartitions   int32 // offsets.topic.num.partitions: used until the topic exists
 	OffsetsTopicMaxBatchSize int   // max.message.bytes of __consumer_offsets
 	CommitTimeoutMs          int64 // offsets.commit.timeout.ms
+	OldOffsetValues          bool  // offsets.topic.value.version is 3
 
 	Cluster *Cluster // nil only if there are no consumer, share or streams groups
 }

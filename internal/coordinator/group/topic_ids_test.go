@@ -167,6 +167,28 @@ func TestSlowFollowersCauseNoFurtherNotes(t *testing.T) {
 	}
 }
 
+func TestValueOfKafka3KeepsTheTopicID(t *testing.T) {
+	w := newTrashWorld()
+	want := offset{at: 7, leaderEpoch: 3, committedMs: 5, expiresMs: -1, topicID: idOf("t"), position: 1}
+	r, _, _ := offsetToStore("g", "t", 0, &want, nil, &Config{OldOffsetValues: true})
+	w.apply(r)
+	if got := *w.m.offsets["g"].get("t", 0).latest; got != want || r.Value[1] != 3 {
+		t.Errorf("got %#v in version %d, want %#v in version 3", got, r.Value[1], want)
+	}
+}
+
+func TestOnlyVersion1SetsTheTimeOfACommit(t *testing.T) {
+	for _, version := range []int16{1, 2} {
+		w := newWorld()
+		req := unmanagedCommit("g", "t/0=1")
+		req.Topics[0].Partitions[0].Timestamp = 12345
+		w.ask(Caller{Version: version}, req)
+		if got := w.m.offsets["g"].get("t", 0).latest.committedMs; (got == 12345) != (version == 1) {
+			t.Errorf("version %d: the commit has the time %d", version, got)
+		}
+	}
+}
+
 func TestHeadersDoNotCountForTheLimitOfACommit(t *testing.T) {
 	w := newWorld()
 	req := unmanagedCommit("g", "t/0=1")

@@ -36,7 +36,7 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 			p := &topic.Partitions[j]
 			rt.Partitions[j].Partition = p.Partition
 			o := offset{at: p.Offset, leaderEpoch: p.LeaderEpoch, committedMs: m.wallMs, expiresMs: -1, topicID: topic.TopicID}
-			record, bytes, ok := offsetToStore(req.Group, topic.Topic, p.Partition, &o, p.Metadata, config.OffsetMetadataMaxBytes)
+			record, bytes, ok := offsetToStore(req.Group, topic.Topic, p.Partition, &o, p.Metadata, &config)
 			if !ok {
 				rt.Partitions[j].ErrorCode = kerr.OffsetMetadataTooLarge.Code
 				continue

@@ -13,6 +13,9 @@ import (
 type API struct {
 	Key      kmsg.Key
 	Min, Max int16 // the range of supported versions
+	// Old is set if the versions below Min are served too, unless old.clients.enable is false.
+	// Apache Kafka 4 has removed these versions (KIP-896).
+	Old bool
 	// Serve answers a request, at once or later. It must not block for long, because the next
 	// requests of the connection wait. ctx ends with the connection.
 	Serve func(ctx context.Context, r *Request)
@@ -65,6 +68,9 @@ func (a *API) request() kmsg.Request {
 
 // Serves reports whether version is in the API's supported range.
 func (a *API) Serves(version int16) bool { return version >= a.Min && version <= a.Max }
+
+// IsOld reports whether version is served only for old clients.
+func (a *API) IsOld(version int16) bool { return a.Old && version >= 0 && version < a.Min }
 
 // Table finds an API by its key.
 type Table struct {

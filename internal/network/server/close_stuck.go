@@ -24,6 +24,16 @@ func (s *Server) CloseConnections(reason string) {
 	s.closeWhere(reason, func(*Conn) bool { return true })
 }
 
+// CloseSlow closes the connection of a client that holds memory which other clients wait for. It
+// does not wait for the connection to close.
+func (c *Conn) CloseSlow() {
+	if c.ctx.Err() != nil {
+		return
+	}
+	c.Warn("closing connection: an old client reads converted records too slowly, and others wait for the memory")
+	go c.close("client reads too slowly")
+}
+
 func (s *Server) closeWhere(reason string, selects func(*Conn) bool) (closed int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -307,6 +307,10 @@ func (c *Conn) Refuse(err error) {
 	if subject != "" {
 		args = append(args, "subject", subject)
 	}
+	if request, ok := errors.AsType[*unsupportedError](err); ok && request.clientID != "" {
+		subject = printableID(request.clientID) // each client of a host gets its own line
+		args = append(args, "client_id", subject)
+	}
 	c.warn("closed connections", message+subject, message, args...)
 	c.close(err.Error())
 }
@@ -331,9 +335,11 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	api := c.server.apis.Find(h.Key)
 	served := api != nil && api.Serves(h.Version)
 	if !served && (h.Key != wire.ApiVersionsKey || api == nil) {
-		size := len(frame.Bytes)
-		frame.Release()
-		return &unsupportedError{h.Key, h.Version, size}
+		if err := c.admitOld(api, h, len(frame.Bytes)); err != nil {
+			frame.Release()
+			return err
+		}
+		served = true
 	}
 	// Check the login before decoding the body, so that an unauthenticated client reaches no
 	// decoder or handler other than ApiVersions and SASL.
@@ -464,6 +470,11 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s version %d: %w", wire.ErrShape, kmsg.NameForKey(h.Key), h.Version, err)
+	}
+	// The active controller may be Apache Kafka 4 or an older release, which would refuse an old
+	// version. Version Min means the same, because the fields that it adds have their defaults.
+	if api.Enveloped && h.Version < api.Min {
+		req.SetVersion(api.Min)
 	}
 	return req, nil
 }

@@ -229,6 +229,16 @@ func (q *replyQueue) ahead(id slotID) int {
 	return int(id - min(id, q.first))
 }
 
+// awaitTurn blocks until all responses before the unfinished slot id are sent, or the queue is
+// closed. The writer stops at that slot, and then signals q.idle.
+func (q *replyQueue) awaitTurn(id slotID) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for !q.closed && (q.first < id || q.writing) {
+		q.idle.Wait()
+	}
+}
+
 func (q *replyQueue) full() bool {
 	return int(q.next-q.first) >= maxPending || q.bytes > maxPendingBytes
 }

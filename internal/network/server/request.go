@@ -137,6 +137,10 @@ func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
 // responses that are already being written.
 func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }
 
+// AwaitTurn blocks until the responses to all earlier requests of the connection are sent, or the
+// connection is closed. Call it on a worker, never in a handler.
+func (r *Request) AwaitTurn() { r.Conn.replies.awaitTurn(r.slot) }
+
 // Drop ends a request that gets no response (Produce with acks=0).
 func (r *Request) Drop() { r.finish(outgoing{}) }
 

@@ -61,6 +61,7 @@ type Server struct {
 	log            *slog.Logger
 	problems       health.Board
 	refusals       health.Recent // connections that a limit has recently refused or delayed
+	oldClients     oldClients
 
 	pool        wire.Pool
 	copies      copyBuffers
@@ -107,6 +108,7 @@ type limits struct {
 	receiveBuffer   int           // socket.receive.buffer.bytes, -1: the system's default
 
 	failedLoginDelay time.Duration // connection.failed.authentication.delay.ms
+	servesOld        bool          // old.clients.enable
 }
 
 // forever stands for a timeout that is switched off.
@@ -133,6 +135,7 @@ func New(o Options) *Server {
 
 func (s *Server) configure(v *config.Values) {
 	l := &limits{
+		servesOld:       v.Bool("old.clients.enable"),
 		requestMaxBytes: v.Int("socket.request.max.bytes"),
 		queuedMaxBytes:  v.Int64("queued.max.request.bytes"),
 		idle:            v.Millis("connections.max.idle.ms"),
@@ -205,11 +208,12 @@ func (s *Server) Serve(name string, l net.Listener) error {
 	}
 }
 
-// ReportProblems reports listeners that fail to accept connections or have reached a limit. Pass it
-// to [health.Board.Watch].
+// ReportProblems reports listeners that fail to accept connections or have reached a limit, and old
+// clients. Pass it to [health.Board.Watch].
 func (s *Server) ReportProblems(report health.Report) {
 	s.problems.ReportTo(report)
 	s.refusals.Report(report)
+	s.oldClients.report(report)
 }
 
 func (s *Server) accept(name string, nc net.Conn) {

@@ -15,10 +15,19 @@ import (
 type unsupportedError struct {
 	key, version int16
 	size         int // length of the request in bytes
+	clientID     string
+	old          bool // the version would be served with old.clients.enable=true
 }
 
 func (e *unsupportedError) Error() string {
 	return fmt.Sprintf("unsupported request: key %d (%s) version %d", e.key, kmsg.NameForKey(e.key), e.version)
+}
+
+// isZooKeeper reports whether the request is ZooKeeper's connect request. Its protocol version, 0,
+// lies where Kafka has the API key and version. With the usual 16-byte password it is 44 or 45
+// bytes long, which is too short for a Produce request with a message.
+func (e *unsupportedError) isZooKeeper() bool {
+	return e.key == 0 && e.version == 0 && e.clientID == "" && (e.size == 44 || e.size == 45)
 }
 
 // httpMethods are the first four bytes of HTTP requests, including HTTP/2.
@@ -42,11 +51,11 @@ func describeInvalid(err error) string {
 	if errors.Is(err, errNotLoggedIn) {
 		return "the client does not log in, but this listener requires it; set security.protocol=SASL_PLAINTEXT or SASL_SSL in the client"
 	}
-	var request *unsupportedError
-	if errors.As(err, &request) && request.key == 0 && request.version == 0 && (request.size == 44 || request.size == 45) {
-		// This is how ZooKeeper's connect request looks when it is parsed as a Kafka request. Its
-		// protocol version, 0, lies where Kafka has the API key and version. With the usual 16-byte
-		// password it is 44 or 45 bytes long.
+	request, ok := errors.AsType[*unsupportedError](err)
+	switch {
+	case ok && request.old:
+		return "the client uses an old request version; upgrade its library, or set old.clients.enable=true"
+	case ok && request.isZooKeeper():
 		return "the client speaks ZooKeeper's protocol, but this port serves Kafka's"
 	}
 	return "invalid request"

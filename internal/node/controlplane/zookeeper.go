@@ -153,6 +153,7 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 		Listener: z.o.Listeners.Configured.ControlPlane, Controller: z.zkController(), Leader: z.controller.Leader, Dial: z.o.Dial,
 		Committed: z.controller.Committed,
 	}
+	o.ZooKeeperOffsets = z.client
 	o.AskNodes = z.askNodes
 	z.broker = broker.New(o)
 	z.probeBrokersWith(z.broker)

@@ -23,6 +23,7 @@ func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 			InitialRebalanceDelayMs:  v.Int32("group.initial.rebalance.delay.ms"),
 			MaxSize:                  v.Int("group.max.size"),
 			OffsetMetadataMaxBytes:   v.Int("offset.metadata.max.bytes"),
+			OldOffsetValues:          v.Int("offsets.topic.value.version") == 3,
 			OffsetsRetentionMs:       v.Int64("offsets.retention.minutes") * 60_000,
 			OffsetsRetentionCheckMs:  v.Int64("offsets.retention.check.interval.ms"),
 			OffsetsTopicPartitions:   v.Int32("offsets.topic.num.partitions"),

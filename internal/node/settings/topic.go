@@ -63,6 +63,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	id := broker.Int32("node.id")
 	return replica.TopicConfig{
 		Log: c, MinInSyncReplicas: v.Int("min.insync.replicas"),
+		NoDownConversion:  !v.Bool("message.downconversion.enable"),
 		Restoring:         v.String(metadata.RestoreKey) != "",
 		TierTimeout:       v.Millis(config.RecoveryTimeoutKey),
 		LeaderThrottled:   replica.ParseThrottled(v.List("leader.replication.throttled.replicas"), id),

@@ -27,6 +27,9 @@ type TopicConfig struct {
 
 	LeaderThrottled, FollowerThrottled Throttled
 
+	// NoDownConversion is set if message.downconversion.enable is false.
+	NoDownConversion bool
+
 	// Restoring is set while the topic is being restored from the remote tier.
 	Restoring bool
 	// TierTimeout is remote.log.recovery.timeout.ms, the longest time that a new leader waits for

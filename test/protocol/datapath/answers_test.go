@@ -162,6 +162,9 @@ func (s *script) listed(resp *kmsg.ListOffsetsResponse) string {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			a := fmt.Sprintf("%s %s offset %d", s.name(t.Topic, [16]byte{}, p.Partition), code(p.ErrorCode), p.Offset)
+			if resp.Version == 0 {
+				a = strings.TrimSuffix(a, " -1") + fmt.Sprint("s ", p.OldStyleOffsets)
+			}
 			if p.Timestamp != -1 {
 				a += fmt.Sprintf(" time %d", p.Timestamp)
 			}

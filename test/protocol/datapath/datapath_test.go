@@ -1,5 +1,6 @@
 // Package datapath produces, fetches, looks for offsets and deletes records in every version of
 // every request, and compares the answers with those of Apache Kafka 4.4.0, which are in testdata.
+// The versions that Kafka 4 has removed are compared with 3.9.2.
 // The soak starts Apache Kafka and compares its answers with testdata too. To write testdata anew:
 //
 //	GREGOR_INTEROP=1 go test ./test/protocol/datapath -run Recordings -rewrite
@@ -36,9 +37,10 @@ var settings = []string{
 }
 
 func TestSameAnswersAsKafka(t *testing.T) {
-	addr := kit.Start(t, kit.Options{Ours: true, Extra: settings}).Addr
+	// With this setting, gregor refuses the same versions as Apache Kafka 4.
+	addr := kit.Start(t, kit.Options{Ours: true, Extra: append([]string{"old.clients.enable=false"}, settings...)}).Addr
 	expected, allUsed := ofOne.use()
-	whole := playAll(t, addr, func(t *testing.T, file, got string) {
+	whole := playAll(t, addr, scenes, func(t *testing.T, file, got string) {
 		compare(t, file, "ours", got, expected)
 	})
 	if whole {
@@ -51,7 +53,7 @@ func TestRecordings(t *testing.T) {
 	skipRecordings(t)
 	// Run in parallel, because Apache Kafka is slow to start.
 	t.Parallel()
-	playAll(t, apache(t), recorded)
+	playAll(t, apache(t), scenes, recorded)
 }
 
 // skipRecordings skips the test, except in soak runs and with -rewrite. It is for tests that only
@@ -80,7 +82,11 @@ func apache(t *testing.T) string {
 	if addr := os.Getenv(referenceEnv); addr != "" {
 		return addr
 	}
-	k := kafka(t)
+	return startNode(t, kafka(t))
+}
+
+func startNode(t *testing.T, k *reference.Kafka) string {
+	t.Helper()
 	dir := t.TempDir()
 	node, err := k.StartNode(t.Context(), reference.NodeOptions{
 		Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: settings,
@@ -94,12 +100,14 @@ func apache(t *testing.T) string {
 
 // kafka returns the Apache Kafka release to compare with. It skips the test unless GREGOR_INTEROP
 // is set.
-func kafka(t *testing.T) *reference.Kafka {
+func kafka(t *testing.T) *reference.Kafka { return release(t, reference.Version) }
+
+func release(t *testing.T, version string) *reference.Kafka {
 	t.Helper()
 	if os.Getenv("GREGOR_INTEROP") == "" {
 		t.Skipf("run make interop, or set %s to the address of an Apache Kafka %s broker", referenceEnv, reference.Version)
 	}
-	k, err := reference.Fetch(t.Context(), reference.Version)
+	k, err := reference.Fetch(t.Context(), version)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +116,7 @@ func kafka(t *testing.T) *reference.Kafka {
 
 // playAll runs each scenario, and passes its transcript to the done function. It returns false if
 // -run has excluded any scenario.
-func playAll(t *testing.T, addr string, done func(t *testing.T, file, got string)) (whole bool) {
+func playAll(t *testing.T, addr string, scenes []scene, done func(t *testing.T, file, got string)) (whole bool) {
 	t.Helper()
 	played := 0
 	run := fmt.Sprintf("run%d-", time.Now().UnixNano())

@@ -129,7 +129,7 @@ func (c *conversion) unfinishedWork() {
 		}
 	}
 	if groups := c.below("/consumers"); len(groups) > 0 {
-		c.note("/consumers", "the offsets of old consumers stay in ZooKeeper and are not used: %s", strings.Join(groups, ", "))
+		c.note("/consumers", "the offsets of old consumers stay in ZooKeeper, where they keep working: %s", strings.Join(groups, ", "))
 	}
 }
 

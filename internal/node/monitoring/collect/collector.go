@@ -132,6 +132,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 		if tiered != nil {
 			s.tieredPartitions(tiered)
 		}
+		s.oldClients()
 		s.clients()
 		s.schemas()
 	}
