@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"gregor/internal/base/memory"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,15 +31,17 @@ var errDisconnected = fmt.Errorf("the client has disconnected: %w", kerr.Network
 type Converter struct {
 	usual, large chan struct{} // each element is a slot in use
 	budget       *budget
+	largeBytes   int // largePlainBytes, or less under a small memory limit
 }
 
 // New returns a Converter. Compression gets at most half of the processors, and one more for large
 // input.
 func New() *Converter {
 	return &Converter{
-		usual:  make(chan struct{}, min(max(runtime.GOMAXPROCS(0)/2, 1), maxSlots)),
-		large:  make(chan struct{}, 1),
-		budget: newBudget(budgetBytes),
+		usual:      make(chan struct{}, min(max(runtime.GOMAXPROCS(0)/2, 1), maxSlots)),
+		large:      make(chan struct{}, 1),
+		budget:     newBudget(memory.Fit(budgetBytes)),
+		largeBytes: min(memory.Fit(4*largePlainBytes), largePlainBytes),
 	}
 }
 
@@ -70,7 +73,7 @@ func (c *Converter) run(client *Client, codec record.Codec, size int, work func(
 			return err
 		}
 	}
-	return client.computeIn(c.large, max(largePlainBytes, largeRatio*size), work)
+	return client.computeIn(c.large, max(c.largeBytes, largeRatio*size), work)
 }
 
 func (c *Client) computeIn(slots chan struct{}, limit int, work func(limit int64) error) error {

@@ -23,7 +23,7 @@ type mutation struct {
 }
 
 var mutations = slices.Concat(balancing, backups, durability, folders, outages,
-	ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash)
+	oldClients, ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash)
 
 func allMutants() (all []Mutant) {
 	for _, m := range mutations {
