@@ -212,6 +212,10 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 	if len(elected) > 0 {
 		return decision{records: elected, splittable: true}, 1
 	}
+	// This is a decision of its own, because the elections below must see the ELRs that it clears.
+	if followed := m.followFileMinISR(e); len(followed.records) > 0 {
+		return followed, 1
+	}
 	d = m.balance(e)
 	d.records = append(d.records, m.publishBalancingConfig(e)...)
 	d.warnings = m.waitWarnings(e)

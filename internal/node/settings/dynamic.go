@@ -33,6 +33,7 @@ type Dynamic struct {
 	cluster, own map[string]string // the cluster-wide and per-broker settings of the last valid image
 	reported     map[string]bool   // unresolved config provider references, once logged
 	retry        *time.Timer       // nil until a config provider reference fails to resolve
+	hidden       []config.Hidden   // settings of the file that stored values hide, once logged
 	closed       bool
 }
 
@@ -69,12 +70,14 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.cluster, p.own = cluster, own
 	p.cleanupStale.Store(p.cleanupUnresolved())
 	p.watchReferences()
+	p.warnOfHidden()
 	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
 }
 
 // ReportProblems reports the settings that could not be applied. Pass it to [health.Board.Watch].
 func (p *Dynamic) ReportProblems(report health.Report) {
 	p.invalid.ReportTo(report)
+	p.reportHidden(report)
 	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {
 		report(health.Problem{
 			Kind:    health.DoubtfulSetting,

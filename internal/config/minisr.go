@@ -1,0 +1,18 @@
+package config
+
+// With eligible leader replicas (KIP-966), a cluster stores min.insync.replicas at its first start,
+// and the properties files no longer count. These settings let the stored value follow the files.
+const (
+	// MinISRFollowsFileKey makes the active controller store the value of its file.
+	MinISRFollowsFileKey = "min.insync.replicas.follow.file"
+	// MinISROfFileKey is the stored copy of the file's value that the controller saw last. If the
+	// stored min.insync.replicas differs from the copy, an operator has set it.
+	MinISROfFileKey = "min.insync.replicas.of.file"
+)
+
+// MinISROfFile returns the min.insync.replicas that would apply without stored settings.
+func (v *Values) MinISROfFile() int {
+	const key = "min.insync.replicas"
+	n, _ := parseLeniently(key, v.staticProps()[key]).(int64)
+	return max(int(n), 1)
+}
