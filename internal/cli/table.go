@@ -14,6 +14,7 @@ import (
 	"gregor/internal/cli/metashell"
 	"gregor/internal/cli/migrate"
 	"gregor/internal/cli/perf"
+	"gregor/internal/cli/pod"
 	"gregor/internal/cli/recover"
 	"gregor/internal/cli/replicas"
 	"gregor/internal/cli/runclass"
@@ -104,6 +105,7 @@ func ServerCommands(serve func()) []tool.Command {
 		server.StopCommand(),
 		server.ContainerCommand(serve),
 		tutorial.Command(Scripts),
+		pod.Command(),
 		server.ZookeeperStartCommand(serve),
 		server.ZookeeperStopCommand(),
 		server.RegistryStartCommand(serve),

@@ -2,6 +2,7 @@
 //
 //	/metrics         for Prometheus
 //	/health, /ready  for supervisors and load balancers
+//	/may-stop        for whoever is about to stop this node
 //	/debug/          profiles and the last log lines, if enabled
 //	all other paths  the console, if enabled
 //
@@ -40,6 +41,9 @@ type Options struct {
 	// Ready(true) checks whether a node of the cluster can safely be stopped.
 	Health func() error
 	Ready  func(restart bool) error
+	// StopCost returns what the cluster would lose if this node stopped now, or "". It returns an
+	// error if the node cannot tell. If StopCost is nil, /may-stop is not served.
+	StopCost func(context.Context) (string, error)
 	// Logs returns the node's most recent log lines. If Logs is nil, /debug/ is not served.
 	Logs   func() []byte
 	Logger *slog.Logger
@@ -102,6 +106,9 @@ func (s *Server) routes() http.Handler {
 		mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { verdict(w, s.o.Health()) })
 		mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) { verdict(w, s.o.Ready(r.URL.Query().Has("restart"))) })
 		mux.HandleFunc("GET /debug/", s.debug)
+	}
+	if s.o.StopCost != nil {
+		mux.HandleFunc("GET /may-stop", s.mayStop)
 	}
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -184,6 +191,15 @@ func verdict(w http.ResponseWriter, err error) {
 		return
 	}
 	text(w, http.StatusOK, "ok")
+}
+
+func (s *Server) mayStop(w http.ResponseWriter, r *http.Request) {
+	cost, err := s.o.StopCost(r.Context())
+	if cost != "" {
+		text(w, http.StatusConflict, cost)
+		return
+	}
+	verdict(w, err)
 }
 
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {

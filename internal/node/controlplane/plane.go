@@ -90,6 +90,8 @@ type Probes struct {
 	// it returns the length of the outage as a negative number.
 	ZooKeeperContact func() time.Duration
 	SilentVoter      func() error // returns an error if a controller is behind or does not vote
+	// QuorumCost returns why the quorum needs this node until another controller is back, or "".
+	QuorumCost func() (string, error)
 }
 
 // Options are the arguments of New. Only Dial and Audit may be nil.

@@ -11,15 +11,12 @@ import (
 	"gregor/internal/controller/forward"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
 	voterTimeout = 3 * time.Second // how long each voter gets to show that it has caught up
 	voterPoll    = 50 * time.Millisecond
 )
-
-type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
 // silentVoter returns an error if some controller may be unable to vote. It checks two things:
 //   - If this node is a controller, it must be a voter.
@@ -30,11 +27,38 @@ func (q *quorum) silentVoter() error {
 		return errors.New(
 			"this controller does not vote; it must catch up with the metadata log, or be added with gregor metadata-quorum add-controller")
 	}
+	behind, _, err := q.votersBehind()
+	if len(behind) > 0 {
+		return fmt.Errorf("controller %d is behind", behind[0])
+	}
+	return err
+}
+
+// stopCost implements Probes.QuorumCost.
+func (q *quorum) stopCost() (string, error) {
+	if !q.journal.Status().Votes {
+		return "", nil
+	}
+	behind, voters, err := q.votersBehind()
+	self := q.o.Member.ID().NodeID
+	behind = slices.DeleteFunc(behind, func(id int32) bool { return id == self })
+	if len(behind) > 0 && voters-len(behind)-1 <= voters/2 {
+		return fmt.Sprintf("the quorum would be lost, because controller %d is behind", behind[0]), nil
+	}
+	return "", err
+}
+
+// votersBehind returns the voters that were not caught up at any time during this call, and the
+// number of all voters.
+func (q *quorum) votersBehind() (behind []int32, voters int, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), voterTimeout)
 	defer cancel()
 	state, err := forward.DescribeQuorum(ctx, q.forwarder)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
+		return nil, 0, errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
+	}
+	if err != nil || len(state.CurrentVoters) == 0 {
+		return nil, 0, errors.New("the active controller does not answer")
 	}
 	// calledMs is the current time on the active controller's clock. The active controller reports
 	// itself as caught up right now, so this is the highest timestamp in the response.
@@ -42,17 +66,18 @@ func (q *quorum) silentVoter() error {
 	for _, v := range state.CurrentVoters {
 		calledMs = max(calledMs, v.LastCaughtUpTimestamp)
 	}
-	finding := errors.New("the active controller does not answer")
 	for ; err == nil && len(state.CurrentVoters) > 0; state, err = forward.DescribeQuorum(ctx, q.forwarder) {
-		voters := state.CurrentVoters
-		i := slices.IndexFunc(voters, func(v voterState) bool { return v.LastCaughtUpTimestamp < calledMs })
-		if i < 0 {
-			return nil
+		behind, voters = nil, len(state.CurrentVoters)
+		mayCatchUp := false
+		for _, v := range state.CurrentVoters {
+			if v.LastCaughtUpTimestamp < calledMs {
+				behind = append(behind, v.ReplicaID)
+				mayCatchUp = mayCatchUp || calledMs-v.LastCaughtUpTimestamp <= voterTimeout.Milliseconds()
+			}
 		}
-		finding = fmt.Errorf("controller %d is behind", voters[i].ReplicaID)
-		if calledMs-voters[i].LastCaughtUpTimestamp > voterTimeout.Milliseconds() || !clock.Sleep(ctx, voterPoll) {
+		if !mayCatchUp || !clock.Sleep(ctx, voterPoll) {
 			break
 		}
 	}
-	return finding
+	return behind, voters, nil
 }

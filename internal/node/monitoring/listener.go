@@ -66,6 +66,8 @@ type Listener struct {
 	collector *collect.Collector
 	links     *interbroker.Links // used to ask other brokers for end offsets
 	caughtUp  atomic.Bool        // true once the replicas have caught up after the start
+
+	lastStopCost atomic.Value // the last result of stopCost, a string
 }
 
 // New returns a Listener that is not open yet.
@@ -86,7 +88,7 @@ func (h *Listener) Open(ctx context.Context) (err error) {
 		return errors.New("web.console needs web.listener or web.console.listener, such as http://localhost:8092")
 	}
 	if v.String(listenerKey) != "" {
-		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.Ready}
+		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.Ready, StopCost: h.stopCost}
 		if v.Bool("web.debug.enable") {
 			o.Logs = h.o.Logs.Keep()
 		}

@@ -1,0 +1,46 @@
+package pod
+
+import (
+	"context"
+	"io"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
+	const limit = 3600
+	// Each case maps seconds to the node's verdict from then on.
+	for name, c := range map[string]struct {
+		verdicts    map[int]verdict
+		nobodyStays bool
+		wantSeconds int
+	}{
+		"healthy":                {map[int]verdict{0: mayStop}, false, 0},
+		"a pod stays down":       {map[int]verdict{0: needed}, false, limit},
+		"the pod returns":        {map[int]verdict{0: needed, 1000: mayStop}, false, 1005},
+		"another pod goes first": {map[int]verdict{0: needed, 10: mayStop, 13: needed, 100: mayStop}, false, 105},
+		"two elections":          {map[int]verdict{0: cannotTell, 50: needed, 60: cannotTell, 110: needed}, false, limit},
+		"the quorum is lost":     {map[int]verdict{0: cannotTell}, false, 60},
+		"uninstalled":            {map[int]verdict{0: needed}, true, 60},
+	} {
+		kit.Bubble(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), limit*time.Second)
+			defer cancel()
+			began := time.Now()
+			seconds := func() int { return int(time.Since(began).Seconds()) }
+			var current verdict
+			g := stopGuard{nobodyStays: func() bool { return c.nobodyStays }, turn: 2 * turnLength, out: io.Discard}
+			g.ask = func() (verdict, string) {
+				if v, ok := c.verdicts[seconds()]; ok {
+					current = v
+				}
+				return current, ""
+			}
+			if safe := g.wait(ctx); seconds() != c.wantSeconds || safe == (c.wantSeconds == limit) {
+				t.Errorf("%s: the wait returns %v after %d s, want its end after %d s", name, safe, seconds(), c.wantSeconds)
+			}
+		})
+	}
+}

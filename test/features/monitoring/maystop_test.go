@@ -1,0 +1,38 @@
+package monitoring
+
+import (
+	"testing"
+
+	"gregor/test/kit"
+)
+
+func TestNodeMayStopUnlessThatCostsTheQuorum(t *testing.T) {
+	t.Parallel()
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort}})
+	first := []node{{c.Node(1), t}}
+	await("/may-stop", first, "^200")
+	c.Node(3).Kill()
+	await("/may-stop", first, "^409 the quorum would be lost, because controller 3 is behind")
+	c.Node(2).Kill()
+	await("/may-stop", first, "^503")
+}
+
+// Five controllers can spare two. The only replica of a partition may stop, because no wait helps.
+func TestNodeMayStopUnlessThatCostsAcksAll(t *testing.T) {
+	t.Parallel()
+	c := kit.StartCluster(t, kit.ClusterOptions{Nodes: 5, Extra: []string{anyPort, "min.insync.replicas=2"}})
+	create := func(topic, replicas string, more ...string) {
+		args := []string{"--bootstrap-server", c.Node(1).Addr, "--create", "--topic", topic, "--replica-assignment", replicas}
+		kit.MustTool(t, "topics", append(args, more...)...)
+	}
+	create("single", "1,2,3")
+	create("lenient", "1:2:3", "--config", "min.insync.replicas=1")
+	create("pair", "2:3")
+	first, second := []node{{c.Node(1), t}}, []node{{c.Node(2), t}}
+	await("/may-stop", second, "^200")
+	c.Node(3).Kill()
+	await("/may-stop", second, "^409 pair-0 would refuse acks=all, because its replica on broker 3 is not in sync")
+	await("/may-stop", first, "^200")
+	c.Node(3).Restart(t)
+	await("/may-stop", second, "^200")
+}
