@@ -5,8 +5,8 @@ kind: PodDisruptionBudget
 metadata:
   name: gregor
   labels:
+    app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
-    app.kubernetes.io/instance: "gregor"
 spec:
   maxUnavailable: 1
   selector:
@@ -19,10 +19,13 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: gregor
+  name: gregor-3c4e15aa7c
   labels:
+    app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
-    app.kubernetes.io/instance: "gregor"
+  annotations:
+    argocd.argoproj.io/sync-options: PruneLast=true
+    helm.sh/resource-policy: keep
 data:
   server.properties: |
     controller.listener.names=CONTROLLER
@@ -32,6 +35,7 @@ data:
     listener.security.protocol.map=BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
     log.dirs=/var/lib/kafka/data/log
     min.insync.replicas=2
+    min.insync.replicas.follow.file=true
     offsets.topic.replication.factor=3
     share.coordinator.state.topic.min.isr=2
     share.coordinator.state.topic.replication.factor=3
@@ -46,8 +50,8 @@ kind: Service
 metadata:
   name: gregor
   labels:
+    app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
-    app.kubernetes.io/instance: "gregor"
 spec:
   selector:
     app.kubernetes.io/name: gregor
@@ -61,11 +65,11 @@ kind: Service
 metadata:
   name: gregor-nodes
   labels:
+    app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
-    app.kubernetes.io/instance: "gregor"
 spec:
   clusterIP: None
-  # Nodes must reach each other to become ready.
+  # Nodes must reach each other to become ready, and while they wait to stop.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: gregor
@@ -73,7 +77,24 @@ spec:
   ports:
     - {name: kafka, port: 9092}
     - {name: controller, port: 9093}
-    - {name: web, port: 8092}
+    - {name: web, port: 8092, targetPort: web}
+---
+# Source: gregor/templates/services.yaml
+# This name resolves while some pod is ready and not being deleted. A pod that waits to stop learns from it that all are going.
+apiVersion: v1
+kind: Service
+metadata:
+  name: gregor-ready
+  labels:
+    app.kubernetes.io/instance: gregor
+    app.kubernetes.io/name: gregor
+spec:
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+  ports:
+    - {name: kafka, port: 9092}
 
 ---
 # Source: gregor/templates/statefulset.yaml
@@ -82,8 +103,10 @@ kind: StatefulSet
 metadata:
   name: gregor
   labels:
+    app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
-    app.kubernetes.io/instance: "gregor"
+  annotations:
+    gregor/pod-checksum: 765a2599a6d52497c7ff546bc459c2446bc4a5cbfad0562b3338e71988ee10b2
 spec:
   serviceName: gregor-nodes
   replicas: 3
@@ -99,21 +122,20 @@ spec:
   template:
     metadata:
       labels:
+        app.kubernetes.io/instance: gregor
         app.kubernetes.io/name: gregor
-        app.kubernetes.io/instance: "gregor"
-      annotations:
-        checksum/config: 3948afe579b75ce3dc06afc0782551244b15f3d65acd36791c81d183133e8671
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 240
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 2592120
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -122,12 +144,23 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels:
+                    app.kubernetes.io/instance: gregor
                     app.kubernetes.io/name: gregor
-                    app.kubernetes.io/instance: "gregor"
       containers:
         - name: gregor
           image: "gregor:0.0.0"
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 250m
+              memory: 512Mi
           command:
             - sh
             - -c
@@ -156,15 +189,15 @@ spec:
             - {name: web, containerPort: 8092}
           # This also answers during a long recovery, so there is no startup probe.
           livenessProbe:
-            httpGet: {path: /health, port: 8092}
+            httpGet: {path: /health, port: 8092, scheme: HTTP}
             timeoutSeconds: 5
             failureThreshold: 6
           # A pod is ready when its replicas have caught up. Updates and evictions wait for that.
           readinessProbe:
-            httpGet: {path: /ready, port: 8092}
+            httpGet: {path: /ready, port: 8092, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 5
-          # Another node may be behind though it is ready. Wait for it, unless this one does not serve anyway.
+          # A deleted pod goes on serving while its stop would cost the quorum or acks=all.
           lifecycle:
             preStop:
               exec:
@@ -172,25 +205,23 @@ spec:
                   - sh
                   - -c
                   - |
-                    ask() { wget -q --spider -T 5 "http://localhost:8092/$1"; }
+                    url=http://localhost:8092
+                    if gregor pod --help >/dev/null 2>&1; then
+                      exec gregor pod await-stop --url "$url" --id "${POD_NAME##*-}" --timeout-seconds 2592000 \
+                        --staying "gregor-ready.$POD_NAMESPACE.svc.cluster.local."
+                    fi
+                    # An older image cannot tell when waiting is useless, so it does not wait for days.
+                    ask() { wget -q --spider -T 5 "$url/$1"; }
                     now() { IFS=. read -r seconds _ </proc/uptime; }
                     now; end=$((seconds + 120))
                     while [ "$seconds" -lt "$end" ] && ask ready && ! ask 'ready?restart'; do sleep 1; now; done
-          securityContext:
-            readOnlyRootFilesystem: true
-            allowPrivilegeEscalation: false
-            capabilities: {drop: [ALL]}
-          resources:
-            requests:
-              cpu: 250m
-              memory: 512Mi
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             - {name: config, mountPath: /mnt/shared/config, readOnly: true}
       volumes:
         - name: config
           configMap:
-            name: gregor
+            name: gregor-3c4e15aa7c
   volumeClaimTemplates:
     - metadata:
         name: data

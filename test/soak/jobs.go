@@ -52,7 +52,7 @@ var suites = []job{
 // need special environment variables or flags.
 var onlyInSuites = []string{
 	"test/failures/faults", "test/interop", "test/release/upgrade", "test/release/packages", "test/features/console",
-	"test/release/image",
+	"test/release/image", "test/release/chart",
 }
 
 var (

@@ -90,15 +90,6 @@ var debian = shared("debian.tar", `root=$2/debian-bookworm.tar
 	fi
 	ln -s "$root" debian.tar`)
 
-// kubernetesValidate installs the Python tool kubernetes-validate, which provides the Kubernetes
-// schemas and a YAML parser.
-var kubernetesValidate = shared("python/bin", `dir=$2/kubernetes-validate-1.37.0
-	if [ ! -x "$dir/bin/kubernetes-validate" ]; then
-		python3 -m venv "$dir"
-		"$dir/bin/pip" install --quiet --no-compile kubernetes-validate==1.37.0
-	fi
-	ln -s "$dir" python`)
-
 // cloneHere is a shell script that clones the repository at $1 into the current directory,
 // including uncommitted changes.
 const cloneHere = `git clone --quiet "$1" .; git -C "$1" diff --binary HEAD | git apply --index --allow-empty

@@ -31,7 +31,6 @@ type machine struct {
 	root     string
 	uid, gid uint32
 	env      []string
-	thread   int
 	calls    chan func()
 }
 
@@ -49,7 +48,6 @@ func newMachine(t *testing.T, name, archive string) *machine {
 	}()
 	t.Cleanup(func() { close(m.calls) })
 	m.do(func() error {
-		m.thread = unix.Gettid()
 		return unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS)
 	})
 	m.do(func() error { return unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "") })
@@ -78,23 +76,6 @@ func (m *machine) setUp(script string) {
 		_, err := shell("/", script, m.root)
 		return err
 	})
-}
-
-// connect puts machines into one network, where machine i has names[i].
-func connect(machines []*machine, names []string) {
-	hosts := "127.0.0.1 localhost\n"
-	machines[0].setUp("ip link add eth0 type bridge")
-	for i, m := range machines {
-		if i > 0 {
-			machines[0].setUp(fmt.Sprintf("ip link add v%d type veth peer name eth0 netns %d; ip link set v%[1]d master eth0 up",
-				i, m.thread))
-		}
-		m.setUp(fmt.Sprintf("ip link set eth0 address 02:00:00:00:00:%02d up; ip address add 192.0.2.%[1]d/24 dev eth0", i+1))
-		hosts += fmt.Sprintf("192.0.2.%d %s\n", i+1, names[i])
-	}
-	for _, m := range machines {
-		m.write("/etc/hosts", hosts)
-	}
 }
 
 // write creates an executable file atomically. It uses a child process, because a script cannot be

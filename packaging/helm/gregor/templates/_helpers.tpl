@@ -1,66 +1,70 @@
+{{- /*
+helm upgrade --reuse-values takes the defaults of the installed chart, and not those of values.yaml. So a template must give the
+same result whether a value that an earlier chart lacked is missing or has its default.
+*/}}
+
 {{/* Never just "kafka": a Service of that name gives the pods of its namespace variables that look like settings. */}}
 {{- define "gregor.name" -}}
 {{ ternary .Release.Name (print .Release.Name "-gregor") (contains "gregor" .Release.Name) | replace "." "-" | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
-{{- define "gregor.labels" -}}
+{{- define "gregor.selector" -}}
 app.kubernetes.io/name: gregor
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
-{{- define "gregor.image" -}}
-{{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | replace "+" "_") | quote }}
+{{/* Merges a list of maps into one whose values are strings. Later maps win. */}}
+{{- define "gregor.strings" -}}
+{{- $all := dict }}
+{{- range . }}
+{{- range $key, $value := . }}
+{{- $_ := set $all $key (kindIs "string" $value | ternary $value (toJson $value)) }}
+{{- end }}
+{{- end }}
+{{- if $all }}{{ toYaml $all }}{{ end }}
 {{- end }}
 
-{{/* The voters are not in the ConfigMap: it would change even if Kubernetes refuses the change of the StatefulSet. */}}
-{{- define "gregor.voters" -}}
-{{- $name := include "gregor.name" . }}
-{{- $voters := list }}
-{{- range until (int .Values.controllers) }}
-{{- $voters = append $voters (printf "%d@%s-%d.%s-nodes:9093" . $name . $name) }}
+{{/* The labels and annotations of an object. The argument has the keys root, and optionally labels and annotations. */}}
+{{- define "gregor.metadata" -}}
+{{- $selector := include "gregor.selector" .root | fromYaml -}}
+labels: {{- include "gregor.strings" (list .root.Values.commonLabels .labels $selector) | nindent 2 }}
+{{- with include "gregor.strings" (list .root.Values.commonAnnotations .annotations) }}
+annotations: {{- nindent 2 . }}
 {{- end }}
-{{- join "," $voters }}
 {{- end }}
 
-{{/* Empty if the registry is off. An upgrade with --reuse-values from an older chart has no schemaRegistry. */}}
+{{/* The entries of a map that are not empty, each after a line break. The arguments are the indentation and the map. */}}
+{{- define "gregor.fields" -}}
+{{- range $key, $value := last . }}
+{{- if $value }}
+{{- dict $key $value | toYaml | nindent (first $) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The 120 of earlier charts was only their default, and would let an upgrade break the quorum. */}}
+{{- define "gregor.waitSeconds" -}}
+{{- $seconds := int .Values.waitForSyncSeconds }}
+{{- and (eq $seconds 120) (not .Values.valuesVersion) | ternary 2592000 $seconds }}
+{{- end }}
+
+{{/* Empty if the registry is off. */}}
 {{- define "gregor.registryScheme" -}}
 {{ if (.Values.schemaRegistry).enabled }}http{{ if .Values.schemaRegistry.tls }}s{{ end }}{{ end }}
 {{- end }}
 
-{{- define "gregor.properties" -}}
-{{- $copies := min 3 .Values.replicas }}
-{{- $inSync := max 1 (sub $copies 1) }}
-{{- $all := dict
-  "controller.listener.names" "CONTROLLER"
-  "inter.broker.listener.name" "BROKER"
-  "listener.security.protocol.map" "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT"
-  "log.dirs" "/var/lib/kafka/data/log"
-  "web.listener" "http://:8092"
-  "deleted.topic.retention.ms" "86400000"
-  "default.replication.factor" $copies
-  "min.insync.replicas" $inSync
-  "offsets.topic.replication.factor" $copies
-  "transaction.state.log.replication.factor" $copies
-  "transaction.state.log.min.isr" $inSync
-  "share.coordinator.state.topic.replication.factor" $copies
-  "share.coordinator.state.topic.min.isr" $inSync }}
-{{- with include "gregor.registryScheme" . }}
-{{- $_ := set $all "schema.registry.listener" (print . "://:8081") }}
+{{/* The brokers' pods that exist, by number. Empty if the chart is rendered without a cluster. */}}
+{{- define "gregor.presentPods" -}}
+{{- $name := include "gregor.name" . }}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- if regexMatch (printf "^%s-[0-9]+$" $name) .metadata.name | and (eq (.spec.subdomain | default "") (print $name "-nodes")) }}
+{{- $ready := false }}
+{{- range .status.conditions }}
+{{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
 {{- end }}
-{{- if (.Values.console).insecure }}
-{{- $_ := set $all "web.console" "insecure" }}
+{{ .metadata.name | trimPrefix (print $name "-") | quote }}:
+  ready: {{ and $ready (not .metadata.deletionTimestamp) }}
+  volumes: {{ toJson .spec.volumes }}
 {{- end }}
-{{- range $key, $value := .Values.config }}
-{{- if has $key (list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners") }}
-{{- fail (printf "config: %s differs from pod to pod; remove it. For other listeners set KAFKA_LISTENERS and KAFKA_ADVERTISED_LISTENERS in env" $key) }}
-{{- end }}
-{{- if eq $key "controller.quorum.voters" }}
-{{- fail "config: the chart sets controller.quorum.voters; remove it, and set the value controllers" }}
-{{- end }}
-{{- $_ := set $all $key $value }}
-{{- end }}
-{{- /* toJson writes large numbers without an exponent. */}}
-{{- range $key, $value := $all }}
-{{ $key }}={{ if kindIs "string" $value }}{{ $value | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}{{ else }}{{ toJson $value }}{{ end }}
 {{- end }}
 {{- end }}

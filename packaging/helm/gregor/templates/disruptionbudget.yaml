@@ -2,8 +2,8 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "gregor.name" . }}
-  labels: {{- include "gregor.labels" . | nindent 4 }}
+  {{- include "gregor.metadata" (dict "root" .) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "gregor.labels" . | nindent 6 }}
+    matchLabels: {{- include "gregor.selector" . | nindent 6 }}

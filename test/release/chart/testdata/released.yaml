@@ -1,4 +1,4 @@
-# Every value that the defaults leave empty.
+# Every value that the defaults of release 0.3.0 leave empty.
 replicas: 4
 image: {repository: registry.example.org/gregor, tag: "1.0.0"}
 imagePullSecrets: [{name: registry}]

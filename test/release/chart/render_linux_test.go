@@ -1,0 +1,95 @@
+package chart
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gregor/internal/config"
+	"gregor/test/kit"
+)
+
+const template = "helm template gregor " + chart + " "
+
+func TestManifestsAreTheChart(t *testing.T) {
+	begin(t)
+	host(t, template+"| diff -B - ../../../packaging/kubernetes/gregor.yaml # make manifests writes it")
+	host(t, "helm lint --strict "+chart)
+}
+
+// With --reuse-values, the values.yaml of the installed chart replaces the present one.
+func TestDefaultsOfReleasedChartsGiveTheSameObjects(t *testing.T) {
+	begin(t)
+	for _, commit := range releasedCommits {
+		mixed := releasedChart(t, commit)
+		host(t, "cp -r "+chart+"/{templates,values.schema.json} "+mixed)
+		for _, flags := range []string{
+			"",
+			"--set externalAccess.enabled=true,rack.enabled=true,metrics.podMonitor.enabled=true,sasl.existingSecret=s,scaleDown.from=4",
+		} {
+			host(t, "helm template gregor "+mixed+" "+flags+" | diff - <("+template+flags+")")
+		}
+	}
+}
+
+func TestValuesReachTheObjects(t *testing.T) {
+	begin(t)
+	const jobs = "-s templates/scaledown.yaml -f testdata/released.yaml --set scaleDown.from=6"
+	for _, c := range []struct{ flags, want, unwanted string }{
+		{"-f testdata/released.yaml", `broker.rack=a\\\\b\\nnode.id=7\n.*log.retention.bytes=10737418240\n`, "kind: Job"},
+		{"--set waitForSyncSeconds=120", "GracePeriodSeconds: 240\n", "serviceAccountName"},
+		{"--api-versions security.openshift.io/v1 --set scaleDown.from=4", "runAsNonRoot: true", ": 1000\n"},
+		{"--set podSecurityContext.runAsUser=null", "fsGroup: 1000", "runAsUser"},
+		{"--set podSecurityContext.enabled=false", "readOnlyRootFilesystem", "runAs"},
+		{"--set serviceAccount.name=mine,serviceAccount.create=false", `serviceAccountName: "mine"`, "kind: ServiceAccount"},
+		{"--set 'env[0].name=KAFKA_WEB_LISTENER,env[0].value=https://:8443'", "port: 8443, scheme: HTTPS", "ort: 8092"},
+		{"--set metrics.podMonitor.enabled=true -n shop", "kind: PodMonitor.*port: web.*gregor/shop/gregor", "interval"},
+		{"--set sasl.existingSecret=s,externalAccess.enabled=true", "EXTERNAL:SASL_PLAINTEXT", ":PLAINTEXT"},
+		{`--set 'config.remote\.log\.storage\.url=s3://id:word@bucket'`, "kind: Secret", "kind: ConfigMap"},
+		{"--set replicas=5,scaleDown.from=4", "replicas: 5", "kind: Job"},
+		{"--set scaleDown.from=5,scaleDown.enabled=false", "replicas: 3", "kind: Job"},
+		{jobs + ",scaleDown.commandConfig=admin,scaleDown.port=9094,scaleDown.throttle=1000000000",
+			`gregor-scale-down.*prometheus.io/port.*local:9094\s+- --id=4\s+- --id=5.*secrets/admin.*--throttle=1000000000.*KAFKA_BROKER_RACK`,
+			"--id=3"},
+	} {
+		got := host(t, template+c.flags)
+		if !regexp.MustCompile("(?s)"+c.want).MatchString(got) || strings.Contains(got, c.unwanted) {
+			t.Errorf("%s: want %#q and no %q in:\n%s", c.flags, c.want, c.unwanted, got)
+		}
+	}
+}
+
+func TestBadValuesAreRefusedWithTheirName(t *testing.T) {
+	begin(t)
+	const external = "externalAccess.enabled=true,"
+	for values, want := range map[string]string{
+		"replicas=2":                "less than controllers",
+		"controllers=2":             "controllers",
+		"replica=5":                 "replica",
+		"scaleDown.commandConfig=a": "secretName",
+		"sasl.client.users={a}":     "sasl.existingSecret",
+
+		`config.node\.id=1`:                          "node.id differs",
+		`config.controller\.quorum\.voters=0@a:1`:    "the chart sets controller.quorum.voters",
+		`config.web\.listener=http://localhost:8092`: "web.listener is",
+
+		external + "externalAccess.service.nodePorts={30001}":            "nodePorts needs an entry",
+		external + `config.listener\.security\.protocol\.map=BROKER:SSL`: "adds the listener EXTERNAL",
+	} {
+		if got := host(t, "! "+template+"--set '"+values+"'"); !strings.Contains(got, want) {
+			t.Errorf("%s is refused with %q, want %q in it", values, got, want)
+		}
+	}
+}
+
+// Helm has Go's regular expressions, so the chart's one can be tried on all settings here.
+func TestEachPasswordGoesIntoASecret(t *testing.T) {
+	source := kit.MustGet(os.ReadFile(chart + "/templates/_settings.tpl"))
+	secret := regexp.MustCompile(string(regexp.MustCompile("secret := `(.*)`").FindSubmatch(source)[1]))
+	for _, k := range config.Keys(config.ScopeBroker) {
+		if k.Sensitive() && !secret.MatchString(k.Name+"=") {
+			t.Errorf("the chart would put %s into a ConfigMap", k.Name)
+		}
+	}
+}
