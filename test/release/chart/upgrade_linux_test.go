@@ -42,6 +42,7 @@ func oldSettingsStayWhileUsed(r release) {
 	r.Sh("helm rollback gregor 1")
 	r.Sh(get("secret "+r.Sh(get("pod gregor-0", "..secretName")), ".data.*")+" | base64 -d", "hours=4\n")
 	r.SetDown("gregor-2", false)
+	r.awaitRollout()
 	r.apply(upgrade + retention(5))
 	r.Sh(upgrade + ";" + upgrade)
 	if left := r.Sh(all, "hours=5\n"); strings.Count(left, "server.properties:") != 1 {
@@ -113,6 +114,7 @@ func releasedChartGrows(r release) {
 func uninstallEndsWaitingPods(r release) {
 	r.install("")
 	r.setDown("gregor-0", true)
+	r.Await("for pod in gregor-{1,2}; do inside $pod curl -s localhost:8092/may-stop; done", "(?s)would be lost.*would be lost")
 	r.Sh("helm uninstall gregor")
 	r.Await("kubectl get pods -o name", "^$")
 	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost", "The pod stops")
