@@ -98,7 +98,7 @@ func (s *source) programs(gregor program) tree {
 // isConfluents reports whether the path is a Confluent-style tool name, which has no .sh suffix. An
 // example is bin/kafka-topics.
 func isConfluents(path string) bool {
-	return (strings.HasPrefix(path, "bin/kafka-") || strings.HasPrefix(path, "bin/zookeeper-")) && !strings.HasSuffix(path, ".sh")
+	return strings.HasPrefix(path, "bin/") && strings.Contains(path, "-") && filepath.Ext(path) == ""
 }
 
 func goCommand() string { return cmp.Or(os.Getenv("GO"), "go") }
