@@ -20,6 +20,7 @@ func TestImage(t *testing.T) {
 		{"keeps its data on a read-only file system", keepsDataWhenReadOnly},
 		{"runs the usual scripts", runsUsualScripts},
 		{"stops cleanly below a shell", stopsCleanlyBelowShell},
+		{"waits for the whole script of Testcontainers", waitsForWholeScript},
 		{"declares its packages", declaresPackages},
 		{"minimal", minimalImageServes},
 		{"Compose file of the manual", composeFileOfManual},
@@ -63,6 +64,17 @@ func stopsCleanlyBelowShell(t *testing.T, e *docker.Engine) {
 		c.AwaitLog(started).Stop(143).AwaitLog(stopped)
 	}
 	e.Run(t, "failing", "gregor", "sh", "-c", "(exit 7)").AwaitExit(7)
+}
+
+// The script is empty at first, and then still open for writing, as while Docker copies it.
+func waitsForWholeScript(t *testing.T, e *docker.Engine) {
+	const script = "/tmp/testcontainers_start.sh"
+	c := e.Run(t, "waiting", "gregor", "sh", "-c", "while [ ! -f "+script+" ]; do sleep 0.1; done; "+script)
+	c.Sh("install /dev/null " + script + "; sleep 0.3")
+	e.Docker(t, "exec", "--detach", c.ID, "sh", "-c", "exec >"+script+"; echo exit 7; until [ -f /tmp/close ]; do sleep 0.1; done")
+	c.AwaitLog("Text file busy")
+	e.Docker(t, "exec", "--detach", c.ID, "touch", "/tmp/close")
+	c.AwaitExit(7)
 }
 
 // Each package has its license and its source in the image, and an entry in the SBOM.

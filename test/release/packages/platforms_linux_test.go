@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
+	"gregor/test/kit/docker"
 )
 
 // debianWithWine builds a Debian 13 root file system that includes Wine. The host's Wine may be too
@@ -27,13 +28,31 @@ func beginPlatform(t *testing.T) {
 	}
 }
 
+func withQemu() string {
+	return filepath.Join(kit.Root(), "test", "release", "packages", "testdata", "with-qemu")
+}
+
 // The test runs `gregor tutorial` from the arm64 archive under qemu.
 func TestPlatformARM64(t *testing.T) {
 	beginPlatform(t)
 	dir := t.TempDir()
 	out := host(t, dir, `tar --strip-components=1 -xf "$1"; unshare --map-root-user --mount --net "$2" bin/gregor tutorial`,
-		artifact(t, dist(), "-linux-arm64.tar.gz"), filepath.Join(kit.Root(), "test", "release", "packages", "testdata", "with-qemu"))
+		artifact(t, dist(), "-linux-arm64.tar.gz"), withQemu())
 	kit.AwaitMatch(t, func() string { return out }, "Every outcome is as the tutorial says")
+}
+
+// The programs of the arm64 image run under qemu. The engine only unpacks the image, because it
+// could emulate only with a change to the whole machine.
+func TestPlatformImageARM64(t *testing.T) {
+	beginPlatform(t)
+	e := docker.Start(t)
+	e.Load(t, artifact(t, dist(), "-linux-arm64-image.tar"), "gregor")
+	e.Docker(t, "create", "--name", "arm", "gregor")
+	root := t.TempDir()
+	e.MustCommand(t, "sh", "-c", `docker export arm | tar -x --no-same-owner -C "$0"`, root)
+	out := host(t, root, `unshare --map-root-user --mount --net "$1" chroot . /bin/sh -ec "$2"`, withQemu(),
+		`curl --version; wget --version; nc -h; /usr/bin/kafka-topics --version; echo $HOSTTYPE | sed s/64/-64/ | awk '{ print }'`)
+	kit.AwaitMatch(t, func() string { return out }, "(?m)^aarch-64$")
 }
 
 // The macOS archives cannot be run on Linux. The test only checks their files, and that
