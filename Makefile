@@ -128,13 +128,14 @@ release: ## builds the packages of the tag TAG
 manifests: ## writes the Kubernetes manifests from the chart
 	helm template gregor packaging/helm/gregor >packaging/kubernetes/gregor.yaml
 
-# Installs, runs, upgrades and removes each package of this architecture. Needs Linux, root, mmdebstrap, iproute2, rpm, helm, keytool and Python.
+# Installs, runs, upgrades and removes each package of this architecture.
+# Needs Linux, root, mmdebstrap, iproute2, iptables, micromamba, rpm, helm, keytool and Python; in the soak also Maven and npm.
 packages: ARCHS = $(shell $(GO) env GOARCH)
 packages: DESKTOPS =
 packages: export PGO = off
 packages: dist ## installs, runs, upgrades and removes each package
 	$(GO) -C packaging test ./...
-	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages ./test/release/image ./test/release/chart -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
+	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages ./test/release/image ./test/release/chart -vet=off -count=1 -parallel 6 -v -timeout 30m $(TESTFLAGS)
 
 # Part of the soak: the archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.

@@ -69,11 +69,12 @@ func stopsCleanlyBelowShell(t *testing.T, e *docker.Engine) {
 // The script is empty at first, and then still open for writing, as while Docker copies it.
 func waitsForWholeScript(t *testing.T, e *docker.Engine) {
 	const script = "/tmp/testcontainers_start.sh"
-	c := e.Run(t, "waiting", "gregor", "sh", "-c", "while [ ! -f "+script+" ]; do sleep 0.1; done; "+script)
+	c := e.Run(t, "waiting", "--volume", e.Dir+"/signals:/signals", "gregor",
+		"sh", "-c", "while [ ! -f "+script+" ]; do sleep 0.1; done; "+script)
 	c.Sh("install /dev/null " + script + "; sleep 0.3")
-	e.Docker(t, "exec", "--detach", c.ID, "sh", "-c", "exec >"+script+"; echo exit 7; until [ -f /tmp/close ]; do sleep 0.1; done")
+	e.Docker(t, "exec", "--detach", c.ID, "sh", "-c", "exec >"+script+"; echo exit 7; until [ -f /signals/close ]; do sleep 0.1; done")
 	c.AwaitLog("Text file busy")
-	e.Docker(t, "exec", "--detach", c.ID, "touch", "/tmp/close")
+	e.WriteFile(t, "signals/close", "")
 	c.AwaitExit(7)
 }
 

@@ -54,7 +54,8 @@ func lifeOfPackage(t *testing.T, format, install, remove, keptConfig string) *ma
 	m.startUnit("gregor").expect("STATUS=starting: .*waiting for the other voters").stop()
 
 	m.sh(remove + "; grep hours=17 " + keptConfig + "; test -d /var/lib/gregor/data/t-0; id gregor")
-	m.sh("find /usr /etc/systemd -name '*gregor*' -o -name 'kafka*' -o -name 'zookeeper*' -o -lname '*gregor'", `^/usr/bin/kafka-configs\n$`)
+	m.sh("find /usr /etc/systemd -name '*gregor*' -o -name 'kafka*' -o -name 'zookeeper*' -o -lname '*gregor'",
+		`^/usr/bin/kafka-configs\n$`)
 	return m
 }
 
