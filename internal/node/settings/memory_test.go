@@ -8,9 +8,9 @@ import (
 )
 
 func TestOnlyDefaultBuffersShrinkUnderAMemoryLimit(t *testing.T) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
 	for want, props := range map[[3]int64]map[string]string{
-		{32 << 20, 16 << 20, 8 << 20}: nil,
+		{16 << 20, 16 << 20, 4 << 20}: nil,
 		{128 << 20, 64 << 20, 16 << 20}: {
 			"log.cleaner.dedupe.buffer.size":               "134217728",
 			"remote.log.cache.bytes":                       "67108864",

@@ -68,11 +68,14 @@ func BackupInterval(v *config.Values) time.Duration {
 	return max(v.Millis("remote.log.manager.task.interval.ms"), time.Second)
 }
 
+// minRemoteCacheBytes is the smallest valid value of remote.log.cache.bytes.
+const minRemoteCacheBytes = 16 << 20
+
 // RemoteReads returns the settings of the reader of remote records.
 func RemoteReads(live *config.Live) reader.Options {
 	v := live.Load()
 	return reader.Options{
-		CacheBytes:      bufferBytes(v, "remote.log.cache.bytes"),
+		CacheBytes:      max(bufferBytes(v, "remote.log.cache.bytes"), minRemoteCacheBytes),
 		IndexCacheBytes: indexCacheBytes(v),
 		Threads:         func() int { return live.Load().Int("remote.log.reader.threads") },
 		MaxBytesPerSecond: func() int64 {
