@@ -71,6 +71,7 @@ type report struct {
 	Nodes     []*member `json:"nodes,omitempty"`
 	Problems  []string  `json:"problems"` // Any problem prevents the migration from starting.
 	Warnings  []string  `json:"warnings"`
+	Notes     []string  `json:"notes,omitempty"` // Notes has what differs from Apache Kafka 3.
 	Steps     []step    `json:"steps"`
 }
 
@@ -111,6 +112,7 @@ func (g goal) judge(c *cluster, all []resource) *report {
 		g.judgeFeatures(r, c)
 		g.judgeReplicas(r, c, all)
 		g.judgeSettings(r, c, all)
+		g.noteKafka3(r, c, all)
 		g.judgeSuccessors(r, c, all)
 	}
 	return r
@@ -197,6 +199,9 @@ func (r *report) print(w io.Writer) {
 	}
 	for _, text := range r.Warnings {
 		fmt.Fprintln(w, "Warning:", tool.Cell(text))
+	}
+	for _, text := range r.Notes {
+		fmt.Fprintf(w, "Note: %s.\n", text)
 	}
 	if len(r.Problems) == 0 {
 		fmt.Fprintln(w, "No problem was found.")

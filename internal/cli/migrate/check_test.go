@@ -41,6 +41,11 @@ func TestCheckReportsIncompatibilities(t *testing.T) {
 		{"", with("a", "remote.storage.enable=true"), nil},
 		{"Warning: node 1 and 1 more: metric.reporters", with("", "metric.reporters=a.B"), nil},
 		{"Warning: node 1 and 1 more: gregor ignores vendor.x", with("", "vendor.x=1"), nil},
+		{"Warning: topic a: message.format.version differs from Apache Kafka 3", with("a", "message.format.version=2.8"), nil},
+		{"Give its value to message.timestamp.before.max.ms", with("a", "message.timestamp.difference.max.ms=5"), nil},
+		{"Give its value to message.timestamp.before.max.ms", with("", "log.message.timestamp.difference.max.ms=5"), nil},
+		{"Warning: node 1 and 1 more: log.segment.bytes: segments have at least", with("", "log.segment.bytes=1024"), nil},
+		{"Problem: topic a: Invalid value 1024", with("a", "segment.bytes=1024"), nil},
 		{"Warning: Producers of topic a wait", with("a", "min.insync.replicas=2"), nil},
 		{"Problem: The cluster has future.version=1", nil, func(c *cluster) { c.features["future.version"] = 1 }},
 		{"Problem: node 2 (h) runs Apache Kafka before", nil, func(c *cluster) { c.node(2).Program = tooOld }},
@@ -55,6 +60,27 @@ func TestCheckReportsIncompatibilities(t *testing.T) {
 		r.print(&out)
 		if !strings.Contains(out.String(), c.want) || len(r.Problems)+len(r.Warnings) != min(len(c.want), 1) {
 			t.Errorf("want only %q:\n%s", c.want, &out)
+		}
+	}
+}
+
+func TestFutureTimestampsAreNotedOnlyForKafka3WithItsDefault(t *testing.T) {
+	const future = "log.message.timestamp.after.max.ms"
+	for name, c := range map[string]struct {
+		format *string
+		source kmsg.ConfigSource
+		want   bool
+	}{
+		"Kafka 3":              {new("3.0-IV1"), kmsg.ConfigSourceDefaultConfig, true},
+		"Kafka 3 with a limit": {new("3.0-IV1"), kmsg.ConfigSourceDynamicDefaultBrokerConfig, false},
+		"Kafka 4":              {nil, kmsg.ConfigSourceDefaultConfig, false},
+	} {
+		r := goal{to: gregor}.judge(example(), []resource{{name: "node 1", node: 1, configs: []kmsg.DescribeConfigsResponseResourceConfig{
+			{Name: "log.message.format.version", Value: c.format, Source: kmsg.ConfigSourceDefaultConfig},
+			{Name: future, Value: new("5"), Source: c.source},
+		}}})
+		if got := strings.Contains(strings.Join(r.Notes, " "), future); got != c.want {
+			t.Errorf("%s: got the notes %q, want one about timestamps: %v", name, r.Notes, c.want)
 		}
 	}
 }
@@ -84,6 +110,8 @@ func TestCommandLineIsValidated(t *testing.T) {
 		args []string
 	}{
 		{0, "No problem", []string{"check", file("")}},
+		{0, "log.message.timestamp.after.max.ms", []string{"check", file("")}},
+		{0, "always stored in format 2", []string{"check", file("log.message.format.version=2.8")}},
 		{2, "gone.jks", []string{
 			"check", file(
 				"listeners=SSL://localhost:9093\nsecurity.inter.broker.protocol=SSL\nssl.keystore.location=gone.jks\nssl.keystore.password=p"),

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/cli/migrate/kafka3"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -32,6 +33,10 @@ func (r resource) value(name string) string {
 	}
 	return ""
 }
+
+// knowsRemovedSettings reports whether a node shows the value of a setting that Kafka 4 has
+// removed. Kafka 4 lists such a line of its file too, but hides the value, as of any unknown name.
+func (r resource) knowsRemovedSettings() bool { return r.value("log.message.format.version") != "" }
 
 // settings fetches the configurations of all topics, and of all nodes that answer.
 func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err error) {
@@ -96,6 +101,19 @@ func (g goal) judgeSettings(r *report, c *cluster, all []resource) {
 	}
 }
 
+// noteKafka3 adds what differs from Apache Kafka 3, if a broker runs that.
+func (g goal) noteKafka3(r *report, c *cluster, all []resource) {
+	old := slices.DeleteFunc(slices.Clone(all), func(res resource) bool {
+		return res.topic != "" || c.node(res.node).Program != apache || !c.node(res.node).Registered || !res.knowsRemovedSettings()
+	})
+	if g.to == apache || len(old) == 0 {
+		return
+	}
+	r.Notes = kafka3.Notes(func(name string) bool {
+		return !slices.ContainsFunc(old, func(broker resource) bool { return !broker.sets(name) })
+	})
+}
+
 // judgeResource returns the incompatibilities in the settings of a node or a topic.
 func (g goal) judgeResource(c *cluster, res resource) (found []finding) {
 	scope := config.ScopeTopic
@@ -138,6 +156,8 @@ func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseRes
 			false
 	case k == nil && (config.IsProviderKey(name) || config.IsJava(name) && c.Source == kmsg.ConfigSourceStaticBrokerConfig):
 		return "", false
+	case kafka3.About(name) != "":
+		return kafka3.About(name), false
 	case k == nil:
 		return "gregor ignores " + name + ", which is not a setting of Kafka", false
 	case value == nil || *value == "" || k.Default != nil && strings.EqualFold(*value, *k.Default) ||
@@ -152,6 +172,11 @@ func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseRes
 		return err.Error(), true
 	}
 	if _, err := k.Parse(*value); err != nil {
+		// In a properties file, a node corrects some values that only Kafka 3 accepts.
+		_, corrected, _ := config.ParseBroker(map[string]string{name: *value})
+		if c.Source == kmsg.ConfigSourceStaticBrokerConfig && name == k.Name && len(corrected) > 0 {
+			return corrected[0].String(), false
+		}
 		return strings.TrimSuffix(err.Error(), "."), true
 	}
 	return "", false
@@ -165,8 +190,14 @@ func checkFile(path string) *report {
 	if err != nil {
 		r.problem("%s: %v", path, err)
 	}
-	for _, w := range warnings {
-		r.warn("%s: %s", path, w)
+	props, err := server.Properties(path, nil)
+	if err != nil {
+		return r // Check has reported it.
 	}
+	for _, text := range kafka3.OfFile(props, warnings) {
+		r.warn("%s: %s", path, text)
+	}
+	// A file does not tell which release of Kafka reads it.
+	r.Notes = kafka3.Notes(func(name string) bool { return props[name] != "" })
 	return r
 }

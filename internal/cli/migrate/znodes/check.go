@@ -11,8 +11,8 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/words"
+	"gregor/internal/cli/migrate/kafka3"
 	"gregor/internal/cli/tool"
-	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/node/standby"
 	"gregor/internal/storage/log/logfile"
@@ -32,8 +32,9 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 	}
 	r.checkTopicIDs(c)
 	r.checkStore(c)
-	for _, w := range r.warnings {
-		c.note(r.file, "%s", w)
+	static := r.settings.Static()
+	for _, text := range kafka3.OfFile(static, r.warnings) {
+		c.note(r.file, "%s", text)
 	}
 	// Require protocol version 2.8, which introduced topic ids. Moreover, leaders before 2.7 change
 	// their ISRs without the controller, so fencing the controller would not freeze the ISRs.
@@ -42,10 +43,10 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 	if _, err := fmt.Sscanf(protocol, "%d.%d", &major, &minor); err == nil && slices.Compare([]int{major, minor}, []int{2, 8}) < 0 {
 		c.problem(r.file, "inter.broker.protocol.version=%s is too old; restart Apache Kafka's brokers with 2.8 or later", protocol)
 	}
-	const future = "log.message.timestamp.after.max.ms"
-	if r.settings.Source(future) == config.SourceDefault && c.image.Config(metadata.BrokerConfig, "")[future] == "" {
-		c.note(r.file, "%s is not set: records more than an hour in the future will be refused, as in Apache Kafka 4", future)
+	isSet := func(name string) bool {
+		return static[name] != "" || c.image.Config(metadata.BrokerConfig, "")[name] != ""
 	}
+	c.notes = append(c.notes, kafka3.Notes(isSet)...)
 	r.say("Cluster %s has %s.", clusterID, c.summary())
 	return c, r.report(c)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/cli/migrate/kafka3"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
@@ -89,7 +90,9 @@ func (c *conversion) addConfig(path string, scope config.Scope, r metadata.Confi
 			c.problem(path, "%.100s is longer than %d bytes; change it with kafka-configs", key, math.MaxInt16)
 			continue
 		}
-		if k := config.Lookup(scope, key); k == nil && !strings.HasPrefix(key, "listener.name.") {
+		if text := kafka3.About(key); text != "" {
+			c.note(path, "%s", text)
+		} else if k := config.Lookup(scope, key); k == nil && !strings.HasPrefix(key, "listener.name.") {
 			c.note(path, "%s is kept, without effect: Apache Kafka 4 does not have it", key)
 		} else if k != nil && (k.Status == config.Irrelevant || k.Status == config.Later) {
 			c.note(path, "%s is kept, %s", key, k.Effect())
