@@ -18,5 +18,9 @@ The gate runs for each change, and the soak for each larger one ([testing](testi
 | Java client | 0.9.0, 0.10.0, 0.11.0 | write and read in a group, with each codec | soak |
 | kafka-node | 5.0.0 | create a topic, write and read in a group | gate |
 | nginx's Lua producer | 0.07 | write | soak |
+| Flink | 2.2.0, connector 5.0.0 | copy a topic exactly once, while a task, a broker and the job fail | soak |
+| Spark | 3.5.10 | stream committed records, resume from a checkpoint, read by timestamp | soak |
+| Debezium for PostgreSQL | 3.7.1 | deliver a snapshot and changes exactly once, while a broker fails | soak |
+| Spring Kafka | 4.2.0 | retry topics, dead letters and rollbacks, with both group protocols | soak |
 | Burrow | 1.2.1 | report the lag of a group | soak |
 `

@@ -48,9 +48,18 @@ var suites = []job{
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }
 
+var ecosystemJobs = []job{ecosystemJob("Flink"), ecosystemJob("Spark"), ecosystemJob("Debezium"), ecosystemJob("Spring")}
+
+// ecosystemJob returns the job that tests one program in test/interop/ecosystem.
+func ecosystemJob(program string) job {
+	command := "go test ./test/interop/ecosystem -count=1 -v -timeout 30m -run Test" + program
+	return job{name: "ecosystem-" + strings.ToLower(program), kind: "interop", command: command, once: true}
+}
+
 // onlyInSuites lists the packages whose tests run only through their Makefile targets, because they
 // need special environment variables or flags.
 var onlyInSuites = []string{
+	"test/interop/ecosystem",
 	"test/failures/faults", "test/interop", "test/release/upgrade", "test/release/packages", "test/features/console",
 	"test/release/image", "test/release/chart",
 }
@@ -85,7 +94,7 @@ func findJobs(root string) ([]job, error) {
 		}
 		return nil
 	})
-	jobs := slices.Clone(suites)
+	jobs := slices.Concat(suites, ecosystemJobs)
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		jobs = append(jobs, found[name])
 	}
