@@ -27,7 +27,8 @@ func (v *Values) Ignored() []Warning {
 
 // hasLostEffect reports whether k is a setting of Kafka 3 that this kind of node does not read.
 func (k *Key) hasLostEffect(onZooKeeper bool) bool {
-	return k.Removed && (k.Status != Used || !onZooKeeper)
+	isRead := k.Status == Used && (onZooKeeper || k.Name == "log.message.downconversion.enable")
+	return k.Removed && !isRead
 }
 
 // mechanisms lists the SASL mechanisms of listeners.

@@ -101,3 +101,10 @@ func TestNewListenerCannotWakeADormantSetting(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingOfOldClientsIsNoLeftoverWithControllers(t *testing.T) {
+	_, warnings, err := ParseBroker(propertiesOf(linesOfQuorum + "log.message.downconversion.enable=false"))
+	if err != nil || len(warnings) > 0 {
+		t.Errorf("got %v, %v, want no warning", warnings, err)
+	}
+}
