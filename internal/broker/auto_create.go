@@ -105,13 +105,21 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 // concludes that its cluster is small.
 const othersStartWithin = 5 * time.Second
 
-// coordinatorReplicas returns the replication factor for a new topic of a coordinator. A value that
-// the operator has set is never lowered, and brokers that are down count too.
+// coordinatorReplicas returns the replication factor for a new topic of a coordinator. It is never
+// lowered if a setting asks for replication, and brokers that are down count too.
 func (b *Broker) coordinatorReplicas(v *config.Values, key string) int16 {
-	if b.fitTopicsFrom.IsZero() || time.Now().Before(b.fitTopicsFrom) || v.Source(key) != config.SourceDefault {
+	asksForReplicas := func(key string) bool { return v.Source(key) != config.SourceDefault && v.Int(key) > 1 }
+	keys := []string{key, "default.replication.factor", "min.insync.replicas", "transaction.state.log.min.isr"}
+	brokers := len(slices.Collect(b.image().Brokers()))
+	mayLower := !b.fitTopicsFrom.IsZero() && time.Now().After(b.fitTopicsFrom) && !slices.ContainsFunc(keys, asksForReplicas)
+	if !mayLower || brokers >= v.Int(key) {
 		return int16(v.Int(key))
 	}
-	return int16(min(v.Int(key), len(slices.Collect(b.image().Brokers()))))
+	if _, ok := b.server.MayLog(logging.Source{}, "automatic topics", key); ok {
+		b.log.Warn("a topic of the coordinators gets only as many replicas as there are brokers; give it more when you add brokers",
+			"setting", key, "replicas", brokers)
+	}
+	return int16(brokers)
 }
 
 // CreateTopic creates a topic that the broker itself needs. It blocks.

@@ -50,6 +50,9 @@ func TestMessagesNameOnlyInstalledFiles(t *testing.T) {
 		if err == nil && d.Name() == "tutorial" { // it makes its own bin/ and config/
 			return fs.SkipDir
 		}
+		if err == nil && d.Name() == "images" { // it lists the files of the container image
+			return fs.SkipDir
+		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

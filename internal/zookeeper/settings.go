@@ -125,7 +125,7 @@ func SettingNamed(variable string) (key string) {
 				case !strings.EqualFold(letters.Replace(prefix), strings.Join(words[:n], "")):
 				case !many && n == len(words):
 					return name
-				case many && n < len(words) && n > longest && prefix != "server.":
+				case many && n < len(words) && n > longest && !slices.Contains([]string{"server.", "sasl.", "security."}, prefix):
 					key, longest = prefix+strings.Join(words[n:], "."), n
 				}
 			}

@@ -143,11 +143,14 @@ func (b *bitnami) addFile() error {
 	if path == "" {
 		return nil
 	}
-	b.hasFile = true
 	props, err := config.ReadProperties(path)
 	if err != nil {
 		return err
 	}
+	// A script that appends to the file of Bitnami's image creates one with only its own lines.
+	const appended = images.BitnamiConfigDir + "/server.properties"
+	isOwnFile := path == b.path(appended) && b.mounts != nil && b.mounts.of(appended).kind == noVolume
+	b.hasFile = !isOwnFile || props["listeners"]+props["process.roles"]+props["zookeeper.connect"] != ""
 	for _, key := range sortedNames(props) {
 		if variable := b.variables[key]; variable != "" && strings.TrimSpace(b.Properties[key]) != strings.TrimSpace(props[key]) {
 			if err := b.conflict(key, path, variable); err != nil {

@@ -56,6 +56,9 @@ func (c *Container) Broker(ctx context.Context) (*Broker, error) {
 	if err := b.refuseRegistryImage(); err != nil {
 		return nil, err
 	}
+	if c.env["ZOOKEEPER_CONNECT"] != "" && b.Properties["zookeeper.connect"] == "" {
+		b.warn("ZOOKEEPER_CONNECT", "this variable is ignored, so the broker runs alone: the variables of settings begin with KAFKA_")
+	}
 	b.readTopics()
 	if bitnami == nil {
 		b.FitCoordinatorTopics = b.mayBeForWurstmeister()

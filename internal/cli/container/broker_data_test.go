@@ -31,7 +31,7 @@ func TestDataGoesToTheVolumeAndIsFoundAgain(t *testing.T) {
 		"no volume":              {fixture{env: node}, images.DefaultDir, lost},
 		"no volume on ZooKeeper": {fixture{env: wurstmeister}, volume, lost},
 		"Confluent's volume":     {fixture{env: node, volumes: "/tmp " + volume}, volume, ""},
-		"its parent":             {fixture{env: node, volumes: "/var/lib/kafka"}, "/var/lib/kafka/kafka-logs", ""},
+		"its parent":             {fixture{env: "HOSTNAME=k", volumes: "/var/lib/kafka"}, "/var/lib/kafka/kafka-logs-k", ""},
 		"Apache's other volume":  {fixture{env: node, volumes: images.SingleNodeDir}, images.SingleNodeDir, ""},
 		"Bitnami's volume":       {fixture{volumes: "/bitnami tmpfs:/tmp"}, images.BitnamiDataDir, ""},
 		"another maker's volume": {fixture{env: "KAFKA_CFG_NODE_ID=1", volumes: volume}, volume, ""},
@@ -41,10 +41,13 @@ func TestDataGoesToTheVolumeAndIsFoundAgain(t *testing.T) {
 		"data in two places":     {fixture{node, "/tmp " + volume, dataIn(images.DefaultDir, volume)}, images.DefaultDir, "has data too"},
 		"a former container":     {fixture{wurstmeister, "/kafka", dataIn(formerDir)}, formerDir, ""},
 		"another broker":         {fixture{wurstmeister + "KAFKA_BROKER_ID=8", "/kafka", dataIn(formerDir)}, newDir, ""},
-		"several former ones":    {fixture{wurstmeister, "/kafka", dataIn(formerDir, "/kafka/kafka-logs-cccccccccccc")}, newDir, "several"},
+		"two former ones":        {fixture{wurstmeister, "/kafka", dataIn(formerDir, "/kafka/kafka-logs-cccccccccccc")}, newDir, "left data"},
+		"a former pod":           {fixture{"KAFKA_NODE_ID=7", "/kafka", dataIn("/kafka/kafka-logs-x")}, "/kafka/kafka-logs-x", ""},
+		"a file at /kafka":       {fixture{node, "/kafka " + volume, pairs{"kafka": ""}}, volume, ""},
+		"a stock file":           {fixture{node, volume, pairs{"etc/kafka/server.properties": "log.dirs=/new"}}, volume, "keeps its data"},
 		"a file that was ignored": {
 			fixture{node, volume, pairs{"etc/kafka/server.properties": "log.dirs=/new", "var/lib/kafka/data/meta.properties": ""}},
-			volume, "keeps using its data",
+			volume, "keeps its data",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,22 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"gregor/internal/cli/container/images"
-	"gregor/internal/cli/tool"
-	"gregor/internal/config"
 )
 
 const commandTimeout = time.Minute
-
-// initializedFile tells Bitnami's image that the scripts for the first start have run.
-const initializedFile = "/bitnami/kafka/.user_scripts_initialized"
 
 func (c *Container) bash(ctx context.Context, args ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, "bash", args...)
@@ -73,31 +65,4 @@ func (c *Container) needsOutput(variable string) bool {
 		return c.env["KAFKA_ADVERTISED_HOST_NAME"]+c.env["KAFKA_LISTENERS"]+c.env["KAFKA_ADVERTISED_LISTENERS"] == ""
 	}
 	return variable != "PORT_COMMAND"
-}
-
-// RunScripts runs what the user wants done before a broker starts: wurstmeister's
-// CUSTOM_INIT_SCRIPT, and Bitnami's scripts for the first start. It returns a warning for each that
-// fails, because they often use parts of those images that gregor's lacks.
-func (c *Container) RunScripts(ctx context.Context, out io.Writer) (warnings []config.Warning) {
-	run := func(name string, args ...string) {
-		command := c.bash(ctx, args...)
-		command.Stdout, command.Stderr = out, out
-		if err := command.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-			message := "the broker starts although this script has failed: " + err.Error()
-			warnings = append(warnings, config.Warning{Key: name, Message: message})
-		}
-	}
-	if script := c.env["CUSTOM_INIT_SCRIPT"]; script != "" {
-		run("CUSTOM_INIT_SCRIPT", "-c", script)
-	}
-	scripts, _ := filepath.Glob(filepath.Join(c.path(images.BitnamiInitScripts), "*.sh"))
-	// A script for the first start may delete and create topics, so never run it on existing data.
-	isFirstStart := !tool.MayExist(c.path(initializedFile)) && !c.isFormatted(images.BitnamiDataDir)
-	if len(scripts) > 0 && isFirstStart {
-		for _, script := range scripts {
-			run(script, script)
-		}
-		_ = os.WriteFile(c.path(initializedFile), nil, 0o644)
-	}
-	return warnings
 }

@@ -15,15 +15,15 @@ import (
 // read or edit the file that configure has written.
 
 // uneditedFile is a copy of what Configure has written. The edits are the difference from it.
-const uneditedFile = "/etc/kafka/.kafka.properties.unedited"
+const uneditedFile = images.StartScripts + "/kafka.properties.unedited"
 
 func (c *Container) isConfigured() bool { return tool.MayExist(c.path(uneditedFile)) }
 
 // Configure writes the broker's settings to the file that Confluent's image has them in. It keeps a
-// file that the user has put there, and does nothing if the directory cannot be written.
+// file that the user has put there, and writes nothing into a mounted or read-only directory.
 func (c *Container) Configure(ctx context.Context) error {
 	file := c.path(images.ConfluentFile)
-	if tool.MayExist(file) && !c.isConfigured() || c.checkWritable("/etc/kafka") != nil {
+	if tool.MayExist(file) && !c.isConfigured() || c.mounts.has("/etc/kafka") || c.checkWritable("/etc/kafka") != nil {
 		return nil
 	}
 	if err := os.RemoveAll(file); err != nil { // forget the edits of an earlier start

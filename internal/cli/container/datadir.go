@@ -16,7 +16,7 @@ import (
 )
 
 const ownerAdvice = `give the directory to that user with chown, or run the container as its owner: ` +
-	`user: "1001" for the data of Bitnami's image, and user: root for a directory that Docker has created`
+	`user: "1001" for the data of Bitnami's image, and user: root for a directory that Docker has created on the host`
 
 // dataPlaces lists the directories in which a server may keep its data, if no setting names one.
 type dataPlaces struct {
@@ -58,8 +58,11 @@ func (s *Settings) chooseDir(p dataPlaces) (string, error) {
 		if s.mounts.of(dir).kind <= imageVolume {
 			break
 		}
-		// The other image would not write to another maker's directory either, so such a volume may
-		// have another purpose.
+		if s.mounts.of(dir).point == "/tmp" && !isBelow(p.fallback, "/tmp") {
+			continue
+		}
+		// A volume at the directory of another image may have another purpose, so it is skipped if
+		// it cannot be written.
 		if err := s.checkWritable(dir); err == nil || slices.Contains(p.own, dir) && s.mounts.of(dir).point != "/tmp" {
 			return dir, err
 		}
@@ -81,7 +84,7 @@ func (c *Container) checkWritable(dir string) error {
 	switch {
 	case err == nil:
 		return errors.Join(probe.Close(), os.Remove(probe.Name()))
-	case errors.Is(err, syscall.EROFS):
+	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR):
 		return fmt.Errorf("the directory for the data, %s, is read-only; mount a volume there that can be written", dir)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("user %d may not write the data to %s; %s", os.Getuid(), dir, ownerAdvice)
@@ -103,7 +106,7 @@ func (s *Settings) warnWithoutVolume(dir string, p dataPlaces) {
 	}
 	advice := "to keep the data, mount a named volume at " + dir
 	for _, other := range p.all() {
-		if m := s.mounts.of(other); m.kind == lastingVolume {
+		if m := s.mounts.of(other); m.kind == lastingVolume && m.point != "/tmp" {
 			advice = fmt.Sprintf("the volume at %s is not used: name it in the settings, and let user %d write to it", m.point, os.Getuid())
 			break
 		}

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -12,31 +13,52 @@ import (
 	"gregor/internal/config"
 )
 
-// mountedFiles returns the files of settings that the user has put where these images have them.
+// mountedFiles returns the files of settings that the user has put where these images have them,
+// with the default files last.
 func (c *Container) mountedFiles(all ...*images.Image) (found []string) {
+	var places []string
 	for _, image := range all {
-		for _, file := range image.Files {
-			isWritten := file == images.ConfluentFile && c.isConfigured()
-			isSame := func(other string) bool { return tool.SameFile(c.path(other), c.path(file)) }
-			if tool.MayExist(c.path(file)) && !isWritten && !c.isSample(file) && !slices.ContainsFunc(found, isSame) {
-				found = append(found, file)
-			}
+		if dir := c.env["ZOO_CONF_DIR"]; dir != "" && image == images.ApacheZooKeeper {
+			places = append(places, dir+"/zoo.cfg")
+		}
+		places = append(places, image.Files...)
+	}
+	for _, image := range all {
+		places = append(places, image.DefaultFiles...)
+	}
+	for _, file := range places {
+		isWritten := file == images.ConfluentFile && c.isConfigured()
+		isSame := func(other string) bool { return tool.SameFile(c.path(other), c.path(file)) }
+		if tool.MayExist(c.path(file)) && !isWritten && !c.isSample(file) && !slices.ContainsFunc(found, isSame) {
+			found = append(found, file)
 		}
 	}
 	return found
 }
 
-// isSample reports whether a file is a link to one of the image's samples. A file that is mounted
-// at such a link covers the link's target.
+// isSample reports whether a file is a link to an unchanged sample of the image. A mount or a write
+// follows the link. Both show in the time of the target, because all files of the image have one.
 func (c *Container) isSample(file string) bool {
 	target, _ := os.Readlink(c.path(file))
-	return isBelow(target, samplesDir) && !c.mounts.has(target)
+	sample, err := os.Stat(c.path(target))
+	if err != nil || !isBelow(target, samplesDir) {
+		return false
+	}
+	untouched, err := os.Stat(c.path(images.UntouchedFile))
+	return err == nil && sample.ModTime().Equal(untouched.ModTime())
 }
 
 // addMountedFile adds the settings of the first mounted file. Variables override them later.
 func (s *Settings) addMountedFile(role images.Role) error {
+	for _, name := range []string{"kafka", "zookeeper", "schema-registry"} {
+		if template := "/etc/confluent/docker/" + name + ".properties.template"; tool.MayExist(s.path(template)) {
+			return fmt.Errorf("the template %s is not supported; remove it, and give its settings as variables", template)
+		}
+	}
 	files := s.mountedFiles(images.Of(role)...)
-	if len(files) == 0 {
+	// A file that has never had an effect may be stale. Its retention would delete records.
+	isDefault := func(image *images.Image) bool { return slices.Contains(image.DefaultFiles, files[0]) }
+	if len(files) == 0 || s.hasBrokerVariables() && slices.ContainsFunc(images.All, isDefault) {
 		return nil
 	}
 	s.file = files[0]
@@ -51,6 +73,7 @@ func (s *Settings) addMountedFile(role images.Role) error {
 // checkOtherFiles looks at the mounted files that were not read. They are not merged, because each
 // describes a whole server. But a protection that one of them asks for must be in force.
 func (s *Settings) checkOtherFiles(role images.Role) error {
+	source := cmp.Or(s.file, "the variables")
 	for _, file := range s.mountedFiles(images.Of(role)...) {
 		if file == s.file {
 			continue
@@ -61,10 +84,10 @@ func (s *Settings) checkOtherFiles(role images.Role) error {
 		}
 		for _, key := range sortedNames(props) {
 			if asksForProtection(key, props[key]) && strings.TrimSpace(props[key]) != strings.TrimSpace(s.Properties[key]) {
-				return fmt.Errorf("%s sets %s, but only %s is read; put all settings into one file", file, key, s.file)
+				return fmt.Errorf("%s sets %s, but the settings come from %s; set it there, or remove the file", file, key, source)
 			}
 		}
-		s.warn(file, "this file is ignored, because "+s.file+" is mounted too")
+		s.warn(file, "this file is ignored, because the settings come from "+source)
 	}
 	return nil
 }

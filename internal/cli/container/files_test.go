@@ -2,6 +2,7 @@ package container
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,7 +10,7 @@ import (
 )
 
 func TestEachMountedFileIsRead(t *testing.T) {
-	for _, file := range append(images.ApacheKafka.Files, images.ConfluentKafka.Files...) {
+	for _, file := range slices.Concat(images.ApacheKafka.Files, images.ApacheKafka.DefaultFiles, images.ConfluentKafka.Files) {
 		c := fixture{node, images.Volume, pairs{file[1:]: "listeners=SSL://:1\r\nnode.id=2"}}.open(t)
 		wantSettings(t, brokerOf(t, c).Settings, pairs{"listeners": "SSL://:1", "node.id": "1"}, "")
 	}
@@ -24,7 +25,7 @@ func TestASecondFileIsRefusedIfItAsksForProtection(t *testing.T) {
 }
 
 func TestEditsOfTheWrittenFileApply(t *testing.T) {
-	c := fixture{"KAFKA_A=1 KAFKA_B=1 KAFKA_C=1", images.Volume, pairs{"etc/kafka/secrets/x": ""}}.open(t)
+	c := fixture{"KAFKA_A=1 KAFKA_B=1 KAFKA_C=1", images.Volume, pairs{"etc/kafka/secrets/x": "", "opt/kafka/docker/run": ""}}.open(t)
 	for range 2 { // the second time is a restart
 		if err := c.Configure(t.Context()); err != nil {
 			t.Fatal(err)
@@ -37,4 +38,12 @@ func TestEditsOfTheWrittenFileApply(t *testing.T) {
 		c.env["KAFKA_C"] += "0"
 		wantSettings(t, brokerOf(t, c).Settings, pairs{"a": "", "b": "2", "c": c.env["KAFKA_C"], "d": "2"}, "")
 	}
+}
+
+func TestADefaultFileBesideVariablesIsNotApplied(t *testing.T) {
+	f := fixture{env: "KAFKA_LISTENERS=PLAINTEXT://:1", files: pairs{"etc/kafka/server.properties": "log.retention.hours=1"}}
+	wantSettings(t, brokerOf(t, f.open(t)).Settings, pairs{"log.retention.hours": ""}, "this file is ignored")
+	f.files["etc/kafka/server.properties"] = "authorizer.class.name=x"
+	_, err := f.open(t).Broker(t.Context())
+	wantRefusal(t, err, "sets authorizer.class.name")
 }

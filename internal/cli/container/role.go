@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/container/images"
+	"gregor/internal/cli/tool"
 )
 
 // RoleVariable names the role of a container whose other variables do not tell it.
@@ -22,15 +23,11 @@ func (c *Container) Role(roleOfName func() images.Role) (images.Role, error) {
 		}
 		return given, nil
 	}
-	if c.hasBrokerVariables() {
-		// Services that share an env_file have the variables of all roles, and differ in their
-		// names.
-		if signs := c.signs(c.signOf); len(signs) > 0 {
-			if named := roleOfName(); signs[named] != "" {
-				return named, nil
-			}
-		}
-		return images.Broker, nil
+	if c.env["HOSTNAME"] == "zookeeper" && c.env["KAFKA_PROCESS_ROLES"]+c.env[bitnamiPrefix+"PROCESS_ROLES"] == "" {
+		return images.ZooKeeper, nil // Any variables of a broker were only copied from its service.
+	}
+	if c.hasBrokerVariables() || c.hasBrokerFile() {
+		return brokerUnlessNamed(c.signs(c.signOf), roleOfName), nil
 	}
 	for _, other := range images.Others {
 		if sign := c.signOf(other); sign != "" {
@@ -42,8 +39,10 @@ func (c *Container) Role(roleOfName func() images.Role) (images.Role, error) {
 	signs := c.signs(c.signOf)
 	if len(signs) == 0 {
 		signs = c.signs(c.mountOf)
-		if c.hasBrokerFile() {
-			return cmp.Or(roleOfName(), images.Broker), nil
+		isBroker := len(c.mountedFiles(images.Of(images.Broker)...)) > 0 ||
+			slices.ContainsFunc([]string{images.Volume, images.DefaultDir, images.SingleNodeDir}, c.isFormatted)
+		if isBroker {
+			return brokerUnlessNamed(signs, roleOfName), nil
 		}
 	}
 	if len(signs) == 1 {
@@ -55,6 +54,17 @@ func (c *Container) Role(roleOfName func() images.Role) (images.Role, error) {
 			signs[images.ZooKeeper], signs[images.Registry], RoleVariable)
 	}
 	return cmp.Or(named, images.Broker), nil
+}
+
+// brokerUnlessNamed is for a container that looks like a broker. Services that share an env_file or
+// a directory have the signs of all roles, and differ only in their names.
+func brokerUnlessNamed(signs map[images.Role]string, roleOfName func() images.Role) images.Role {
+	if len(signs) > 0 {
+		if named := roleOfName(); signs[named] != "" {
+			return named
+		}
+	}
+	return images.Broker
 }
 
 // signs returns what find has found for the images of ZooKeeper and of the registry.
@@ -75,8 +85,9 @@ func (c *Container) hasBrokerVariables() bool {
 	return slices.ContainsFunc(names, func(name string) bool { return c.env["KAFKA_"+name]+c.env[bitnamiPrefix+name] != "" })
 }
 
+// hasBrokerFile looks only in the directories that no other role uses.
 func (c *Container) hasBrokerFile() bool {
-	return len(c.mountedFiles(images.Of(images.Broker)...)) > 0 || c.findBitnami("server.properties") != ""
+	return tool.MayExist(c.path(images.MountedDir+"/server.properties")) || c.findBitnami("server.properties") != ""
 }
 
 // mountOf returns a mounted file or volume which shows that the container was written for an image,

@@ -25,22 +25,21 @@ const lookupTimeout = time.Second
 func (c *Container) RoleOfName(ctx context.Context) images.Role {
 	host := c.env["HOSTNAME"]
 	resolvers, _ := os.ReadFile(c.path("/etc/resolv.conf"))
-	if role := roleIn(host); role != "" || !slices.Contains(strings.Fields(string(resolvers)), dockerDNS) {
-		return role
+	if !slices.Contains(strings.Fields(string(resolvers)), dockerDNS) {
+		return roleIn(host)
 	}
+	name := host
 	own := addressesOf(ctx, host)
-	for _, address := range own {
-		if role := roleIn(withoutProject(containerName(ctx, address))); role != "" {
-			return role
-		}
+	if roleIn(name) == "" && len(own) > 0 {
+		name = withoutProject(containerName(ctx, own[0]))
 	}
 	// With container_name, the name of the service is not part of the container's name.
-	for _, address := range addressesOf(ctx, "zookeeper.") {
-		if slices.Contains(own, address) {
-			return images.ZooKeeper
-		}
+	isUnclear := roleIn(name) == "" || roleIn(name) == images.Broker && strings.Contains(name, "zoo")
+	isOwn := func(address string) bool { return slices.Contains(own, address) }
+	if isUnclear && slices.ContainsFunc(addressesOf(ctx, "zookeeper."), isOwn) {
+		return images.ZooKeeper
 	}
-	return ""
+	return roleIn(name)
 }
 
 func addressesOf(ctx context.Context, name string) []string {
@@ -76,7 +75,7 @@ func withoutProject(name string) string {
 // is ZooKeeper, and zookeeper-kafka-1 is a broker.
 func roleIn(name string) (role images.Role) {
 	name, _, _ = strings.Cut(strings.ToLower(name), ".")
-	name = regexp.MustCompile(`schema[-_]registry`).ReplaceAllString(name, "schemaregistry")
+	name = regexp.MustCompile(`(schema|\bno|_no|without)[-_]`).ReplaceAllString(name, "$1") // as in kafka-no-zookeeper
 	for _, word := range strings.FieldsFunc(name, func(r rune) bool { return r == '-' || r == '_' }) {
 		// Allow two digits at most, because the random end of a pod's name may look like zk742.
 		letters := strings.TrimRight(word, "0123456789")
@@ -84,7 +83,7 @@ func roleIn(name string) (role images.Role) {
 			continue
 		}
 		switch letters {
-		case "zookeeper", "zoo", "zk":
+		case "zookeeper", "zoo", "zk", "zkserver", "zknode", "zoonode":
 			role = images.ZooKeeper
 		case "schemaregistry":
 			role = images.Registry

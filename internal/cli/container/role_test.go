@@ -14,11 +14,15 @@ func TestAContainerGetsTheRoleThatItWasWrittenFor(t *testing.T) {
 			{env: "HOSTNAME=kafka-zk KAFKA_ZOOKEEPER_CONNECT=z:2181"}, {env: "HOSTNAME=zookeeper GREGOR_ROLE=broker"},
 			{env: "ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181 ZOO_SERVICE_HOST=10.0.0.2 ZOO_PORT_2181_TCP_PORT=2181"},
 			{env: "KAFKA_PROCESS_ROLES=broker KAFKA_REST_BOOTSTRAP_SERVERS=k:9092"},
+			{env: "HOSTNAME=kafka-no-zookeeper"}, {env: "HOSTNAME=kafka-zk", files: dataIn(images.Volume)},
+			{env: "ZOOKEEPER_CLIENT_PORT=2181", files: pairs{"mnt/shared/config/server.properties": ""}},
+			{env: "HOSTNAME=kafka-zk", files: pairs{"mnt/shared/config/server.properties": ""}},
 			{volumes: "/bitnami /data"}, {files: pairs{"etc/kafka/zookeeper.properties": "", "etc/kafka/server.properties": ""}},
 		},
 		images.ZooKeeper: {
 			{env: "ZOOKEEPER_CLIENT_PORT=2181 KAFKA_OPTS=-Da=b KAFKA_JMX_PORT=1"}, {env: "ALLOW_ANONYMOUS_LOGIN=yes"}, {env: "ZOO_MY_ID=1"},
 			{env: "HOSTNAME=zoo1 KAFKA_ADVERTISED_HOST_NAME=zoo1"}, {env: shared + "HOSTNAME=kafka-zookeeper-0"},
+			{env: "HOSTNAME=zookeeper KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092"},
 			{volumes: "/opt/zookeeper-3.4.13/data"}, {volumes: "/data /datalog"}, {files: pairs{"conf/zoo.cfg": ""}},
 		},
 		images.Registry: {

@@ -4,18 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"gregor/internal/base/vfs"
-	"gregor/internal/cli/container/images"
-	"gregor/internal/config"
 	"gregor/internal/protocol/request"
-	"gregor/internal/storage/log/logfile"
 )
 
 // mayBeForWurstmeister reports whether wurstmeister's image would start with the variables.
@@ -91,31 +85,4 @@ func (b *Broker) readTopics() {
 		replicas, _ := strconv.Atoi(parts[3])
 		b.Topics = append(b.Topics, request.NewTopic(parts[1], int32(partitions), int16(replicas), configs))
 	}
-}
-
-// wurstmeisterDir returns the broker's directory below /kafka, which is named after the host.
-//
-// Docker gives each new container another host name, so that image leaves its data behind. The
-// directory of a former container is taken over if it is the only one that can be this broker's.
-// Several brokers may share the volume, so it must not be in use or have another broker's id.
-func (b *Broker) wurstmeisterDir() string {
-	own := strings.Replace(images.WurstmeisterDir, "*", b.env["HOSTNAME"], 1)
-	if b.isFormatted(own) || b.Properties["log.dirs"] != "" {
-		return own
-	}
-	id := cmp.Or(b.Properties["broker.id"], b.Properties["node.id"], "-1")
-	containerID := strings.Repeat("[0-9a-f]", 12)
-	former, _ := filepath.Glob(b.path(strings.Replace(images.WurstmeisterDir, "*", containerID, 1)))
-	former = slices.DeleteFunc(former, func(dir string) bool {
-		meta, err := config.ReadProperties(filepath.Join(dir, logfile.MetaPropertiesFile))
-		isOfOtherBroker := id != "-1" && id != cmp.Or(meta["broker.id"], meta["node.id"])
-		return err != nil || isOfOtherBroker || vfs.CheckUnlocked(vfs.OS{}, filepath.Join(dir, logfile.LockFile)) != nil
-	})
-	if len(former) == 1 {
-		return path.Join(path.Dir(own), filepath.Base(former[0]))
-	}
-	if len(former) > 1 {
-		b.warn(path.Dir(own), "several former containers have left data here, which is not used; name one directory in KAFKA_LOG_DIRS")
-	}
-	return own
 }

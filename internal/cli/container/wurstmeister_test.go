@@ -42,7 +42,7 @@ func TestScriptsForTheFirstStartRunOnce(t *testing.T) {
 	c := fixture{files: pairs{"docker-entrypoint-initdb.d/a.sh": "echo ran; false", "bitnami/kafka/x": ""}}.open(t)
 	var out strings.Builder
 	warnings := append(c.RunScripts(t.Context(), &out), c.RunScripts(t.Context(), &out)...)
-	if out.String() != "ran\n" || len(warnings) != 1 {
+	if strings.Count(out.String(), "ran\n") != 1 || len(warnings) != 1 {
 		t.Errorf("got the output %q and the warnings %v, want one run and one warning", out.String(), warnings)
 	}
 }

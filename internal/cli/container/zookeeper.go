@@ -2,6 +2,7 @@ package container
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -21,7 +22,10 @@ type ZooKeeper struct {
 }
 
 // ZooKeeper derives the settings of a ZooKeeper server.
-func (c *Container) ZooKeeper() (*ZooKeeper, error) {
+func (c *Container) ZooKeeper(ctx context.Context) (*ZooKeeper, error) {
+	if err := c.readJavaEnv(ctx); err != nil {
+		return nil, err
+	}
 	z := &ZooKeeper{Settings: c.newSettings()}
 	for _, step := range []func() error{z.readProperties, z.readEnsemble, z.placeData, z.parse, z.addUsers} {
 		if err := step(); err != nil {
@@ -59,7 +63,7 @@ func (z *ZooKeeper) readProperties() error {
 		key, value, _ := strings.Cut(strings.Trim(entry, `"'`), "=")
 		z.set(key, value, "ZOO_CFG_EXTRA")
 	}
-	if isYes(z.env["ZOO_TLS_CLIENT_ENABLE"]) {
+	if !isNo(cmp.Or(z.env["ZOO_TLS_CLIENT_ENABLE"], "no")) {
 		z.set("secureClientPort", cmp.Or(z.env["ZOO_TLS_PORT_NUMBER"], "3181"), "ZOO_TLS_CLIENT_ENABLE")
 	}
 	if isYes(z.env["ZOO_ENABLE_PROMETHEUS_METRICS"]) {

@@ -10,23 +10,26 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/container/images"
+	"gregor/internal/cli/tool"
 )
 
-// placeData sets dataDir and dataLogDir.
-func (z *ZooKeeper) placeData() (err error) {
+// logIsHereFile, in the directory of the snapshots, says that the transaction log is there too.
+const logIsHereFile = "gregor-log-is-here"
+
+// placeData sets dataDir and dataLogDir. The directories in the settings are only the first
+// candidates, because Confluent's and Bitnami's images ignore the variables for them.
+func (z *ZooKeeper) placeData() error {
 	places, logOf := z.dataPlaces()
-	dir, log := z.Properties["dataDir"], z.Properties["dataLogDir"]
-	// Some images ignore the variables for the directories, so the data may be in another place.
-	if dir == "" || z.variables["dataDir"] != "" {
-		if dir, err = z.chooseDir(places); err != nil {
-			return err
-		}
-		if log, err = z.chooseLogDir(dir, log, logOf[dir]); err != nil {
-			return err
-		}
+	dir, err := z.chooseDir(places)
+	if err != nil {
+		return err
 	}
-	log = cmp.Or(log, dir)
+	log, err := z.chooseLogDir(dir, z.Properties["dataLogDir"], logOf[dir])
+	if err != nil {
+		return err
+	}
 	z.Properties["dataDir"], z.Properties["dataLogDir"] = z.path(dir), z.path(log)
 	if z.Ensemble != nil {
 		if err := z.checkEnsembleData(dir, log); err != nil || !z.Ensemble.IsFirst {
@@ -45,7 +48,9 @@ func (z *ZooKeeper) dataPlaces() (p dataPlaces, logOf map[string]string) {
 	p = dataPlaces{fallback: images.Volume + "/zookeeper", spare: "/tmp/zookeeper"}
 	if given := z.Properties["dataDir"]; given != "" {
 		p.own = []string{given}
-		p.fallback, p.spare = given, p.fallback
+		if z.mounts.of(images.Volume).kind == noVolume {
+			p.fallback, p.spare = given, p.fallback
+		}
 	}
 	all := images.Of(images.ZooKeeper)
 	signed := slices.IndexFunc(all, func(image *images.Image) bool { return z.signOf(image) != "" })
@@ -74,12 +79,26 @@ func (z *ZooKeeper) chooseLogDir(dataDir string, candidates ...string) (string, 
 			return dir, z.checkWritable(dir)
 		}
 	}
+	marker := filepath.Join(z.path(dataDir), logIsHereFile)
 	for _, dir := range candidates {
 		if dir != "" && z.mounts.of(dir).kind == lastingVolume {
-			return dir, z.checkWritable(dir)
+			return dir, errors.Join(z.checkWritable(dir), os.RemoveAll(marker))
 		}
 	}
-	return dataDir, nil
+	usual := cmp.Or(candidates...)
+	if usual == "" || usual == dataDir {
+		return dataDir, nil
+	}
+	// Snapshots without a log are either those of a server that was never used, or their log is on
+	// a volume that is not mounted. Serving the latter would take acknowledged changes back.
+	if z.hasFile(dataDir, "snapshot.") && !tool.MayExist(marker) {
+		return "", fmt.Errorf("%s has snapshots, but their log with the newest changes is not in %s. Mount its volume there; it may "+
+			"be one without a name in `docker volume ls`. To go on without those changes, create the file %s", dataDir, usual, marker)
+	}
+	if err := os.MkdirAll(filepath.Dir(marker), 0o755); err != nil || tool.MayExist(marker) {
+		return dataDir, err
+	}
+	return dataDir, vfs.ReplaceFile(vfs.OS{}, marker, nil, vfs.Synced)
 }
 
 // hasFile reports whether a directory of ZooKeeper has a file with a prefix, or may hide one.

@@ -17,6 +17,8 @@ import (
 type Ensemble struct {
 	First   string // the host and the quorum port of the member that serves
 	IsFirst bool
+	// Elections has the election ports of the other members. Only Apache ZooKeeper opens them.
+	Elections []string
 }
 
 // readEnsemble removes the servers from the settings, and sets z.Ensemble if there are several.
@@ -29,7 +31,7 @@ func (z *ZooKeeper) readEnsemble() error {
 	own := first
 	if len(servers) > 1 {
 		// There is no default id: all members would take it, and each would serve its own tree.
-		own, err = strconv.Atoi(cmp.Or(z.env["ZOOKEEPER_SERVER_ID"], z.env["ZOO_SERVER_ID"], z.env["ZOO_MY_ID"]))
+		own, err = strconv.Atoi(z.ownID())
 		if _, isListed := servers[own]; err != nil || !isListed {
 			return errors.New("the list of ZooKeeper's servers lacks the id of this one: " +
 				"set ZOOKEEPER_SERVER_ID, ZOO_SERVER_ID or ZOO_MY_ID")
@@ -41,6 +43,11 @@ func (z *ZooKeeper) readEnsemble() error {
 			}
 		}
 		z.Ensemble = &Ensemble{First: servers[first].quorum, IsFirst: own == first}
+		for id, other := range servers {
+			if id != own {
+				z.Ensemble.Elections = append(z.Ensemble.Elections, other.election)
+			}
+		}
 		z.warn(fmt.Sprint("server.", first), "this ensemble is not replicated: only this member stores data, and the others pass their "+
 			"clients on to it. If ZooKeeper must survive the loss of that member, keep the old image for these services")
 	}
@@ -51,7 +58,18 @@ func (z *ZooKeeper) readEnsemble() error {
 	return nil
 }
 
-type ensembleMember struct{ quorum, clientHost, clientPort string }
+// ownID returns the server's id, from a variable or from the file myid.
+func (z *ZooKeeper) ownID() string {
+	id := cmp.Or(z.env["ZOOKEEPER_SERVER_ID"], z.env["ZOO_SERVER_ID"], z.env["ZOO_MY_ID"])
+	places, _ := z.dataPlaces()
+	for _, dir := range places.own {
+		stored, _ := readSecret(z.path(dir + "/myid"))
+		id = cmp.Or(id, stored)
+	}
+	return strings.TrimSpace(id)
+}
+
+type ensembleMember struct{ quorum, election, clientHost, clientPort string }
 
 // takeServers returns the members by id. Each is written as
 // [server.ID=]HOST:PORT[:PORT][:TYPE][::ID][;[HOST:]PORT], and the default id is its position.
@@ -66,15 +84,19 @@ func (z *ZooKeeper) takeServers() (map[int]ensembleMember, error) {
 			delete(z.Properties, key)
 		}
 	}
-	format := regexp.MustCompile(`^(?:server\.(\d+)=)?(\[.+?\]|[^:]+):(\d+)(?::\d+)?(?::[a-z]+)?(?:::(\d+))?(?:;(?:(.+):)?(\d+))?;?$`)
+	format := regexp.MustCompile(`^(?:server\.(\d+)=)?(\[.+?\]|[^:]+):(\d+)(?::(\d+))?(?::[a-z]+)?(?:::(\d+))?(?:;(?:(.+):)?(\d+))?;?$`)
 	servers := map[int]ensembleMember{}
 	for i, entry := range entries {
 		parts := format.FindStringSubmatch(strings.Trim(entry, `"'`))
 		if parts == nil {
 			return nil, fmt.Errorf("the list of ZooKeeper's servers has %.200q; write HOST:2888:3888 for each server", entry)
 		}
-		id, _ := strconv.Atoi(cmp.Or(parts[1], parts[4], strconv.Itoa(i+1)))
-		servers[id] = ensembleMember{net.JoinHostPort(strings.Trim(parts[2], "[]"), parts[3]), strings.Trim(parts[5], "[]"), parts[6]}
+		id, _ := strconv.Atoi(cmp.Or(parts[1], parts[5], strconv.Itoa(i+1)))
+		host := strings.Trim(parts[2], "[]")
+		servers[id] = ensembleMember{
+			quorum: net.JoinHostPort(host, parts[3]), election: net.JoinHostPort(host, parts[4]),
+			clientHost: strings.Trim(parts[6], "[]"), clientPort: parts[7],
+		}
 	}
 	return servers, nil
 }

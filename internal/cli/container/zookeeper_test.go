@@ -7,7 +7,7 @@ import (
 
 func zooKeeperOf(t *testing.T, c *Container) *ZooKeeper {
 	t.Helper()
-	z, err := c.ZooKeeper()
+	z, err := c.ZooKeeper(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,19 +42,23 @@ func TestVariablesBecomeSettingsOfZooKeeper(t *testing.T) {
 }
 
 func TestZooKeeperKeepsItsLogOnAVolume(t *testing.T) {
+	const unnamed = "/var/lib/kafka/data/zookeeper"
 	const data, log = "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"
 	for name, c := range map[string]struct {
 		fixture
 		data, log, warning string
 	}{
-		"no volume":          {fixture{}, "/var/lib/kafka/data/zookeeper", "/var/lib/kafka/data/zookeeper", "on no volume"},
+		"no volume":          {fixture{volumes: "tmpfs:/tmp"}, unnamed, unnamed, "on no volume"},
 		"both volumes":       {fixture{volumes: data + " " + log}, data, log, ""},
 		"only the snapshots": {fixture{volumes: data}, data, data, ""},
 		"a volume is added":  {fixture{"", data + " " + log, pairs{data[1:] + "/version-2/log.1": ""}}, data, data, ""},
 		"an ignored variable": {
 			fixture{"ZOOKEEPER_DATA_DIR=/var/lib/zookeeper", "/var/lib/zookeeper", pairs{log[1:] + "/version-2/log.1": ""}}, data, log, "",
 		},
-		"a file": {fixture{"", "/z /data", pairs{"conf/zoo.cfg": "dataDir=/z"}}, "/z", "/z", ""},
+		"a file": {fixture{"", "/z /data", pairs{"conf/zoo.cfg": "dataDir=/z\ndataLogDir=/datalog"}}, "/z", "/z", ""},
+		"an unused server": {
+			fixture{"", "/data", pairs{"data/version-2/snapshot.0": "", "data/" + logIsHereFile: ""}}, "/data", "/data", "",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantSettings(t, zooKeeperOf(t, c.open(t)).Settings, pairs{"dataDir": c.data, "dataLogDir": c.log}, c.warning)
@@ -64,11 +68,11 @@ func TestZooKeeperKeepsItsLogOnAVolume(t *testing.T) {
 
 func TestAllMembersOfAnEnsembleAgreeOnTheFirst(t *testing.T) {
 	for env, want := range map[string]Ensemble{
-		"ZOOKEEPER_SERVER_ID=1 ZOOKEEPER_SERVERS=a:1:2;b:3:4":             {"a:1", true},
-		"ZOOKEEPER_SERVER_ID=2 ZOOKEEPER_SERVERS=a:1:2;0.0.0.0:3:4":       {"a:1", false},
-		"ZOO_SERVER_ID=2 ZOO_SERVERS=a:1:2;b:3:4":                         {"a:1", false},
-		"ZOO_SERVER_ID=0 ZOO_SERVERS=a:1:2::5,b:3:4::0":                   {"b:3", true},
-		"ZOO_MY_ID=9 ZOO_SERVERS=server.9=a:1:2;2181,server.4=b:3:4;2181": {"b:3", false},
+		"ZOOKEEPER_SERVER_ID=1 ZOOKEEPER_SERVERS=a:1:2;b:3:4":             {"a:1", true, []string{"b:4"}},
+		"ZOOKEEPER_SERVER_ID=2 ZOOKEEPER_SERVERS=a:1:2;0.0.0.0:3:4":       {"a:1", false, []string{"a:2"}},
+		"ZOO_SERVER_ID=2 ZOO_SERVERS=a:1:2;b:3:4":                         {"a:1", false, []string{"a:2"}},
+		"ZOO_SERVER_ID=0 ZOO_SERVERS=a:1:2::5,b:3:4::0":                   {"b:3", true, []string{"a:2"}},
+		"ZOO_MY_ID=9 ZOO_SERVERS=server.9=a:1:2;2181,server.4=b:3:4;2181": {"b:3", false, []string{"b:4"}},
 	} {
 		z := zooKeeperOf(t, fixture{env: env}.open(t))
 		wantSettings(t, z.Settings, nil, "not replicated")
@@ -84,12 +88,15 @@ func TestWhatZooKeeperCannotHonourIsRefused(t *testing.T) {
 		"has 0 users":              {env: "ZOO_ENABLE_AUTH=yes ZOO_SERVER_PASSWORDS=SECRET"},
 		"forbids clients":          {env: "ALLOW_ANONYMOUS_LOGIN=no"},
 		"asks for protection":      {env: "ZOOKEEPER_REQUIRE_AUTH=SECRET"},
+		"is not in /datalog":       {"", "/data", pairs{"data/version-2/snapshot.0": ""}},
+		"no audit log":             {env: "ZOO_CONF_DIR=/c", files: pairs{"c/zoo.cfg": "audit.enable=true"}},
+		"audit.enable":             {files: pairs{"conf/java.env": "SERVER_JVMFLAGS=-Dzookeeper.audit.enable=true"}},
 		"lacks the id":             {env: ensemble},
 		"ZOO_TLS_QUORUM_ENABLE":    {env: ensemble + "ZOO_MY_ID=1 ZOO_TLS_QUORUM_ENABLE=true"},
 		"may lack changes":         {ensemble + "ZOO_MY_ID=1", "/data", pairs{"data/version-2/currentEpoch": "3"}},
 		"give this server that id": {ensemble + "ZOO_MY_ID=2", "/data", pairs{"data/version-2/log.1": ""}},
 	} {
-		_, err := f.open(t).ZooKeeper()
+		_, err := f.open(t).ZooKeeper(t.Context())
 		wantRefusal(t, err, want)
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/cli/container"
@@ -18,7 +20,7 @@ import (
 )
 
 func runContainerZookeeper(ctx context.Context, c *container.Container, log logOptions, io tool.IO, serve func()) error {
-	z, err := c.ZooKeeper()
+	z, err := c.ZooKeeper(ctx)
 	if err != nil {
 		return err
 	}
@@ -28,18 +30,44 @@ func runContainerZookeeper(ctx context.Context, c *container.Container, log logO
 	s.started = func(logs *logging.Logs) {
 		logReady(logs, images.ZooKeeper, cmp.Or(z.Config.ClientPort, z.Config.Secure.Port))
 	}
-	if z.Ensemble != nil && !z.Ensemble.IsFirst {
-		return s.relayTo(ctx, z.Ensemble.First, io, serve)
+	switch {
+	case z.Ensemble == nil:
+		return tool.Exit(s.run(ctx, io, serve))
+	case z.Ensemble.IsFirst:
+		return s.runAsFirst(ctx, z.Ensemble, io, serve)
 	}
-	if z.Ensemble != nil {
-		_, port, _ := net.SplitHostPort(z.Ensemble.First)
-		quorum, err := net.Listen("tcp", ":"+port)
-		if err != nil {
-			return fmt.Errorf("cannot open the port for the other members of the ensemble: %w", err)
+	return s.relayTo(ctx, z.Ensemble.First, io, serve)
+}
+
+// runAsFirst runs the member of an ensemble that stores the data. It ends if another member turns
+// out to be Apache ZooKeeper, which may start much later than this one.
+func (z *zookeeperServer) runAsFirst(ctx context.Context, e *container.Ensemble, io tool.IO, serve func()) error {
+	_, port, _ := net.SplitHostPort(e.First)
+	quorum, err := net.Listen("tcp", ":"+port)
+	if err != nil {
+		return fmt.Errorf("cannot open the port for the other members of the ensemble: %w", err)
+	}
+	go relay.Announce(ctx, quorum, z.config.ClientPort, z.config.Secure.Port)
+	alone, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	check := func() {
+		if other := relay.FindApache(alone, e.Elections); other != "" {
+			stop(fmt.Errorf("the member at %s is Apache ZooKeeper, which would serve other data; give all members the same image", other))
 		}
-		go relay.Announce(ctx, quorum, z.Config.ClientPort, z.Config.Secure.Port)
 	}
-	return tool.Exit(s.run(ctx, io, serve))
+	check()
+	if alone.Err() == nil {
+		go func() {
+			for clock.Sleep(alone, time.Second) {
+				check()
+			}
+		}()
+		err = tool.Exit(z.run(alone, io, serve))
+	}
+	if ctx.Err() == nil && alone.Err() != nil {
+		return context.Cause(alone)
+	}
+	return err
 }
 
 // relayTo opens the server's ports for clients, and passes these on to another member until ctx

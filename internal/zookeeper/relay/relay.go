@@ -32,6 +32,27 @@ func Announce(ctx context.Context, l net.Listener, plain, secure int) {
 	accept(ctx, l, func(relay net.Conn) { _, _ = fmt.Fprintln(relay, plain, secure) })
 }
 
+// FindApache returns one of the election ports that is open, or "". Servers of Apache ZooKeeper in
+// the same ensemble would serve a tree of their own.
+func FindApache(ctx context.Context, elections []string) (found string) {
+	open := make(chan string)
+	for _, address := range elections {
+		go func() {
+			conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+			if err != nil {
+				open <- ""
+				return
+			}
+			_ = conn.Close()
+			open <- address
+		}()
+	}
+	for range elections {
+		found = max(found, <-open)
+	}
+	return found
+}
+
 // Serve passes the clients of l on to the server whose quorum port is at address, until ctx ends.
 // If isSecure is set, they go only to its port for TLS.
 func Serve(ctx context.Context, l net.Listener, address string, isSecure bool, log *slog.Logger) {

@@ -70,6 +70,19 @@ func TestMountsAndStartScripts(t *testing.T) {
 	t.Run("a file over a sample is read", func(t *testing.T) {
 		e.Run(t, "sample", "-v", file+":/opt/kafka/config/server.properties", "gregor").AwaitExit(1).AwaitLog("many")
 	})
+	t.Run("what a script sets is read", func(t *testing.T) {
+		for name, script := range map[string]string{
+			"appends": "echo num.partitions=many >>$KAFKA_HOME/config/server.properties", "exports": "export KAFKA_NUM_PARTITIONS=many",
+		} {
+			e.Run(t, name, "--user", "root", "-e", "CUSTOM_INIT_SCRIPT="+script, "gregor").AwaitExit(1).AwaitLog("num.partitions.*many")
+		}
+	})
+	t.Run("an ensemble with an open election port is refused", func(t *testing.T) {
+		first := e.Run(t, "first", docker.Env("ZOO_MY_ID=1 ZOO_SERVERS=first:2888:3888,other:2888:3888", "gregor")...)
+		first.AwaitLog("binding to port")
+		e.Run(t, "other", "gregor", "nc", "-lk", "3888")
+		first.AwaitExit(1).AwaitLog("other:3888 is Apache ZooKeeper")
+	})
 	t.Run("an added step formats the data", func(t *testing.T) {
 		const script = `echo 'kafka-storage format --ignore-formatted -t $(kafka-storage random-uuid) -c /etc/kafka/kafka.properties \
 			--add-scram "SCRAM-SHA-256=[name=ann,password=p]"' >/etc/confluent/docker/ensure

@@ -19,12 +19,10 @@ var ApacheKafka = &Image{
 	Role: Broker,
 	Renamed: notSettings("KAFKA_", "VERSION", "OPTS", "HEAP_OPTS", "GC_LOG_OPTS", "JVM_PERFORMANCE_OPTS", "JMX_OPTS", "JMX_HOSTNAME",
 		"JMX_PORT", "LOG4J_OPTS", "LOG4J_ROOT_LOGLEVEL", "LOG4J_LOGGERS", "TOOLS_LOG4J_LOGLEVEL"),
-	Files: []string{
-		MountedDir + "/server.properties", "/etc/kafka/docker/server.properties",
-		"/opt/kafka/config/server.properties", "/opt/kafka/config/kraft/server.properties",
-	},
-	Data:  []Dirs{{Path: DefaultDir}, {Path: SingleNodeDir}},
-	Ready: "Transitioning from RECOVERY to RUNNING. Kafka Server started",
+	Files:        []string{MountedDir + "/server.properties", "/opt/kafka/config/server.properties"},
+	DefaultFiles: []string{"/etc/kafka/docker/server.properties", "/opt/kafka/config/kraft/server.properties"},
+	Data:         []Dirs{{Path: DefaultDir}, {Path: SingleNodeDir}},
+	Ready:        "Transitioning from RECOVERY to RUNNING. Kafka Server started",
 
 	Writable: []string{"/home/appuser", "/opt/kafka", "/opt/kafka/config", "/etc/kafka", "/etc/kafka/secrets", MountedDir, StartScripts},
 	Scripts: map[string]string{
@@ -39,15 +37,20 @@ var ApacheKafka = &Image{
 	Links: map[string]string{"/etc/kafka/docker": StartScripts},
 }
 
-const runScript = `for variable in "$@"; do export "$variable"; done
-steps=` + StartScripts + `
-is_edited() { [ "$1" -nt $steps/configureDefaults ] || [ "$1" -ot $steps/configureDefaults ]; }
+// UntouchedFile has the modification time of all files in the image that nobody has changed.
+const UntouchedFile = "/opt/kafka/LICENSE"
+
+const runScript = `steps=` + StartScripts + `
+. $steps/bash-config
+for variable in "$@"; do export "$variable"; done
+. $steps/configureDefaults
+# All files of the image have the same time, so another time shows a change.
+is_edited() { [ "$1" -nt ` + UntouchedFile + ` ] || [ "$1" -ot ` + UntouchedFile + ` ]; }
 # The step launch needs no preparation, so the other steps run only if a user has added to them.
 if is_edited $steps/configure || is_edited $steps/ensure; then
-  for step in $steps/configure $steps/ensure; do
-    # An added kafka-storage fails if the data has another cluster id, and that data must still start.
-    bash $step || grep -q kafka-storage $step || exit 1
-  done
+  # An added kafka-storage fails if the data has another cluster id, and that data must still start.
+  . $steps/configure || grep -q kafka-storage $steps/configure || exit 1
+  bash $steps/ensure || grep -q kafka-storage $steps/ensure || exit 1
 fi
 exec $steps/launch`
 

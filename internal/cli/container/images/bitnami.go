@@ -37,7 +37,8 @@ var BitnamiKafka = &Image{
 		"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND": "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS",
 		"KAFKA_INITIAL_CONTROLLERS_COMMAND":                 "KAFKA_INITIAL_CONTROLLERS",
 	},
-	Data: []Dirs{{Path: BitnamiDataDir}},
+	DefaultFiles: []string{BitnamiConfigDir + "/kraft/server.properties"},
+	Data:         []Dirs{{Path: BitnamiDataDir}},
 
 	Writable: []string{"/bitnami", "/bitnami/kafka", "/opt/bitnami/kafka", BitnamiConfigDir},
 	Scripts: map[string]string{

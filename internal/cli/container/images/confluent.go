@@ -5,12 +5,13 @@ const ConfluentFile = "/etc/kafka/kafka.properties"
 
 // ConfluentKafka also stands for cp-server and confluent-local.
 var ConfluentKafka = &Image{
-	Name:  "confluentinc/cp-kafka",
-	Role:  Broker,
-	Files: []string{ConfluentFile, "/etc/kafka/server.properties", "/etc/kafka/kraft/server.properties"},
+	Name:         "confluentinc/cp-kafka",
+	Role:         Broker,
+	Files:        []string{ConfluentFile},
+	DefaultFiles: []string{"/etc/kafka/server.properties", "/etc/kafka/kraft/server.properties"},
 	// The second directory is for a volume at /var/lib/kafka. The first is not on such a volume,
 	// because Docker mounts another volume over it.
-	Data:  []Dirs{{Path: Volume}, {Path: "/var/lib/kafka/kafka-logs"}},
+	Data:  []Dirs{{Path: Volume}, {Path: "/var/lib/kafka/kafka-logs-*"}},
 	Ready: "[KafkaServer id={id}] started (kafka.server.KafkaServer)",
 
 	Writable: []string{"/var/lib/kafka", "/var/log/kafka"},

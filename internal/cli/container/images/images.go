@@ -34,6 +34,8 @@ type Image struct {
 	Commands map[string]string
 	// Files are the places at which users mount their settings.
 	Files []string
+	// DefaultFiles are like Files, but the image ignores them if variables describe the broker.
+	DefaultFiles []string
 	// Data lists the directories of the data, with the default first.
 	Data []Dirs
 	// Ready is the text that other programs wait for in the log. {id} and {port} are replaced.
@@ -47,7 +49,7 @@ type Image struct {
 
 // Dirs is a place for a server's data.
 type Dirs struct {
-	Path string
+	Path string // A * stands for the container's host name.
 	Log  string // where ZooKeeper has its transaction log, if not in Path
 }
 

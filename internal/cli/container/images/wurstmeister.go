@@ -1,9 +1,5 @@
 package images
 
-// WurstmeisterDir is the directory of the data in wurstmeister's image. The * stands for the
-// container's host name.
-const WurstmeisterDir = "/kafka/kafka-logs-*"
-
 // WurstmeisterKafka contains Kafka 2, which still had settings such as advertised.host.name. It has
 // no signs, because its variables are often copied into files for other images.
 var WurstmeisterKafka = &Image{
@@ -17,7 +13,7 @@ var WurstmeisterKafka = &Image{
 		"BROKER_ID_COMMAND": "KAFKA_BROKER_ID",
 		"RACK_COMMAND":      "KAFKA_BROKER_RACK",
 	},
-	Data: []Dirs{{Path: WurstmeisterDir}},
+	Data: []Dirs{{Path: "/kafka/kafka-logs-*"}},
 
 	Writable: []string{"/kafka"},
 	Scripts:  map[string]string{"/usr/bin/start-kafka.sh": start(Broker)},

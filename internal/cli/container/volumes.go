@@ -35,7 +35,7 @@ func readMounts(file string) (all mounts) {
 	text, _ := os.ReadFile(file)
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	// Docker, Podman and containerd give a volume without a name 64 random digits.
-	unnamed := regexp.MustCompile(`/volumes/[0-9a-f]{64}(/_data)?$`)
+	unnamed := regexp.MustCompile(`/[0-9a-f]{64}/_data$|/volumes/[0-9a-f]{64}$`)
 	for line := range strings.Lines(string(text)) {
 		head, fileSystem, _ := strings.Cut(line, " - ")
 		fields := strings.Fields(head)
