@@ -23,7 +23,7 @@ func (c *Container) Role(roleOfName func() images.Role) (images.Role, error) {
 		}
 		return given, nil
 	}
-	if c.env["HOSTNAME"] == "zookeeper" && c.env["KAFKA_PROCESS_ROLES"]+c.env[bitnamiPrefix+"PROCESS_ROLES"] == "" {
+	if c.env["HOSTNAME"] == "zookeeper" && !c.hasVariable("PROCESS_ROLES", "ZOOKEEPER_CONNECT") && !c.hasBrokerFile() {
 		return images.ZooKeeper, nil // Any variables of a broker were only copied from its service.
 	}
 	if c.hasBrokerVariables() || c.hasBrokerFile() {
@@ -81,7 +81,11 @@ func (c *Container) signs(find func(*images.Image) string) map[images.Role]strin
 // hasBrokerVariables looks only for settings that a broker can hardly do without. Other variables,
 // such as KAFKA_OPTS or KAFKA_ADVERTISED_HOST_NAME, are common in services of ZooKeeper too.
 func (c *Container) hasBrokerVariables() bool {
-	names := []string{"ZOOKEEPER_CONNECT", "PROCESS_ROLES", "LISTENERS", "ADVERTISED_LISTENERS", "SCHEMA_REGISTRY_LISTENER"}
+	return c.hasVariable("ZOOKEEPER_CONNECT", "PROCESS_ROLES", "LISTENERS", "ADVERTISED_LISTENERS", "SCHEMA_REGISTRY_LISTENER")
+}
+
+// hasVariable reports whether one of the names is set, with the prefix of any image of Kafka.
+func (c *Container) hasVariable(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return c.env["KAFKA_"+name]+c.env[bitnamiPrefix+name] != "" })
 }
 
