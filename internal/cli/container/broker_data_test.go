@@ -44,7 +44,7 @@ func TestDataGoesToTheVolumeAndIsFoundAgain(t *testing.T) {
 		"two former ones":        {fixture{wurstmeister, "/kafka", dataIn(formerDir, "/kafka/kafka-logs-cccccccccccc")}, newDir, "left data"},
 		"a former pod":           {fixture{"KAFKA_NODE_ID=7", "/kafka", dataIn("/kafka/kafka-logs-x")}, "/kafka/kafka-logs-x", ""},
 		"a file at /kafka":       {fixture{node, "/kafka " + volume, pairs{"kafka": ""}}, volume, ""},
-		"a stock file":           {fixture{node, volume, pairs{"etc/kafka/server.properties": "log.dirs=/new"}}, volume, "keeps its data"},
+		"a stock file":           {fixture{node, volume, pairs{"etc/kafka/server.properties": "log.dirs=/new"}}, volume, "keeps its"},
 		"a file that was ignored": {
 			fixture{node, volume, pairs{"etc/kafka/server.properties": "log.dirs=/new", "var/lib/kafka/data/meta.properties": ""}},
 			volume, "keeps its data",

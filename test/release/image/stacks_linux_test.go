@@ -74,7 +74,7 @@ func TestMountsAndStartScripts(t *testing.T) {
 		for name, script := range map[string]string{
 			"appends": "echo num.partitions=many >>$KAFKA_HOME/config/server.properties", "exports": "export KAFKA_NUM_PARTITIONS=many",
 		} {
-			e.Run(t, name, "--user", "root", "-e", "CUSTOM_INIT_SCRIPT="+script, "gregor").AwaitExit(1).AwaitLog("num.partitions.*many")
+			e.Run(t, name, "--user", "root", "-e", "CUSTOM_INIT_SCRIPT="+script, "gregor").AwaitExit(1).AwaitLog("Invalid value many")
 		}
 	})
 	t.Run("an ensemble with an open election port is refused", func(t *testing.T) {
