@@ -121,6 +121,9 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	r.compared = &ids[0]
 	for _, id := range ids {
 		context, isSkipped := id.Skipped()
+		if !subjects.IsCanonicalContext(context) {
+			continue // No record could store this reservation, so the repairs would never end.
+		}
 		if r.machine.ReserveUpTo(context, id.Highest) && !isSkipped && r.leadership.exists() {
 			r.report(fmt.Sprintf("the topic lacks id %d, which was given in context %s", id.Highest, subjects.ContextName(context)))
 		}

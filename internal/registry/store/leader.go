@@ -10,6 +10,7 @@ import (
 	"gregor/internal/broker/sequencer"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/registry/subjects"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -125,7 +126,8 @@ func (l *Leader) keepsIDsOf(image *metadata.Image, topic string) bool {
 	return topic == l.member.Topic && schemausage.CheckOnlyRegistry(image, topic) == nil
 }
 
-// saveIDs trusts the ids of a client, because the client could also write any id to the topic.
+// saveIDs trusts the ids of a client, because the client could also write any id to the topic. It
+// refuses names that no record could have, because the metadata never forgets a name.
 func (l *Leader) saveIDs(ctx context.Context, image *metadata.Image, topic string, text []byte) error {
 	if !l.keepsIDsOf(image, topic) {
 		return nil
@@ -133,6 +135,11 @@ func (l *Leader) saveIDs(ctx context.Context, image *metadata.Image, topic strin
 	var ids map[string]int32
 	if len(text) > maxSaveBytes || json.Unmarshal(text, &ids) != nil || len(ids) > contextsAtOnce {
 		return kerr.InvalidRequest
+	}
+	for context := range ids {
+		if !subjects.IsCanonicalContext(context) {
+			return kerr.InvalidRequest
+		}
 	}
 	maps.DeleteFunc(ids, func(context string, id int32) bool { return id <= image.SchemaID(context) })
 	if len(ids) == 0 {

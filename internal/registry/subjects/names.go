@@ -60,6 +60,13 @@ func ContextNamed(name string) (context string, ok bool) {
 	return Canonical(contextStart + strings.TrimPrefix(name, ".")), !strings.Contains(name, ":")
 }
 
+// IsCanonicalContext reports whether a name from outside is a context in its stored form. Only for
+// such a name can a record retire an id.
+func IsCanonicalContext(name string) bool {
+	context, ok := ContextNamed(ContextName(name))
+	return ok && context == name
+}
+
 // Qualify returns the canonical form of a subject name. If name has no context prefix, it inherits
 // the context of the scope argument. For example, Qualify("b", ":.ctx:a") is ":.ctx:b".
 func Qualify(name, scope string) string {
