@@ -14,7 +14,7 @@ const Key = 26493
 type Step int8
 
 const (
-	// AwaitTurn waits until it is the sending broker's turn to write.
+	// AwaitTurn waits until it is the sending broker's turn to write, for at most longestWait.
 	AwaitTurn Step = 0
 	// Append writes a batch and waits until it is committed. Then the next broker may write.
 	Append Step = 1

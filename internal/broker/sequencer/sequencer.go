@@ -15,8 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Timeout limits how long a request waits for permission to write to the schemas topic, or for its
-// batch to be committed.
+// Timeout limits how long a request waits for its batch to be committed.
 const Timeout = 15 * time.Second
 
 // Partition is this broker's replica of the schema registry's topic. [replica.Partition] implements

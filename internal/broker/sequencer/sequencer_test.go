@@ -3,7 +3,9 @@ package sequencer
 import (
 	"bytes"
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
@@ -58,6 +60,24 @@ func TestFailedAppendSaysWhetherItMayBeStored(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTurnsThatNobodyUsesDelayAWriterOnlyBriefly(t *testing.T) {
+	const writersTimeout = 2 * time.Second
+	kit.Bubble(t, func(t *testing.T) {
+		s := New("_schemas", nil)
+		began := time.Now()
+		var writers sync.WaitGroup
+		for id := range int32(5) {
+			writers.Go(func() {
+				got := s.Serve(t.Context(), &Request{Head: Head{Step: AwaitTurn, BrokerID: id}})
+				if took := time.Since(began); got.ErrorCode != 0 || took >= writersTimeout {
+					t.Errorf("the answer is %+v after %v, want success before %v", got, took, writersTimeout)
+				}
+			})
+		}
+		writers.Wait()
+	})
 }
 
 func FuzzMessages(f *testing.F) {

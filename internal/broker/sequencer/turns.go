@@ -12,6 +12,14 @@ import (
 // block the others.
 const longestTurn = time.Second
 
+// longestWait is how long a writer waits for its turn. The writer then goes on without the lease,
+// which is safe, because an append is conditional.
+//
+// A writer abandons its request after 2 s, and sends another. If the abandoned requests stayed in
+// the queue, each would hold the lease for longestTurn, and three writers could keep the queue full
+// for ever.
+const longestWait = longestTurn * 3 / 2
+
 // turns is a first-come, first-served lock that lets one broker at a time write to the schema
 // registry's topic. Without it, the topic's leader would win every race, and starve the other
 // brokers.
@@ -28,13 +36,15 @@ type lease struct {
 	expiry *time.Timer
 }
 
-// await blocks until it is the given broker's turn to write, or until ctx ends.
+// await blocks until it is the given broker's turn to write, longestWait has passed, or ctx ends.
 func (t *turns) await(ctx context.Context, broker int32) error {
 	// The broker may already hold the write lease, if the response to its previous request was
 	// lost. End that lease first, or the broker would wait for itself.
 	t.end(t.of(broker))
-	if err := t.taken.Lock(ctx); err != nil {
-		return err
+	waiting, cancel := context.WithTimeout(ctx, longestWait)
+	defer cancel()
+	if t.taken.Lock(waiting) != nil {
+		return ctx.Err()
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
