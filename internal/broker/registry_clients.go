@@ -55,7 +55,8 @@ func (b *Broker) admitRegistryClient(r *server.Request, req *sequencer.Request) 
 		needed = toRead
 	}
 	switch {
-	case !b.caller(r).May(needed, topics, topic):
+	case !b.caller(r).May(needed, topics, topic),
+		req.Step == sequencer.DescribeAsWriter && !b.caller(r).May(toRead, topics, topic):
 		return "", fmt.Errorf("%s needs the ACLs Read and Write on the topic (%w)", r.Conn.Principal(), kerr.TopicAuthorizationFailed)
 	case ident.IsInternal(topic), partition.Config().Validation != nil:
 		return "", fmt.Errorf("topic %s is internal or has schema validation; choose another (%w)", topic, kerr.InvalidTopicException)

@@ -73,6 +73,7 @@ func TestAppendSchemasOfAClientStoresOnlyWhatProduceWould(t *testing.T) {
 		{"turn", "Read", sequencer.AwaitTurn, denied},
 		{"ids", "Read", sequencer.SaveIDs, denied},
 		{"writer", "Read", sequencer.DescribeAsWriter, denied},
+		{"unread", "Write", sequencer.DescribeAsWriter, denied},
 		{"validated", "Write", sequencer.Append, kerr.InvalidTopicException},
 		{"__transaction_state", "Write", sequencer.Append, kerr.InvalidTopicException},
 	} {
