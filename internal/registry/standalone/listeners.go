@@ -50,11 +50,14 @@ func readListeners(p *properties, java map[string]string) (all []listener) {
 // general ones.
 func readTLS(p *properties, listener string, java map[string]string) map[string]string {
 	ssl := maps.Clone(java)
-	clientAuth := "NONE"
+	var clientAuth, deprecated string
 	for _, prefix := range []string{"", config.ListenerPrefix(listener)} {
 		for key := range p.values {
 			name, ok := strings.CutPrefix(key, prefix)
-			if ok && strings.HasPrefix(name, "ssl.") && config.Lookup(config.ScopeBroker, name) != nil && p.text(key) != "" {
+			// Empty values are Confluent's defaults. But an empty trust store usually comes from an
+			// unset variable, and without the setting all authorities of the system are trusted.
+			isSet := p.values[key] != "" || name == "ssl.truststore.location" || name == "ssl.truststore.certificates"
+			if ok && isSet && strings.HasPrefix(name, "ssl.") && config.Lookup(config.ScopeBroker, name) != nil {
 				ssl[name] = p.text(key)
 				p.fail(cmp.Or(config.CheckPlaceholder(ssl, name), config.CheckImplementation(name, ssl[name])))
 				if k := config.Lookup(config.ScopeBroker, name); k.Status == config.Refused && !k.IsBuiltIn(ssl[name]) {
@@ -63,9 +66,16 @@ func readTLS(p *properties, listener string, java map[string]string) map[string]
 			}
 		}
 		p.used[prefix+"ssl.keystore.reload"] = true // A changed key store is always loaded.
-		deprecated := map[string]string{"TRUE": "REQUIRED", "FALSE": "NONE"}[p.choice(prefix+"ssl.client.auth", "TRUE", "FALSE")]
-		clientAuth = cmp.Or(p.choice(prefix+"ssl.client.authentication", "NONE", "REQUESTED", "REQUIRED"), deprecated, clientAuth)
+		deprecated = cmp.Or(p.choice(prefix+"ssl.client.auth", "TRUE", "FALSE"), deprecated)
+		clientAuth = cmp.Or(p.choice(prefix+"ssl.client.authentication", "NONE", "REQUESTED", "REQUIRED"), clientAuth)
 	}
-	ssl["ssl.client.auth"] = strings.ToLower(clientAuth)
+	// The newer setting wins, as in Confluent's registry, unless only this listener asks for
+	// certificates with the older one.
+	own := config.ListenerPrefix(listener)
+	asksAlone := p.values[own+"ssl.client.auth"] != "" && p.values[own+"ssl.client.authentication"] == ""
+	if deprecated == "TRUE" && (clientAuth == "" || asksAlone) {
+		clientAuth = "REQUIRED"
+	}
+	ssl["ssl.client.auth"] = strings.ToLower(cmp.Or(clientAuth, "NONE"))
 	return ssl
 }

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -74,7 +75,8 @@ type login struct {
 
 // admit reports whether a request may be served. If it returns false, it has sent the response.
 func (l *login) admit(w http.ResponseWriter, r *http.Request) bool {
-	if l.isOpen(r.URL.EscapedPath()) {
+	// The API splits RawPath. EscapedPath alone turns %2F into a slash if the path has odd bytes.
+	if l.isOpen(cmp.Or(r.URL.RawPath, r.URL.EscapedPath())) {
 		return true
 	}
 	name, password, hasLogin := r.BasicAuth()

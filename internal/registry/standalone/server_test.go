@@ -77,6 +77,8 @@ func TestALoginNeedsTheCurrentPasswordAndARole(t *testing.T) {
 		for path, want := range map[string]int{"/": served, "/schemas": served, "/schemas/ids/1": served, "/schemasx": 401, "/mode": 401} {
 			g.expect("GET "+path, want)
 		}
+		// The API takes this path for the subject open/x|y, which is not below /subjects/open.
+		withLogins(t, skipKey+"=/subjects/open/*").expect("GET /subjects/open%2Fx|y/versions", 401)
 		withLogins(t, "").expect("GET /", served, as("guest:guest"))
 		withLogins(t, "").expect("GET /", 403, as("nobody:nobody"))
 		withLogins(t, "authentication.roles=**").expect("GET /", served, as("nobody:nobody"))
@@ -89,6 +91,24 @@ func TestALoginNeedsTheCurrentPasswordAndARole(t *testing.T) {
 		time.Sleep(rereadAfter)
 		g.expect("GET /subjects", 401, as("plain:new"))
 	})
+}
+
+func TestAnEmptyTrustStoreDoesNotAdmitTheCertificatesOfPublicAuthorities(t *testing.T) {
+	keys := kit.NewAuthority(t).Issue("registry", time.Now().Add(time.Hour))
+	for clientAuth, isRefused := range map[string]bool{"REQUIRED": true, "NONE": false} {
+		s, _, err := ReadSettings(map[string]string{
+			bootstrapKey: "kafka:9092", "listeners": "https://:1", "ssl.keystore.type": "PEM", "ssl.keystore.location": keys,
+			"ssl.truststore.location": "", "ssl.client.authentication": clientAuth,
+		}, nil)
+		kit.Must(t, err)
+		server, err := NewServer(s, slog.New(slog.DiscardHandler))
+		if err == nil {
+			server.Close()
+		}
+		if (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "ssl.truststore.location is empty") {
+			t.Errorf("%s: the error is %v, want a refusal of the trust store: %t", clientAuth, err, isRefused)
+		}
+	}
 }
 
 func TestOnlyPagesOfAllowedOriginsGetCORSHeaders(t *testing.T) {

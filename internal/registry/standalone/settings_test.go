@@ -32,7 +32,7 @@ func TestAWrongSettingOrAMissingProtectionIsRefusedByItsName(t *testing.T) {
 		"resource.extension.class=io.confluent.dekregistry.A,com.example.Guard", "rest.servlet.initializor.classes=A",
 		"confluent.schema.registry.authorizer.class=A", "csrf.prevention.enable=true", "access.control.skip.options=false",
 		"ssl.client.auth=required" + https, "ssl.client.authentication=" + https, "ssl.provider=BCJSSE" + https,
-		"ssl.keystore.password=${PASSWORD}" + https, "ssl.spire.enabled=true" + https,
+		"ssl.keystore.password=${PASSWORD}" + https, "ssl.spire.enabled=true" + https, "sni.host.check.enabled=true" + https,
 	} {
 		key, _, _ := strings.Cut(settings, "=")
 		_, _, err := read(settings, "")
@@ -71,6 +71,24 @@ func TestAddressesAreReadAsByConfluentsRegistry(t *testing.T) {
 		}
 		if got := fmt.Sprintln(s.Client["security.protocol"], s.Bootstrap, s.listeners); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", settings, got, want)
+		}
+	}
+}
+
+func TestTheOlderSettingForClientCertificatesNeverWeakensTheNewerOne(t *testing.T) {
+	const own = " listener.name.https."
+	for settings, want := range map[string]string{
+		"ssl.client.authentication=REQUIRED" + own + "ssl.client.auth=false":          "required",
+		"ssl.client.authentication=REQUIRED" + own + "ssl.client.authentication=NONE": "none",
+		"ssl.client.auth=true" + own + "ssl.client.auth=false":                        "none",
+		"ssl.client.authentication=NONE" + own + "ssl.client.auth=true":               "required",
+	} {
+		s, _, err := read("listeners=https://:1 "+settings, "")
+		if err != nil {
+			t.Fatalf("%s: %v", settings, err)
+		}
+		if got := s.listeners[0].tls["ssl.client.auth"]; got != want {
+			t.Errorf("%s: client certificates are %s, want %s", settings, got, want)
 		}
 	}
 }

@@ -21,7 +21,8 @@ var protections = []string{
 	"rest.servlet.initializor.classes", "websocket.servlet.initializor.classes", "kafkastore.interceptor.classes",
 	"csrf.prevention.enable", "hsts.header.enable", "response.http.headers.config", "reject.", "enable.fips", "ssl.spire.",
 	"dos.filter.enabled", "dos.filter.tenant.enabled", "network.traffic.rate.limit.enable", "server.connection.limit",
-	"connector.connection.limit", "sni.check.enabled", "prefix.sni.check.enabled", "proxy.protocol.enabled", "security.providers",
+	"connector.connection.limit", "sni.check.enabled", "sni.host.check.enabled", "prefix.sni.check.enabled",
+	"proxy.protocol.enabled", "security.providers",
 }
 
 // featureExtensions lists Confluent's extensions that only add features. Any other extension may
