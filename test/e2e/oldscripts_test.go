@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/protocol/request"
 	"gregor/test/kit"
 	"gregor/test/kit/zookeeper"
 )
@@ -48,5 +49,14 @@ func TestOldScriptsFindTheirOwnBrokersInZooKeeper(t *testing.T) {
 		ends(start("zookeeper-shell ZK create "+znode), 0, "")
 	}
 	ends(start("topics --zookeeper ZK --delete --topic orders --command-config brief"), 1, "another cluster answers")
+
+	// That cluster is now reachable, but the address of one of its brokers still leads elsewhere.
+	other := kit.Start(t, kit.Options{Ours: true}).Addr
+	id := kit.MustGet(request.Metadata(kit.Context(t), kit.Client(t, other))).ClusterID
+	ends(start(`zookeeper-shell ZK set /cluster/id {"id":"`+*id+`"}`), 0, "")
+	ends(start(`zookeeper-shell ZK create /brokers/ids/2 {"endpoints":["PLAINTEXT://`+other+`"]}`), 0, "")
+	ends(start("topics --zookeeper ZK --list --command-config brief"), 1, "another cluster answers")
+	ends(start("zookeeper-shell ZK delete /brokers/ids/1"), 0, "")
+	ends(start("topics --zookeeper ZK --list"), 0, other)
 	ends(start("topics --zookeeper ZK/kafka --describe"), 0, "retention.ms=77")
 }

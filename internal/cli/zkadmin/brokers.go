@@ -19,6 +19,8 @@ import (
 // lookTimeout limits one short session that only reads, and one probe of a listener.
 const lookTimeout = 5 * time.Second
 
+var errOtherCluster = errors.New("another cluster answers there")
+
 // Ping returns nil if ZooKeeper opens a session, and answers a request in it.
 func Ping(ctx context.Context, connect string, dialer *secure.Dialer) error {
 	return look(ctx, connect, dialer, func(ctx context.Context, session *zkclient.Client) error {
@@ -96,7 +98,9 @@ func (r *registrations) read(ctx context.Context, session *zkclient.Client) erro
 	return nil
 }
 
-// probeAll returns the addresses at which the cluster answers, and the first failure.
+// probeAll returns the addresses at which the cluster answers, and the first failure. It returns no
+// address if one leads to another cluster: a client learns all addresses of its listener from the
+// first broker, and may send a change to any of them.
 func (r *registrations) probeAll(ctx context.Context, addresses []string, props map[string]string) (reached []string, err error) {
 	failures := make([]error, len(addresses))
 	var probes sync.WaitGroup
@@ -107,9 +111,13 @@ func (r *registrations) probeAll(ctx context.Context, addresses []string, props 
 	for i, address := range addresses {
 		if failures[i] == nil {
 			reached = append(reached, address)
-		} else if err == nil {
-			err = fmt.Errorf("cannot use the broker at %s, which ZooKeeper names: %w", address, failures[i])
+			continue
 		}
+		failure := fmt.Errorf("cannot use the broker at %s, which ZooKeeper names: %w", address, failures[i])
+		if errors.Is(failure, errOtherCluster) {
+			return nil, failure
+		}
+		err = cmp.Or(err, failure)
 	}
 	return reached, err
 }
@@ -121,7 +129,7 @@ func (r *registrations) probe(ctx context.Context, address string, props map[str
 	defer cancel()
 	cluster, err := client.ProbeMetadata(ctx, address, props)
 	if err == nil && *cmp.Or(cluster.ClusterID, new("")) != r.clusterID {
-		return errors.New("another cluster answers there")
+		return errOtherCluster
 	}
 	return err
 }
