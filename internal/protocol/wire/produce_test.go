@@ -93,7 +93,7 @@ func FuzzDecodeProduce(f *testing.F) {
 	f.Add(uint8(9), []byte{0, 0, 1, 0, 0, 0, 0, 2, 2, 't', 1, 1, 5, 2, 'x', 'y', 0})
 	shapes := NewShapes()
 	f.Fuzz(func(t *testing.T, version uint8, body []byte) {
-		if version < 0 || version > 13 {
+		if version > 13 {
 			return
 		}
 		got, want := someProduce(int16(version), 3, 3), new(kmsg.ProduceRequest)
