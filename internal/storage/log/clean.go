@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"time"
 
 	"gregor/internal/protocol/record"
@@ -91,7 +92,10 @@ func (l *Log) dirtiness(cfg *Config, now time.Time) (d Dirtiness, err error) {
 	last := min(len(list)-1, max(floor(list, l.LastStableOffset()), first))
 	if lag := cfg.MinCompactionLagMs; lag > 0 {
 		for i := first; i < last; i++ {
-			ts, err := list[i].largestTimestamp()
+			ts, err := l.ageTimestamp(list[i])
+			if errors.Is(err, fs.ErrNotExist) { // retention has just removed the segment
+				err = errGone
+			}
 			if err != nil {
 				return d, err
 			}
