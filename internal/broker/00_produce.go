@@ -43,6 +43,7 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.uncommitted.Store(1)
 	p.unwritten.Store(1)
 	p.caughtUp = false
+	p.converting = 0
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
 	p.postponing = r.MayPostpone() && p.TransactionID == nil && p.Version >= produceWithBatches
 	if !p.postponing {

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -90,6 +91,33 @@ func TestFullResponsesStarveNoPartitionOfAnOldConsumer(t *testing.T) {
 	}
 	if len(served) != 3 || served[0]+served[1]+served[2] != 100 {
 		t.Errorf("the partitions were served %v times, want all of them, and one in each response", served)
+	}
+}
+
+func TestLimitOfTheConverterStarvesNoPartition(t *testing.T) {
+	tb := startBroker(t, nil)
+	tb.createTopic("t", 10)
+	c := tb.dial()
+	for p := range int32(10) {
+		c.produce(9, "t", p, 1, batch(strings.Repeat("x", 1_000_000)))
+	}
+	req := fetchRequest(3, "t", make([]int64, 10)...)
+	req.MaxBytes = 50 << 20
+	kit.Until(t, "the last partition is served", func() bool {
+		return len(kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[9].RecordBatches) > 0
+	})
+}
+
+func TestPipelinedOldFetchesNeedFewGoroutines(t *testing.T) {
+	tb := startBroker(t, nil)
+	tb.createTopic("t", 1)
+	req := fetchRequest(3, "t", 0)
+	req.MaxWaitMillis = 3_600_000
+	c, before := tb.dial(), runtime.NumGoroutine()
+	c.Send(slices.Repeat([]kmsg.Request{req}, 500)...)
+	c.Silent(200 * time.Millisecond)
+	if added := runtime.NumGoroutine() - before; added > 100 {
+		t.Errorf("500 fetches have added %d goroutines", added)
 	}
 }
 

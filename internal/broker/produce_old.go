@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"gregor/internal/broker/convert"
 	"gregor/internal/protocol/record"
@@ -14,6 +16,10 @@ import (
 // versions usually contain messages of format 0 or 1.
 const produceWithBatches = 3
 
+// maxConverting is the time after which a request's remaining compressed sets get
+// REQUEST_TIMED_OUT. While the request waits, it holds memory that other producers may need.
+const maxConverting = 10 * time.Second
+
 // convert returns the records of one partition of an old Produce request as a batch, or nil if
 // there are none. The batch then takes the same way as any other. The connection's later requests
 // wait for the conversion, which keeps the records in order.
@@ -24,7 +30,11 @@ func (p *produceState) convert(part *replica.Partition, records []byte) (record.
 	if _, _, err := record.Next(records); !errors.Is(err, record.ErrOldMagic) {
 		return checkProduced(p.Version, records, nil)
 	}
-	client := &convert.Client{Context: p.request.Conn.Context(), Block: p.request.HoldConn}
+	began := time.Now()
+	defer func() { p.converting += time.Since(began) }()
+	ctx, cancel := context.WithTimeout(p.request.Conn.Context(), maxConverting-p.converting)
+	defer cancel()
+	client := &convert.Client{Context: ctx, Block: p.request.HoldConn}
 	return p.b.converter.Up(client, records, part.Config().Log.MaxMessageBytes)
 }
 

@@ -25,7 +25,8 @@ type produceState struct {
 	resp    kmsg.ProduceResponse
 	b       *Broker
 
-	timeout time.Duration
+	timeout    time.Duration
+	converting time.Duration // the time spent on old message sets, including waits
 	// unwritten counts the batches that are not yet in their logs, because they are queued or wait
 	// for the transaction coordinator. The handler holds one extra count while it loops over the
 	// partitions, so that the counter cannot reach zero too early.

@@ -30,7 +30,8 @@ func TestToControllersPage(t *testing.T) {
 
 	start(p.Background, "server%d")
 	p.Topic("orders", 1, "first order")
-	p.Run("to-controllers", "All checks have passed", "0@localhost:19092,1@localhost:19093,2@localhost:19094")
+	p.Sh("bin/zookeeper-shell.sh localhost:2181 create /consumers/billing")
+	p.Run("to-controllers", "group billing", "All checks have passed", "0@localhost:19092,1@localhost:19093,2@localhost:19094")
 	readAndStop()
 	p.Run("--execute", "Start node 2")
 	start(p.Start, "server%d-controllers")

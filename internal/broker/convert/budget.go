@@ -10,14 +10,16 @@ import (
 
 const budgetBytes = 64 << 20
 
-// These limits apply only while a fetch waits for the budget.
+// These limits apply only while other fetches lack memory.
 const (
 	// convertWithin ends the lease of a fetch that is stuck, as on a hung disk.
 	convertWithin = 30 * time.Second
 	// A response must be sent within sendGrace + size/slowestBytesPerSecond.
 	sendGrace             = 2 * time.Second
 	slowestBytesPerSecond = 512 << 10
-	checkEvery            = 100 * time.Millisecond
+	// tightGrace is added while other fetches only get smaller responses, and need not wait.
+	tightGrace = 10 * time.Second
+	checkEvery = 100 * time.Millisecond
 )
 
 // budget counts the memory of the fetched records that are being converted or sent. A waiting fetch
@@ -32,12 +34,11 @@ type budget struct {
 	leases map[*lease]struct{}
 }
 
-// lease is the memory of one partition in one response. budget.mu guards bytes and due.
+// lease is the memory of one partition in one response. budget.mu guards bytes.
 type lease struct {
-	budget     *budget
-	disconnect func()
-	bytes      int
-	due        time.Time
+	budget *budget
+	client *Client
+	bytes  int
 }
 
 func newBudget(limit int) *budget {
@@ -51,20 +52,42 @@ func (b *budget) inUse() int {
 }
 
 // isTight reports whether responses should be small.
-func (b *budget) isTight() bool { return b.inUse() >= b.limit/2 }
+func (b *budget) isTight() bool { return !b.reclaim(b.limit/2, tightGrace) }
+
+// reclaim disconnects clients that are late by more than grace, until less than goal is in use. It
+// reports whether that has succeeded.
+func (b *budget) reclaim(goal int, grace time.Duration) bool {
+	for b.inUse() >= goal {
+		l := b.mostOverdue(time.Now().Add(-grace))
+		if l == nil {
+			return false
+		}
+		l.client.Disconnect()
+		l.release() // its owner may hang on a disk, and never do that
+	}
+	return true
+}
+
+// allow gives a client the time d to release all its leases.
+func (b *budget) allow(client *Client, d time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	client.due = time.Now().Add(d)
+}
 
 // take counts bytes for a client. If wait is set, it first waits until the budget has room.
 func (b *budget) take(client *Client, bytes int, wait bool) (*lease, error) {
 	if wait {
 		if b.queue.Lock(client.Context) != nil {
-			return nil, errDisconnected
+			return nil, errCanceled
 		}
 		defer b.queue.Unlock()
 		if !b.awaitRoom(client) {
-			return nil, errDisconnected
+			return nil, errCanceled
 		}
 	}
-	l := &lease{budget: b, disconnect: client.Disconnect, bytes: bytes, due: time.Now().Add(convertWithin)}
+	b.allow(client, convertWithin)
+	l := &lease{budget: b, client: client, bytes: bytes}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used += bytes
@@ -74,12 +97,7 @@ func (b *budget) take(client *Client, bytes int, wait bool) (*lease, error) {
 
 // awaitRoom returns true when some of the budget is free, or false when the client has gone.
 func (b *budget) awaitRoom(client *Client) bool {
-	for b.inUse() >= b.limit {
-		if l := b.mostOverdue(); l != nil {
-			l.disconnect()
-			l.release() // its owner may hang on a disk, and never do that
-			continue
-		}
+	for !b.reclaim(b.limit, 0) {
 		select {
 		case <-b.freed:
 		case <-time.After(checkEvery):
@@ -90,30 +108,23 @@ func (b *budget) awaitRoom(client *Client) bool {
 	return true
 }
 
-// mostOverdue returns the lease whose time ended first, or nil if all are in time.
-func (b *budget) mostOverdue() (found *lease) {
+// mostOverdue returns the lease whose time ended first, or nil if none ended before earliest.
+func (b *budget) mostOverdue(earliest time.Time) (found *lease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	earliest := time.Now()
 	for l := range b.leases {
-		if l.due.Before(earliest) {
+		if l.client.due.Before(earliest) {
 			found = l
-			earliest = l.due
+			earliest = l.client.due
 		}
 	}
 	return found
 }
 
-// startSending replaces the estimate with the size of the result, and starts the client's time to
-// read it. ahead is the size of the response's other records.
-func (l *lease) startSending(bytes, ahead int) {
-	l.set(bytes, time.Now().Add(sendGrace+time.Duration(bytes+ahead)*time.Second/slowestBytesPerSecond))
-}
-
 // release ends the lease. Further calls do nothing.
-func (l *lease) release() { l.set(0, time.Time{}) }
+func (l *lease) release() { l.resize(0) }
 
-func (l *lease) set(bytes int, due time.Time) {
+func (l *lease) resize(bytes int) {
 	b := l.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -122,7 +133,6 @@ func (l *lease) set(bytes int, due time.Time) {
 	}
 	b.used += bytes - l.bytes
 	l.bytes = bytes
-	l.due = due
 	if bytes == 0 {
 		delete(b.leases, l)
 	}

@@ -36,15 +36,7 @@ func withOldCommits(b record.Batch, limit int64) (record.Batch, error) {
 	if b.IsControl() || b.NumRecords() == 0 {
 		return b, nil
 	}
-	builder := record.NewBuilder(record.BuilderOptions{
-		BaseOffset:      b.BaseOffset(),
-		LeaderEpoch:     b.LeaderEpoch(),
-		Codec:           b.Codec(),
-		Producer:        &record.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence()},
-		Transactional:   b.IsTransactional(),
-		LogAppendTime:   b.HasLogAppendTime(),
-		LogAppendTimeMs: b.MaxTimestamp(),
-	})
+	builder := record.NewBuilder(b.BuilderOptions())
 	previous := b.BaseOffset() - 1
 	for r, err := range b.RecordsWithin(limit) {
 		if err != nil {

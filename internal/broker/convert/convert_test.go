@@ -149,12 +149,12 @@ func TestLargeInputWaitsWithoutAUsualSlot(t *testing.T) {
 		wait()
 	}}
 	_, err := c.Down(client, bytes.NewReader(batchOf(record.Gzip, 1, 2*usualPlainBytes)), unlimited(1))
-	if held != 0 || !errors.Is(err, errDisconnected) || c.budget.inUse() != 0 {
+	if held != 0 || !errors.Is(err, errCanceled) || c.budget.inUse() != 0 {
 		t.Errorf("waited with %d usual slots, ended with %v, and left %d bytes in use", held, err, c.budget.inUse())
 	}
 }
 
-func TestSlowReadersAreDisconnectedOnlyWhenOthersWait(t *testing.T) {
+func TestSlowReadersAreDisconnectedOnlyWhenOthersLackMemory(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := New()
 		c.budget.limit = 1 << 20
@@ -162,7 +162,9 @@ func TestSlowReadersAreDisconnectedOnlyWhenOthersWait(t *testing.T) {
 		neverRead := func(b record.Batch, ahead int) (size int, waited time.Duration) {
 			began, target := time.Now(), unlimited(1)
 			target.BytesAhead = ahead
-			result, err := c.Down(&Client{Context: t.Context(), Disconnect: func() { disconnected++ }}, bytes.NewReader(b), target)
+			client := &Client{Context: t.Context(), Disconnect: func() { disconnected++ }}
+			result, err := c.Down(client, bytes.NewReader(b), target)
+			c.StartSending(client, len(result.Bytes))
 			kit.Must(t, err)
 			return len(result.Bytes), time.Since(began)
 		}
@@ -184,7 +186,24 @@ func TestSlowReadersAreDisconnectedOnlyWhenOthersWait(t *testing.T) {
 		if used := c.budget.inUse(); used > 2*c.budget.limit {
 			t.Errorf("%d bytes are in use", used)
 		}
+		time.Sleep(2*sendGrace + tightGrace)
+		if c.ReadBytes() != usualReadBytes {
+			t.Error("stalled readers keep the responses of other clients small")
+		}
 	})
+}
+
+func TestBatchOfSmallRecordsMayExceedTheMemoryForIt(t *testing.T) {
+	c, target := New(), unlimited(1)
+	c.largeBytes = 1 << 20
+	target.Offset = 59
+	result, err := down(t, c, batchOf(record.Gzip, 60, 100_000), target)
+	if _, next := messages(t, result.Bytes); err != nil || next != 60 {
+		t.Errorf("got to offset %d with %v, want 60", next, err)
+	}
+	if _, err := down(t, c, batchOf(record.Gzip, 1, 6_000_000), unlimited(1)); !errors.Is(err, record.ErrTooLarge) {
+		t.Errorf("one record of that size got %v, want ErrTooLarge", err)
+	}
 }
 
 func commits(version int16) record.Batch {

@@ -13,7 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Limits for the decompressed size of one batch or message set.
+// limits bound the decompression of one batch or message set.
+type limits struct {
+	held     int64 // bytes in memory at once
+	streamed int64 // bytes in all
+}
+
+// Limits for the decompressed bytes that one conversion holds.
 const (
 	usualPlainBytes = 4 << 20
 	largePlainBytes = 32 << 20
@@ -24,8 +30,8 @@ const (
 // maxSlots limits the conversions of usual size that decompress at the same time.
 const maxSlots = 4
 
-// errDisconnected ends the conversion for a client that has gone.
-var errDisconnected = fmt.Errorf("the client has disconnected: %w", kerr.NetworkException)
+// errCanceled ends the conversion for a client that has gone, or whose time is up.
+var errCanceled = fmt.Errorf("the conversion was canceled: %w", kerr.RequestTimedOut)
 
 // Converter converts the records of one broker. It is safe for concurrent use.
 type Converter struct {
@@ -47,7 +53,7 @@ func New() *Converter {
 
 // Client is the connection for which one request is converted.
 type Client struct {
-	// Context ends when the connection closes.
+	// Context ends when the connection closes, or earlier.
 	Context context.Context
 	// Block, if not nil, is called to run each wait for a slot.
 	Block func(wait func())
@@ -57,36 +63,37 @@ type Client struct {
 	Worked time.Duration
 
 	waited time.Duration // for slots
+	due    time.Time     // when the client must have released its memory; budget.mu guards it
 }
 
-// run calls work to convert size bytes of the given codec. work must decompress at most limit
-// bytes, and otherwise return record.ErrTooLarge. It is then called once more, in the only slot for
-// large input. So a client that sends decompression bombs queues behind other large input, and
-// takes no more of the usual slots than any client could.
-func (c *Converter) run(client *Client, codec record.Codec, size int, work func(limit int64) error) error {
+// run calls work to convert size bytes of the given codec. work must stay within its limits, and
+// otherwise return record.ErrTooLarge. It is then called once more, in the only slot for large
+// input. So a client that sends decompression bombs queues behind other large input, and takes no
+// more of the usual slots than any client could.
+func (c *Converter) run(client *Client, codec record.Codec, size int, work func(limit limits) error) error {
 	if codec == record.None {
-		return client.compute(size, work)
+		return client.compute(limits{}, work)
 	}
 	if size <= usualPlainBytes {
-		err := client.computeIn(c.usual, usualPlainBytes, work)
+		err := client.computeIn(c.usual, limits{usualPlainBytes, usualPlainBytes}, work)
 		if !errors.Is(err, record.ErrTooLarge) {
 			return err
 		}
 	}
-	return client.computeIn(c.large, max(c.largeBytes, largeRatio*size), work)
+	return client.computeIn(c.large, limits{int64(max(c.largeBytes, largeRatio*size)), record.MaxDecompressedBytes}, work)
 }
 
-func (c *Client) computeIn(slots chan struct{}, limit int, work func(limit int64) error) error {
-	if !c.take(slots) {
-		return errDisconnected
+func (c *Client) computeIn(slots chan struct{}, limit limits, work func(limit limits) error) error {
+	if c.Context.Err() != nil || !c.take(slots) {
+		return errCanceled
 	}
 	defer func() { <-slots }()
 	return c.compute(limit, work)
 }
 
-func (c *Client) compute(limit int, work func(limit int64) error) error {
+func (c *Client) compute(limit limits, work func(limit limits) error) error {
 	began := time.Now()
-	err := work(int64(limit))
+	err := work(limit)
 	c.Worked += time.Since(began)
 	return err
 }

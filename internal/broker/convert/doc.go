@@ -7,7 +7,7 @@
 //     computing, never while waiting for a disk or a client (converter.go).
 //   - Fetched records count against a budget from before they are read until they are sent.
 //     Responses shrink when the budget gets tight (budget.go).
-//   - While a fetch waits for the budget, clients that are late in reading are disconnected.
+//   - While the budget is tight, clients that are late in reading are disconnected.
 //
 // The caller must convert only one response of a connection at a time, and must release each
 // result. Both directions verify the checksums of their input, because they compute new ones.

@@ -20,9 +20,9 @@ const (
 	usualReadBytes = 1 << 20
 	smallReadBytes = 32 << 10
 
-	// maxGrowth limits a result to this multiple of the stored bytes. The smallest record has 7
+	// MaxGrowth limits a result to this multiple of the stored bytes. The smallest record has 7
 	// bytes in a batch, and 34 as a message.
-	maxGrowth = 5
+	MaxGrowth = 5
 
 	// Each compressed batch queues for a slot. A response that has records ends after it has waited
 	// for maxWait in all, so that the client does not time out.
@@ -65,6 +65,9 @@ type Result struct {
 	SkipTo int64
 }
 
+// IsTight reports whether memory is so short that a response gets records of only one partition.
+func (c *Converter) IsTight() bool { return c.budget.isTight() }
+
 // ReadBytes returns how many bytes of a partition the caller should read for Down.
 func (c *Converter) ReadBytes() int {
 	if c.budget.isTight() {
@@ -80,13 +83,13 @@ func (c *Converter) ReadBytes() int {
 // the budget is tight, because responses that wait while they hold memory could block each other.
 func (c *Converter) Down(client *Client, stored Stored, target Target) (Result, error) {
 	if client.Context.Err() != nil {
-		return Result{}, errDisconnected
+		return Result{}, errCanceled
 	}
 	if target.BytesAhead > 0 && (c.budget.isTight() || client.waited > maxWait) {
 		return Result{}, nil
 	}
 	size := stored.Len()
-	room := min(maxGrowth*max(size, smallReadBytes), MaxResponseBytes)
+	room := min(MaxGrowth*max(size, smallReadBytes), MaxResponseBytes)
 	lease, err := c.budget.take(client, size+max(room, size), target.BytesAhead == 0 && size > smallReadBytes)
 	if err != nil {
 		return Result{}, err
@@ -100,8 +103,13 @@ func (c *Converter) Down(client *Client, stored Stored, target Target) (Result, 
 	if cap(w.out) > 2*len(w.out) {
 		w.out = bytes.Clone(w.out)
 	}
-	lease.startSending(cap(w.out), target.BytesAhead)
+	lease.resize(cap(w.out))
 	return Result{Bytes: w.out, Release: lease.release}, nil
+}
+
+// StartSending starts the client's time to read a response with size bytes of records.
+func (c *Converter) StartSending(client *Client, size int) {
+	c.budget.allow(client, sendGrace+time.Duration(size)*time.Second/slowestBytesPerSecond)
 }
 
 // convertAll adds batches to w until w is full. It returns the offset after the last batch that it
@@ -120,7 +128,7 @@ func (c *Converter) convertAll(client *Client, stored Stored, w *setWriter) (nex
 		if err := b.CheckCRC(); err != nil {
 			return next, err
 		}
-		err = c.run(client, b.Codec(), len(b), func(limit int64) error { return w.add(b, limit) })
+		err = c.run(client, b.Codec(), len(b), func(limit limits) error { return w.add(b, limit) })
 		if err != nil || w.full {
 			return next, err
 		}

@@ -31,9 +31,8 @@ type wrapper struct {
 	maxTimestamp int64
 }
 
-// add converts one batch, and decompresses at most limit bytes of it. After an error, nothing of
-// the batch is in w.out.
-func (w *setWriter) add(b record.Batch, limit int64) error {
+// add converts one batch. After an error, nothing of the batch is in w.out.
+func (w *setWriter) add(b record.Batch, limit limits) error {
 	switch {
 	case w.Magic == record.Magic:
 		return w.addBatch(b, limit)
@@ -65,8 +64,8 @@ func (w *setWriter) add(b record.Batch, limit int64) error {
 	return err
 }
 
-func (w *setWriter) addRecords(b record.Batch, limit int64) error {
-	for r, err := range b.RecordsWithin(limit) {
+func (w *setWriter) addRecords(b record.Batch, limit limits) error {
+	for r, err := range b.RecordsLimited(limit.streamed, limit.held) {
 		if err != nil {
 			return err
 		}
@@ -130,8 +129,8 @@ func (w *setWriter) closeWrapper() error {
 }
 
 // addBatch adds a batch of __consumer_offsets for a client that reads batches.
-func (w *setWriter) addBatch(b record.Batch, limit int64) error {
-	b, err := withOldCommits(b, limit)
+func (w *setWriter) addBatch(b record.Batch, limit limits) error {
+	b, err := withOldCommits(b, limit.held)
 	w.maxBytes = w.room
 	if err == nil && w.fits(len(b)) {
 		w.out = append(w.out, b...)

@@ -17,12 +17,12 @@ func (c *Converter) Up(client *Client, set []byte, maxBytes int) (batch record.B
 		return nil, err
 	}
 	codec := record.Message(set).Codec()
-	err = c.run(client, codec, len(set), func(limit int64) error {
+	err = c.run(client, codec, len(set), func(limit limits) error {
 		builder := record.NewBuilder(record.BuilderOptions{Codec: codec})
 		for rest := set; len(rest) > 0; {
 			var m record.Message
 			m, rest, _ = record.NextMessage(rest) // checkSet has read it before
-			for inner, err := range m.MessagesWithin(limit) {
+			for inner, err := range m.MessagesWithin(limit.held) {
 				if err != nil {
 					return err
 				}

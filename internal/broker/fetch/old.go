@@ -23,6 +23,8 @@ type OldRequest interface {
 	Request
 	// AwaitTurn blocks until the connection's earlier responses are sent.
 	AwaitTurn()
+	// HoldConn runs wait, and reads no further request of the connection meanwhile.
+	HoldConn(wait func())
 	// Client describes the connection to the converter.
 	Client() convert.Client
 	// CountConversion charges processing time to the client's quota, and returns the throttle time.
@@ -65,6 +67,10 @@ func (s *Service) ServeOld(c *Call, r OldRequest, body *kmsg.FetchRequest) {
 	c.authorize()
 	c.moveUnknownLast()
 	r.Release()
+	// Each request that waits for its turn has a goroutine, so a connection may have only a few.
+	if r.Ahead() >= maxWaitingPerConnection {
+		r.HoldConn(r.AwaitTurn)
+	}
 	if !r.Resume(c.old) {
 		r.Drop()
 	}
@@ -79,14 +85,26 @@ func (o *oldCall) Run() {
 	o.call.replyOrWait(&found)
 }
 
-// firstPart returns the index of the part that is read first. Clients from before KIP-74 expect no
-// limit for the whole response, and so always name their partitions in the same order. Without a
-// random start, a backlog in the first partitions would starve the others.
+// firstPart returns the index of the part that is read first. It is random if the response may be
+// full at a limit that the client does not know: any limit before KIP-74, and later those of the
+// converter. The client may always name its partitions in the same order, and a backlog in the
+// first ones would then starve the others.
 func (c *Call) firstPart() int {
-	if c.old == nil || c.version >= versionSoftLimits || len(c.parts) == 0 {
+	if c.old == nil || len(c.parts) < 2 || c.version >= versionSoftLimits && !c.converterMayLimit() {
 		return 0
 	}
 	return rand.IntN(len(c.parts))
+}
+
+func (c *Call) converterMayLimit() bool {
+	stored := int64(0)
+	for i := range c.parts {
+		if p := &c.parts[i]; p.replica != nil {
+			stored += min(p.replica.Available(&p.options), int64(p.options.MaxBytes))
+		}
+	}
+	mayFill := c.maxBytes == convert.MaxResponseBytes && stored*convert.MaxGrowth > convert.MaxResponseBytes
+	return mayFill || c.service.Converter.IsTight()
 }
 
 // read is like [replica.Partition.Read], but returns converted records.

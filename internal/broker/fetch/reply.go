@@ -29,6 +29,7 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 	// quota again, and the client would never get records.
 	if c.old != nil {
 		resp.ThrottleMs = max(throttleMs, c.old.request.CountConversion(c.old.client.Worked))
+		c.service.Converter.StartSending(&c.old.client, sizeOfRecords(answers))
 	}
 	c.countTraffic(answers)
 	switch {

@@ -85,11 +85,7 @@ func offsetToStore(
 	if longerThan(o.metadata, config.OffsetMetadataMaxBytes) {
 		return r, 0, false
 	}
-	version := int16(offsetValueVersion)
-	if config.OldOffsetValues {
-		version = offsetValueVersionOfKafka3
-	}
-	r = offsetRecordIn(version, group, topic, partition, o)
+	r = config.offsetRecord(group, topic, partition, o)
 	// The header with the topic id does not count, so that a commit that Kafka's format can hold is
 	// not refused. If the headers make the batch too large, divideIfLarge splits it.
 	withoutHeaders := coordinator.Record{Key: r.Key, Value: r.Value}

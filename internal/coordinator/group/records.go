@@ -164,11 +164,11 @@ func offsetKey(group, topic string, partition int32) []byte {
 	return k.AppendTo(make([]byte, 0, 2+2+len(group)+2+len(topic)+4))
 }
 
-func offsetRecord(group, topic string, partition int32, o *offset) coordinator.Record {
-	return offsetRecordIn(offsetValueVersion, group, topic, partition, o)
-}
-
-func offsetRecordIn(version int16, group, topic string, partition int32, o *offset) coordinator.Record {
+func (c Config) offsetRecord(group, topic string, partition int32, o *offset) coordinator.Record {
+	version := int16(offsetValueVersion)
+	if c.OldOffsetValues {
+		version = offsetValueVersionOfKafka3
+	}
 	v := kmsg.OffsetCommitValue{
 		Version: version, Offset: o.at, LeaderEpoch: o.leaderEpoch, Metadata: o.metadata,
 		CommitTimestamp: o.committedMs, ExpireTimestamp: o.expiresMs, TopicID: o.topicID,

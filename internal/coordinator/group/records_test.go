@@ -209,3 +209,6 @@ func FuzzSubscription(f *testing.F) {
 		}
 	})
 }
+
+// offsetRecord encodes an offset with the default settings.
+var offsetRecord = DefaultConfig().offsetRecord

@@ -150,7 +150,7 @@ func (m *Machine) storeTopicIDsOf(group string) (work int) {
 		// The last record in the log wins. So wait while the group has a newer offset, in an open
 		// transaction or under another name.
 		if isLatest && !m.mayBeReplaced(p, o) && !moving[p.topic] && !m.isOutdated(p.topic, o) {
-			records = append(records, offsetRecord(group, p.topic, p.partition, o))
+			records = append(records, m.config().offsetRecord(group, p.topic, p.partition, o))
 			return
 		}
 		addTo(&m.missingIDs.groups, group)

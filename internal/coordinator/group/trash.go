@@ -185,7 +185,7 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		moved := *o
 		moved.committedMs = m.wallMs
 		moved.expiresMs = -1
-		m.out.Append(offsetRecord(to.group, to.topic, to.partition, &moved))
+		m.out.Append(m.config().offsetRecord(to.group, to.topic, to.partition, &moved))
 	}
 	// Delete the offset under its old name only after writing it under the new name. If a failover
 	// loses the tombstone, the offset exists twice, and the next coordinator finishes the move. The

@@ -138,7 +138,7 @@ func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
 func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }
 
 // AwaitTurn blocks until the responses to all earlier requests of the connection are sent, or the
-// connection is closed. Call it on a worker, never in a handler.
+// connection is closed. Call it on a worker, or through HoldConn.
 func (r *Request) AwaitTurn() { r.Conn.replies.awaitTurn(r.slot) }
 
 // Drop ends a request that gets no response (Produce with acks=0).

@@ -57,6 +57,7 @@ func (s *survey) planForward(ctx context.Context) error {
 			return err
 		}
 		s.describeSilentVoters(quorum)
+		s.describeOldConsumers(ctx)
 		if err := s.checkNoOrders(ctx, "start a broker until they are gone, or delete them with zookeeper-shell"); err != nil {
 			return err
 		}

@@ -115,6 +115,18 @@ func (s *survey) describeMissingDirectory(n *node) {
 	}
 }
 
+// describeOldConsumers warns of offsets that only brokers on ZooKeeper can serve.
+func (s *survey) describeOldConsumers(ctx context.Context) {
+	groups, err := s.zooKeeper.OldConsumerGroups(ctx)
+	switch {
+	case err != nil: // anybody may change the ACL of that znode, which must not stop the move
+		s.plan.found("The offsets of old consumers do not move, and cannot be listed: %v.", err)
+	case len(groups) > 0:
+		s.plan.found("The offsets that old consumers keep in ZooKeeper do not move. Upgrade the programs of %s if they still run.",
+			words.SomeNamed("group", groups, 5))
+	}
+}
+
 // checkNoOrders returns an error if tools have written changes to ZooKeeper that no controller has
 // applied yet, such as the removal of a user. The migration to KRaft controllers would drop these
 // changes. A rollback to ZooKeeper would apply them long after they were requested.

@@ -32,6 +32,20 @@ type BuilderOptions struct {
 	DeleteHorizonMs int64
 }
 
+// BuilderOptions returns the options for a new batch with the same header as b.
+func (b Batch) BuilderOptions() BuilderOptions {
+	o := BuilderOptions{
+		BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Codec: b.Codec(),
+		Transactional: b.IsTransactional(), Control: b.IsControl(),
+		LogAppendTime: b.HasLogAppendTime(), LogAppendTimeMs: b.MaxTimestamp(),
+		DeleteHorizon: b.HasDeleteHorizon(), DeleteHorizonMs: b.BaseTimestamp(),
+	}
+	if b.HasProducerID() {
+		o.Producer = &Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence()}
+	}
+	return o
+}
+
 // Builder builds one batch. Only one goroutine may use it. Create it with NewBuilder.
 type Builder struct {
 	o       BuilderOptions

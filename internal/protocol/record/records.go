@@ -14,6 +14,12 @@ func (b Batch) Records() iter.Seq2[Record, error] { return b.RecordsWithin(MaxDe
 
 // RecordsWithin is like Records, with a given limit for the decompressed size in bytes.
 func (b Batch) RecordsWithin(limit int64) iter.Seq2[Record, error] {
+	return b.RecordsLimited(limit, maxRecordBytes)
+}
+
+// RecordsLimited is like RecordsWithin, and also limits each record of a compressed batch. The
+// first limit bounds the time, and the second the memory.
+func (b Batch) RecordsLimited(limit, recordLimit int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		s, err := openSource(b.Codec(), b.Payload(), limit)
 		if err != nil {
@@ -25,7 +31,7 @@ func (b Batch) RecordsWithin(limit int64) iter.Seq2[Record, error] {
 		appendTime, appendTimeMs := b.HasLogAppendTime(), b.MaxTimestamp()
 		var headers []Header
 		for i, n := int32(0), b.NumRecords(); i < n; i++ {
-			r, err := nextRecord(&s, headers)
+			r, err := nextRecord(&s, headers, recordLimit)
 			if err != nil {
 				yield(Record{}, b.at(fmt.Errorf("record %d of %d: %w", i, n, err)))
 				return
@@ -48,7 +54,7 @@ func (b Batch) RecordsWithin(limit int64) iter.Seq2[Record, error] {
 	}
 }
 
-func nextRecord(s *source, headers []Header) (Record, error) {
+func nextRecord(s *source, headers []Header, limit int64) (Record, error) {
 	size, _, err := s.varlong(maxVarint)
 	if err != nil {
 		return Record{}, err
@@ -56,7 +62,7 @@ func nextRecord(s *source, headers []Header) (Record, error) {
 	if size < 0 {
 		return Record{}, invalidf("record of %d bytes", size)
 	}
-	if size > maxRecordBytes && s.dec != nil {
+	if size > limit && s.dec != nil {
 		return Record{}, fmt.Errorf("%w: record of %d bytes", ErrTooLarge, size)
 	}
 	body, err := s.take(int(size))

@@ -66,3 +66,12 @@ func (c *Client) ConsumerOffset(ctx context.Context, group string, at ident.Topi
 	})
 	return offset, found, err
 }
+
+// OldConsumerGroups returns the groups that have znodes below /consumers.
+func (r *Rebuilder) OldConsumerGroups(ctx context.Context) ([]string, error) {
+	s, err := r.c.live(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.list(ctx, openPath)
+}

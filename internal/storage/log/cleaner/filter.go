@@ -136,16 +136,10 @@ func (f *Filter) keeps(b record.Batch, r *record.Record) bool {
 // last offset of b, because the producer's last sequence number is computed from it. It also keeps
 // the other attributes, but gets a new delete horizon if newHorizon is true.
 func (f *Filter) rebuild(b record.Batch, newHorizon bool) (record.Batch, error) {
-	o := record.BuilderOptions{BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Codec: b.Codec(), Level: f.Level,
-		Transactional: b.IsTransactional(), Control: b.IsControl(), LogAppendTime: b.HasLogAppendTime(), LogAppendTimeMs: b.MaxTimestamp()}
-	if b.HasProducerID() {
-		o.Producer = &record.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence()}
-	}
-	switch {
-	case newHorizon:
+	o := b.BuilderOptions()
+	o.Level = f.Level
+	if newHorizon {
 		o.DeleteHorizon, o.DeleteHorizonMs = true, f.NowMs+f.DeleteRetentionMs
-	case b.HasDeleteHorizon():
-		o.DeleteHorizon, o.DeleteHorizonMs = true, b.BaseTimestamp()
 	}
 	if f.builder == nil {
 		f.builder = record.NewBuilder(o)
