@@ -30,8 +30,10 @@ func (m *machine) followFileMinISR(e env) decision {
 	}
 	records := []metadata.Record{numberRecord(metadata.BrokerConfig, "", config.MinISROfFileKey, wanted)}
 	// Before the first copy of the file's value, nothing tells who has stored the cluster's value.
-	// Only 1, the value of a cluster that began small, is then taken for that of an earlier file.
-	if stored == wanted || stored != max(lastSeen, 1) {
+	// A lower one is then taken for that of an earlier file. A higher one stays, because a guess
+	// must not weaken acks=all.
+	isFromFile := stored == lastSeen || lastSeen == 0 && stored < wanted
+	if stored == 0 || stored == wanted || !isFromFile {
 		return decision{records: records}
 	}
 	if wanted > stored {
