@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"gregor/internal/base/clock"
 	"gregor/internal/cli/tool"
@@ -48,13 +49,22 @@ func locateCommand() tool.Command {
 
 // save calls find until it succeeds, and writes the result to a file. No failure is final, because
 // labels, permissions and load balancers may all come after the pod.
+//
+// Kubernetes runs this again after a reboot. An unfinished upgrade may have taken the pod's
+// permissions or its Service by then, so the earlier result stays if there is no new one.
 func save(ctx context.Context, io tool.IO, dir, name string, find func() (string, error)) error {
+	path := filepath.Join(dir, name)
 	printed := ""
 	for {
 		value, err := find()
 		if err == nil {
 			fmt.Fprintf(io.Out, "The %s is %s.\n", name, value)
-			return os.WriteFile(filepath.Join(dir, name), []byte(value+"\n"), 0o644)
+			return os.WriteFile(path, []byte(value+"\n"), 0o644)
+		}
+		earlier, _ := os.ReadFile(path) // There is none at the first start.
+		if value, isComplete := strings.CutSuffix(string(earlier), "\n"); isComplete {
+			fmt.Fprintf(io.Out, "The %s stays %s: %v\n", name, value, err)
+			return nil
 		}
 		if err.Error() != printed {
 			printed = err.Error()

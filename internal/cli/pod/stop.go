@@ -22,6 +22,8 @@ const (
 	patience = time.Minute
 	// turnLength is enough for one pod to begin its shutdown, and for the others to notice that.
 	turnLength = 3 * time.Second
+	// maxTurns bounds the delay of each stop in a large cluster.
+	maxTurns = 32
 )
 
 func awaitStopCommand() tool.Command {
@@ -39,7 +41,7 @@ func awaitStopCommand() tool.Command {
 				g := stopGuard{
 					ask:         func() (verdict, string) { return askNode(ctx, url.Value()) },
 					nobodyStays: func() bool { return staying.Has() && isUnknownHost(ctx, staying.Value()) },
-					turn:        time.Duration(id.Int()) * turnLength,
+					turn:        time.Duration(id.Int()%maxTurns) * turnLength,
 					out:         io.Out,
 				}
 				if limit.Int() > 0 && !g.wait(ctx) {
@@ -65,8 +67,8 @@ const (
 type stopGuard struct {
 	ask         func() (v verdict, reason string)
 	nobodyStays func() bool
-	// turn is how long a pod that was held back must stay dispensable. Otherwise all pods that wait
-	// for the same replica would stop together when it returns.
+	// turn is how long a pod must stay dispensable. Otherwise pods that are deleted together, or
+	// that wait for the same replica, would each count on the others and all stop at once.
 	turn time.Duration
 	out  io.Writer
 }
@@ -78,9 +80,8 @@ type stopGuard struct {
 //     the repair.
 //   - No ready pod stays, as after helm uninstall. The pods that this one waits for never return.
 func (g stopGuard) wait(ctx context.Context) bool {
-	var lastRefusal time.Time
 	began := time.Now()
-	lastUseful := began
+	lastRefusal, lastUseful := began, began
 	for {
 		v, reason := g.ask()
 		if v != mayStop {

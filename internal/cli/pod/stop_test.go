@@ -17,7 +17,8 @@ func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
 		nobodyStays bool
 		wantSeconds int
 	}{
-		"healthy":                {map[int]verdict{0: mayStop}, false, 0},
+		"healthy":                {map[int]verdict{0: mayStop}, false, 6},
+		"deleted with another":   {map[int]verdict{0: mayStop, 4: needed, 100: mayStop}, false, 105},
 		"a pod stays down":       {map[int]verdict{0: needed}, false, limit},
 		"the pod returns":        {map[int]verdict{0: needed, 1000: mayStop}, false, 1005},
 		"another pod goes first": {map[int]verdict{0: needed, 10: mayStop, 13: needed, 100: mayStop}, false, 105},

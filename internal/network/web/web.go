@@ -2,7 +2,7 @@
 //
 //	/metrics         for Prometheus
 //	/health, /ready  for supervisors and load balancers
-//	/may-stop        for whoever is about to stop this node
+//	/may-stop        for whoever is about to stop this node, on its machine
 //	/debug/          profiles and the last log lines, if enabled
 //	all other paths  the console, if enabled
 //
@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -112,7 +113,7 @@ func (s *Server) routes() http.Handler {
 	}
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case isProbe(r):
+		case isProbe(r), r.URL.Path == "/may-stop" && isFromLoopback(r):
 			mux.ServeHTTP(w, r)
 		case s.o.Blocked != nil && s.o.Blocked():
 			text(w, http.StatusServiceUnavailable, "A setting of this listener cannot be resolved. The log of the node has the cause.")
@@ -130,6 +131,11 @@ func (s *Server) routes() http.Handler {
 // because they must get through and their responses are small.
 func isProbe(r *http.Request) bool {
 	return r.URL.Path == "/health" || r.URL.Path == "/ready" && !r.URL.Query().Has("restart")
+}
+
+func isFromLoopback(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && from.Addr().IsLoopback()
 }
 
 // limitRequests aborts the requests that exceed maxRequests. It sends no error response, because
@@ -193,7 +199,12 @@ func verdict(w http.ResponseWriter, err error) {
 	text(w, http.StatusOK, "ok")
 }
 
+// mayStop answers only the node's own machine, because each answer costs a request to every broker.
 func (s *Server) mayStop(w http.ResponseWriter, r *http.Request) {
+	if !isFromLoopback(r) {
+		text(w, http.StatusForbidden, "Ask for /may-stop at localhost. From another machine, use /ready?restart.")
+		return
+	}
 	cost, err := s.o.StopCost(r.Context())
 	if cost != "" {
 		text(w, http.StatusConflict, cost)

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -41,4 +42,27 @@ func TestRequestsAtOnceAreLimited(t *testing.T) {
 			t.Errorf("a request after the others ends with %v, want an answer", got)
 		}
 	})
+}
+
+func TestMayStopAnswersOnlyLoopbackAndAlsoWhileBlocked(t *testing.T) {
+	for _, c := range []struct {
+		from    string
+		blocked bool
+		want    int
+	}{
+		{"127.0.0.1:1", false, http.StatusConflict},
+		{"[::1]:1", true, http.StatusConflict},
+		{"192.0.2.1:1", false, http.StatusForbidden},
+	} {
+		s := &Server{o: Options{
+			StopCost: func(context.Context) (string, error) { return "the quorum", nil },
+			Blocked:  func() bool { return c.blocked },
+		}}
+		request, answer := httptest.NewRequest(http.MethodGet, "/may-stop", nil), httptest.NewRecorder()
+		request.RemoteAddr = c.from
+		s.routes().ServeHTTP(answer, request)
+		if answer.Code != c.want {
+			t.Errorf("%s gets the status %d, want %d", c.from, answer.Code, c.want)
+		}
+	}
 }

@@ -91,7 +91,8 @@ type Probes struct {
 	ZooKeeperContact func() time.Duration
 	SilentVoter      func() error // returns an error if a controller is behind or does not vote
 	// QuorumCost returns why the quorum needs this node until another controller is back, or "".
-	QuorumCost func() (string, error)
+	// A controller that is stopping still votes, but counts as gone.
+	QuorumCost func(isStopping func(id int32) bool) (string, error)
 }
 
 // Options are the arguments of New. Only Dial and Audit may be nil.

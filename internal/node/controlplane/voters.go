@@ -35,30 +35,34 @@ func (q *quorum) silentVoter() error {
 }
 
 // stopCost implements Probes.QuorumCost.
-func (q *quorum) stopCost() (string, error) {
+func (q *quorum) stopCost(isStopping func(id int32) bool) (string, error) {
 	if !q.journal.Status().Votes {
 		return "", nil
 	}
 	behind, voters, err := q.votersBehind()
-	self := q.o.Member.ID().NodeID
-	behind = slices.DeleteFunc(behind, func(id int32) bool { return id == self })
-	if len(behind) > 0 && voters-len(behind)-1 <= voters/2 {
-		return fmt.Sprintf("the quorum would be lost, because controller %d is behind", behind[0]), nil
+	var gone []int32
+	for _, id := range voters {
+		if id != q.o.Member.ID().NodeID && (slices.Contains(behind, id) || isStopping(id)) {
+			gone = append(gone, id)
+		}
+	}
+	if len(gone) > 0 && len(voters)-len(gone)-1 <= len(voters)/2 {
+		return fmt.Sprintf("the quorum would be lost, because controller %d is behind or stopping", gone[0]), nil
 	}
 	return "", err
 }
 
-// votersBehind returns the voters that were not caught up at any time during this call, and the
-// number of all voters.
-func (q *quorum) votersBehind() (behind []int32, voters int, err error) {
+// votersBehind returns the voters that were not caught up at any time during this call, and all
+// voters.
+func (q *quorum) votersBehind() (behind, voters []int32, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), voterTimeout)
 	defer cancel()
 	state, err := forward.DescribeQuorum(ctx, q.forwarder)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return nil, 0, errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
+		return nil, nil, errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
 	}
 	if err != nil || len(state.CurrentVoters) == 0 {
-		return nil, 0, errors.New("the active controller does not answer")
+		return nil, nil, errors.New("the active controller does not answer")
 	}
 	// calledMs is the current time on the active controller's clock. The active controller reports
 	// itself as caught up right now, so this is the highest timestamp in the response.
@@ -67,9 +71,10 @@ func (q *quorum) votersBehind() (behind []int32, voters int, err error) {
 		calledMs = max(calledMs, v.LastCaughtUpTimestamp)
 	}
 	for ; err == nil && len(state.CurrentVoters) > 0; state, err = forward.DescribeQuorum(ctx, q.forwarder) {
-		behind, voters = nil, len(state.CurrentVoters)
+		behind, voters = nil, nil
 		mayCatchUp := false
 		for _, v := range state.CurrentVoters {
+			voters = append(voters, v.ReplicaID)
 			if v.LastCaughtUpTimestamp < calledMs {
 				behind = append(behind, v.ReplicaID)
 				mayCatchUp = mayCatchUp || calledMs-v.LastCaughtUpTimestamp <= voterTimeout.Milliseconds()

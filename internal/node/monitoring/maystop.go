@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/node/settings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,7 +27,7 @@ func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
 	}
 	defer func() { h.logStopCost(cost) }()
 	if h.parts.Probes.QuorumCost != nil {
-		cost, err = h.parts.Probes.QuorumCost()
+		cost, err = h.parts.Probes.QuorumCost(h.isStopping)
 	}
 	if cost != "" || !h.isBroker() {
 		return cost, err
@@ -41,6 +40,14 @@ func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
 		return cost, nil
 	}
 	return "", err
+}
+
+// isStopping reports whether a node's broker is in its controlled shutdown, or is fenced, as it is
+// afterwards. Only an active broker waits for such a node, so that two never wait for each other.
+func (h *Listener) isStopping(id int32) bool {
+	image := h.parts.Controller.Committed()
+	self, other := image.Broker(h.parts.NodeID), image.Broker(id)
+	return self != nil && self.IsActive() && other != nil && !other.IsActive()
 }
 
 // logStopCost shows why a pod does not end. Kubernetes discards the output of the hook that waits.
@@ -77,12 +84,7 @@ func (h *Listener) workingBrokers(ctx context.Context) (working []int32) {
 
 // partitionCost names a partition that needs this broker for acks=all until a replica is back.
 func (h *Listener) partitionCost(image *metadata.Image, working []int32) string {
-	const key = "min.insync.replicas"
 	for t := range image.Topics() {
-		minISR, err := strconv.Atoi(strings.TrimSpace(image.Config(metadata.TopicConfig, t.Name)[key]))
-		if err != nil {
-			minISR = h.o.Live.Load().Int(key)
-		}
 		for index, p := range t.Partitions {
 			if !p.InISR(h.parts.NodeID) || p.Leader == metadata.NoLeader {
 				continue
@@ -93,9 +95,14 @@ func (h *Listener) partitionCost(image *metadata.Image, working []int32) string 
 					missing = append(missing, id)
 				}
 			}
-			if len(missing) > 0 && len(p.Replicas)-len(missing)-1 < minISR {
-				return fmt.Sprintf("%s-%d would refuse acks=all, because its replica on broker %d is not in sync",
-					t.Name, index, missing[0])
+			if len(missing) == 0 {
+				continue
+			}
+			// A topic whose settings are invalid may need all its replicas.
+			c, err := settings.Topic(h.o.Live.Load(), image.Config(metadata.TopicConfig, t.Name))
+			if err != nil || len(p.Replicas)-len(missing)-1 < c.MinInSyncReplicas {
+				return fmt.Sprintf("%s-%d would refuse acks=all, because its replica on broker %d is not in sync; "+
+					"bring that broker back, or move its replicas with gregor decommission", t.Name, index, missing[0])
 			}
 		}
 	}

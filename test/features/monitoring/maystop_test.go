@@ -31,7 +31,7 @@ func TestNodeMayStopUnlessThatCostsAcksAll(t *testing.T) {
 	first, second := []node{{c.Node(1), t}}, []node{{c.Node(2), t}}
 	await("/may-stop", second, "^200")
 	c.Node(3).Kill()
-	await("/may-stop", second, "^409 pair-0 would refuse acks=all, because its replica on broker 3 is not in sync")
+	await("/may-stop", second, "^409 pair-0 would refuse acks=all, because its replica on broker 3 is not in sync; bring")
 	await("/may-stop", first, "^200")
 	c.Node(3).Restart(t)
 	await("/may-stop", second, "^200")
