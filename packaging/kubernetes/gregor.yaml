@@ -24,7 +24,8 @@ metadata:
     app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
   annotations:
-    argocd.argoproj.io/sync-options: PruneLast=true
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
 data:
   server.properties: |
@@ -88,6 +89,10 @@ metadata:
   labels:
     app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false
+    helm.sh/resource-policy: keep
 spec:
   clusterIP: None
   selector:
@@ -106,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
   annotations:
-    gregor/pod-checksum: 765a2599a6d52497c7ff546bc459c2446bc4a5cbfad0562b3338e71988ee10b2
+    gregor/pod-checksum: abb7feee9d6e1233dc42f667f4cdf4ececebe50e71a08ad89684536f5577fc64
 spec:
   serviceName: gregor-nodes
   replicas: 3
@@ -124,6 +129,9 @@ spec:
       labels:
         app.kubernetes.io/instance: gregor
         app.kubernetes.io/name: gregor
+      annotations:
+        config.alpha.linkerd.io/proxy-enable-native-sidecar: "true"
+        sidecar.istio.io/nativeSidecar: "true"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -175,6 +183,10 @@ spec:
                 KAFKA_ADVERTISED_LISTENERS=$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$POD_HOST:9093
               fi
               export CLUSTER_ID=${CLUSTER_ID:-auto}
+              # Kubernetes would give a hung shutdown the rest of the long grace period. timeout passes SIGTERM on, and later kills the node.
+              if timeout --version >/dev/null 2>&1; then
+                exec timeout --foreground --preserve-status --kill-after 120 0 gregor container
+              fi
               exec gregor container
           env:
             - name: POD_NAME
@@ -192,6 +204,8 @@ spec:
             httpGet: {path: /health, port: 8092, scheme: HTTP}
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs does not get the pod's long grace period. Its preStop hook gives up after a minute.
+            terminationGracePeriodSeconds: 210
           # A pod is ready when its replicas have caught up. Updates and evictions wait for that.
           readinessProbe:
             httpGet: {path: /ready, port: 8092, scheme: HTTP}

@@ -139,7 +139,7 @@ updateStrategy:
 minReadySeconds: 10
 # How long a deleted pod goes on serving while its stop would cost the quorum or acks=all: 30 days. 0 turns this protection off.
 waitForSyncSeconds: 2592000
-# How long it may then take to hand over its partitions and sync its logs.
+# How long it may then take to hand over its partitions and sync its logs. After that the node is killed.
 shutdownSeconds: 120
 
 clusterDomain: cluster.local

@@ -59,7 +59,8 @@ func (w *worker) isDown() bool {
 }
 
 func (w *worker) run(ctx context.Context) {
-	pending := append(w.pod.Spec.InitContainers, w.pod.Spec.Containers[0])
+	all := append(w.pod.Spec.InitContainers, w.pod.Spec.Containers[0])
+	pending := all
 	for ; ctx.Err() == nil && w.graceSeconds.Load() == nil; clock.Sleep(ctx, syncInterval) {
 		if w.mode == Pretend || w.isDown() {
 			w.report("Running", !w.isDown())
@@ -68,6 +69,8 @@ func (w *worker) run(ctx context.Context) {
 		err := w.runContainer(ctx, pending[0])
 		w.note(err)
 		switch {
+		case w.isDown():
+			pending = all // As after a reboot, the init containers run again.
 		case err == nil && len(pending) > 1:
 			pending = pending[1:]
 		case w.pod.Spec.RestartPolicy == "Never":

@@ -47,6 +47,9 @@ func TestInKubernetes(t *testing.T) {
 		{"ReleasedChartGrows", soak, kubernetes.Run, releasedChartGrows},
 		{"ScaleDownKeepsRecords", soak, kubernetes.Run, scaleDownKeepsRecords},
 		{"UninstallEndsWaitingPods", soak, kubernetes.Run, uninstallEndsWaitingPods},
+		{"FrozenNodeIsKilled", soak, kubernetes.Run, frozenNodeIsKilled},
+		{"PodsDeletedTogetherTakeTurns", soak, kubernetes.Run, podsDeletedTogetherTakeTurns},
+		{"SecretCannotOpenTheOutside", soak, kubernetes.Run, secretCannotOpenTheOutside},
 		{"SecuredClusterInZones", soak, kubernetes.Run, securedClusterInZones},
 		{"NodePortsAreAdvertised", soak, kubernetes.Run, nodePortsAreAdvertised},
 	} {

@@ -39,6 +39,10 @@ func TestValuesReachTheObjects(t *testing.T) {
 	for _, c := range []struct{ flags, want, unwanted string }{
 		{"-f testdata/released.yaml", `broker.rack=a\\\\b\\nnode.id=7\n.*log.retention.bytes=10737418240\n`, "kind: Job"},
 		{"--set waitForSyncSeconds=120", "GracePeriodSeconds: 240\n", "serviceAccountName"},
+		{"--set shutdownSeconds=10", "kill-after 10 .*livenessProbe.*GracePeriodSeconds: 100\n", "safe-to-evict"},
+		{"-s templates/configmap.yaml", "IgnoreExtraneous.*Prune=false", "PruneLast"},
+		{"--kube-version 1.29.0-eks --set rack.enabled=true", `local-volumes: location.*nativeSidecar: "true"`, "medium: Memory"},
+		{"--kube-version 1.28.0", "kind: StatefulSet", "nativeSidecar"},
 		{"--api-versions security.openshift.io/v1 --set scaleDown.from=4", "runAsNonRoot: true", ": 1000\n"},
 		{"--set podSecurityContext.runAsUser=null", "fsGroup: 1000", "runAsUser"},
 		{"--set podSecurityContext.enabled=false", "readOnlyRootFilesystem", "runAs"},
@@ -70,6 +74,8 @@ func TestBadValuesAreRefusedWithTheirName(t *testing.T) {
 		"scaleDown.commandConfig=a": "secretName",
 		"sasl.client.users={a}":     "sasl.existingSecret",
 
+		"sasl.existingSecret=s,listeners.client.protocol=SSL": "no listener asks",
+
 		`config.node\.id=1`:                          "node.id differs",
 		`config.controller\.quorum\.voters=0@a:1`:    "the chart sets controller.quorum.voters",
 		`config.web\.listener=http://localhost:8092`: "web.listener is",
@@ -79,6 +85,37 @@ func TestBadValuesAreRefusedWithTheirName(t *testing.T) {
 	} {
 		if got := host(t, "! "+template+"--set '"+values+"'"); !strings.Contains(got, want) {
 			t.Errorf("%s is refused with %q, want %q in it", values, got, want)
+		}
+	}
+}
+
+func TestOutsideListenerIsNoMoreOpenThanThatOfClients(t *testing.T) {
+	begin(t)
+	const (
+		general  = `config.ssl\.client\.auth=required,`
+		broker   = `config.listener\.name\.broker\.ssl\.`
+		external = `config.listener\.name\.external\.ssl\.`
+		required = `client\.auth=required,`
+		store    = `truststore\.location=a,`
+		accepted = "name: gregor-0-external"
+	)
+	for _, c := range []struct{ inside, outside, values, want string }{
+		{"", "", "", accepted},
+		{"SSL", "", general, accepted},
+		{"SSL", "SASL_SSL", broker + required + broker + store, accepted},
+		{"SSL", "", broker + required + broker + store + external + required + external + store, accepted},
+		{"SSL", "", broker + required, "which has certificates"},
+		{"SSL", "", general + external + `client\.auth=none,`, "which has certificates"},
+		{"SSL", "", "env[0].name=KAFKA_TLS_BROKER_CLIENT_AUTH,env[0].valueFrom.secretKeyRef.key=a,", "which has certificates"},
+		{"SSL", "", general + broker + store, "which has listener.name.broker.ssl.truststore.location"},
+		{"SSL", "PLAINTEXT", "", "which has TLS"},
+		{"SASL_SSL", "SSL", "", "which has SASL;"},
+		{"SASL_SSL", "", general + broker + required, "which has SASL and certificates"},
+		{"", "", `config.listener\.security\.protocol\.map=BROKER:SASL_PLAINTEXT\, EXTERNAL:PLAINTEXT,`, "which has SASL;"},
+	} {
+		values := c.values + "listeners.client.protocol=" + c.inside + ",listeners.external.protocol=" + c.outside
+		if got := host(t, template+"--set 'externalAccess.enabled=true,"+values+"' || true"); !strings.Contains(got, c.want) {
+			t.Errorf("%s: want %q in:\n%s", values, c.want, got)
 		}
 	}
 }

@@ -40,6 +40,7 @@ func oldSettingsStayWhileUsed(r release) {
 
 	r.setDown("gregor-2", true)
 	r.Sh("helm rollback gregor 1")
+	r.Sh("kubectl get service gregor-ready") // The newer pods need it while they wait to stop.
 	r.Sh(get("secret "+r.Sh(get("pod gregor-0", "..secretName")), ".data.*")+" | base64 -d", "hours=4\n")
 	r.SetDown("gregor-2", false)
 	r.awaitRollout()
@@ -120,6 +121,27 @@ func uninstallEndsWaitingPods(r release) {
 	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost", "The pod stops")
 }
 
+// The pod has its grace period of 30 days, and the node reacts neither to requests nor to SIGTERM.
+func frozenNodeIsKilled(r release) {
+	r.install("--set replicas=1,controllers=1,shutdownSeconds=2")
+	r.Sh(`inside gregor-0 sh -c 'kill -STOP $(grep -lx gregor /proc/[0-9]*/comm | cut -d/ -f3)'`)
+	r.Sh("kubectl delete pod gregor-0 --timeout 3m")
+	kit.AwaitText(r.t, r.Log, "The node is out of service", "exit status 137")
+	r.Await(topics + " --list")
+}
+
+// There is no topic, so only the quorum holds the second pod back.
+func podsDeletedTogetherTakeTurns(r release) {
+	r.install("")
+	r.Sh("kubectl delete statefulset gregor --cascade=orphan") // The first pod must not return too soon.
+	r.Sh("kubectl delete pod gregor-0 gregor-2 --wait=false")
+	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost, because controller 0")
+	r.apply(template + "-s templates/statefulset.yaml | kubectl create -f -")
+	if strings.Contains(r.Log(), "The pod stops") {
+		r.t.Error("the second pod has given up, and has not waited for the first")
+	}
+}
+
 func volumesGrowAsAdvised(r release) {
 	r.Sh(`echo '{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "growing"},
 		"provisioner": "none", "allowVolumeExpansion": true}' | kubectl apply -f -`)
@@ -130,8 +152,12 @@ func volumesGrowAsAdvised(r release) {
 		r.Sh("! "+upgrade+"--set storage.size=1500M", "cannot shrink")
 		refusal := r.Sh("! "+upgrade+"--set storage.size=20Gi", "storage.size")
 		r.Sh(regexp.MustCompile("kubectl .*").FindString(refusal))
+		// OpenShift must not assign another user while there is no StatefulSet.
+		r.Sh(template+"--dry-run=server --api-versions security.openshift.io/v1", "runAsUser: 1000")
 		r.Sh("! "+upgrade+"--set storage.size=20Gi,controllers=1", "controllers cannot be changed")
 		r.apply(upgrade + "--set storage.size=20Gi,replicas=4")
 	})
 	r.Sh(get("pvc", "..requests.storage"), "^20Gi 20Gi 20Gi 20Gi$")
+	r.Sh("helm uninstall gregor --wait")
+	r.Sh("! helm install gregor "+chart+" --set controllers=1", "controllers cannot be changed")
 }

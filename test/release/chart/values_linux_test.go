@@ -65,7 +65,22 @@ func nodePortsAreAdvertised(r release) {
 		"externalAccess.enabled=true,externalAccess.service.type=NodePort")
 	address := r.Sh(get("pod gregor-1", ".spec.nodeName")) + ".test:" + r.Sh(get("service gregor-1-external", "..nodePort"))
 	r.Await(settings, "EXTERNAL://"+address, "num.partitions=7")
-	// The pods no longer need their service account, so this upgrade also removes it.
-	r.apply(upgrade + "--set 'externalAccess.service.domain=kafka.test,externalAccess.service.nodePorts={30001,30002}'")
+	// This upgrade removes the roles, and replaces no pod yet. An old pod must survive a reboot.
+	r.Sh(upgrade + "--set 'externalAccess.service.domain=kafka.test,externalAccess.service.nodePorts={30001,30002}'," +
+		"updateStrategy.type=OnDelete")
+	r.setDown("gregor-1", true)
+	r.setDown("gregor-1", false)
+	kit.AwaitText(r.t, r.Log, "The address stays "+address)
+	r.apply(upgrade + "--set updateStrategy.type=RollingUpdate")
 	r.Await(settings, "EXTERNAL://kafka.test:30002")
+}
+
+func secretCannotOpenTheOutside(r release) {
+	const create = "kubectl create secret generic variables --from-literal KAFKA_LISTENER_NAME_BROKER_"
+	r.Sh(create + "SSL_CLIENT_AUTH=required")
+	r.Sh("helm install gregor " + chart + " --set replicas=1,controllers=1,extraEnvVarsSecret=variables," +
+		"listeners.client.protocol=SASL_SSL,externalAccess.enabled=true,externalAccess.service.loadBalancerNames={a.test}")
+	kit.AwaitText(r.t, r.Log, "move KAFKA_LISTENER_NAME_BROKER_SSL_CLIENT_AUTH from extraEnvVarsSecret")
+	r.Sh("kubectl delete secret variables; " + create + "SASL_ENABLED_MECHANISMS=PLAIN")
+	kit.AwaitText(r.t, r.Log, "also set KAFKA_LISTENER_NAME_BROKER_SASL_ENABLED_MECHANISMS for EXTERNAL")
 }

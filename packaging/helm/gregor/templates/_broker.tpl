@@ -2,9 +2,10 @@
 {{- define "gregor.brokerPod" -}}
 {{- $web := include "gregor.web" . | fromYaml }}
 {{- $extra := include "gregor.extraVolumes" . | fromYaml }}
-{{- $locates := include "gregor.reads" . -}}
+{{- $locates := include "gregor.reads" . }}
+{{- $annotations := include "gregor.strings" (list (include "gregor.podHints" . | fromYaml) .Values.commonAnnotations .Values.podAnnotations) -}}
 metadata:
-  {{- include "gregor.metadata" (dict "root" . "labels" .Values.podLabels "annotations" .Values.podAnnotations) | nindent 2 }}
+  {{- include "gregor.metadata" (dict "root" . "labels" .Values.podLabels "annotations" (fromYaml $annotations)) | nindent 2 }}
 spec:
   {{- include "gregor.podSpec" . | nindent 2 }}
   {{- with (include "gregor.account" . | fromYaml).name }}
@@ -44,6 +45,8 @@ spec:
         httpGet: {path: /health, port: {{ $web.port }}, scheme: {{ upper $web.scheme }}}
         timeoutSeconds: 5
         failureThreshold: 6
+        # A node that hangs does not get the pod's long grace period. Its preStop hook gives up after a minute.
+        terminationGracePeriodSeconds: {{ add 90 .Values.shutdownSeconds }}
       # A pod is ready when its replicas have caught up. Updates and evictions wait for that.
       readinessProbe:
         httpGet: {path: /ready, port: {{ $web.port }}, scheme: {{ upper $web.scheme }}}
@@ -77,8 +80,9 @@ spec:
         name: {{ include "gregor.settingsName" . }}
       {{- end }}
     {{- if $locates }}
+    # This is on disk, so that it outlasts a reboot.
     - name: location
-      emptyDir: {medium: Memory, sizeLimit: 1Mi}
+      emptyDir: {sizeLimit: 1Mi}
     - name: account
       projected:
         sources:
@@ -88,6 +92,18 @@ spec:
     {{- with $extra.volumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+{{- end }}
+
+{{/* Annotations for programs that the cluster may have. Those of the values win. */}}
+{{- define "gregor.podHints" -}}
+{{- /* An ordinary sidecar ends when the pod is deleted, and so cuts off a node that waits to stop. A native one ends last. */}}
+{{- if semverCompare ">=1.29-0" .Capabilities.KubeVersion.Version }}
+sidecar.istio.io/nativeSidecar: "true"
+config.alpha.linkerd.io/proxy-enable-native-sidecar: "true"
+{{- end }}
+{{- if include "gregor.reads" . }}
+cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: location
+{{- end }}
 {{- end }}
 
 {{- define "gregor.placement" -}}
@@ -148,6 +164,9 @@ read -r KAFKA_BROKER_RACK </mnt/location/rack || exit
 export KAFKA_BROKER_RACK
 {{- end }}
 {{- with include "gregor.external" . | fromYaml }}
+{{- if $.Values.extraEnvVarsSecret }}
+{{ include "gregor.refuseOpenExternalScript" $ }}
+{{- end }}
 {{- if .addresses }}
 set --{{ range .addresses }} '{{ . }}'{{ end }}
 shift "$KAFKA_NODE_ID" || exit
@@ -164,6 +183,10 @@ if [ "$KAFKA_NODE_ID" -lt {{ .Values.controllers }} ]; then
   KAFKA_ADVERTISED_LISTENERS=$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$POD_HOST:9093
 fi
 export CLUSTER_ID=${CLUSTER_ID:-auto}
+# Kubernetes would give a hung shutdown the rest of the long grace period. timeout passes SIGTERM on, and later kills the node.
+if timeout --version >/dev/null 2>&1; then
+  exec timeout --foreground --preserve-status --kill-after {{ .Values.shutdownSeconds }} 0 gregor container
+fi
 exec gregor container
 {{- end }}
 
@@ -178,6 +201,6 @@ fi
 # An older image cannot tell when waiting is useless, so it does not wait for days.
 ask() { wget -q --spider -T 5 "$url/$1"; }
 now() { IFS=. read -r seconds _ </proc/uptime; }
-now; end=$((seconds + {{ eq $seconds "2592000" | ternary 120 $seconds }}))
+now; end=$((seconds + {{ eq $seconds (include "gregor.defaultWaitSeconds" .) | ternary 120 $seconds }}))
 while [ "$seconds" -lt "$end" ] && ask ready && ! ask 'ready?restart'; do sleep 1; now; done
 {{- end }}

@@ -25,7 +25,14 @@ enableServiceLinks: false
 {{- if eq $mode "force" }}yes
 {{- else if and (eq $mode "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "gregor.name" .) }}
-{{- if not (and (dig "status" "replicas" 0 $set) (dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $set)) }}yes{{ end }}
+{{- $isFixed := and (dig "status" "replicas" 0 $set) (dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $set) }}
+{{- if not $set }}
+{{- /* While volumes grow, only the pods tell. OpenShift never assigns the user 1000. */}}
+{{- range include "gregor.presentPods" . | fromYaml }}
+{{- $isFixed = or $isFixed (eq (int .user) 1000) }}
+{{- end }}
+{{- end }}
+{{- if not $isFixed }}yes{{ end }}
 {{- end }}
 {{- end }}
 
@@ -46,6 +53,13 @@ terminationMessagePolicy: FallbackToLogsOnError
 resources: {{- toYaml .Values.resources | nindent 2 }}
 {{- end }}
 
+{{- define "gregor.podNames" -}}
+- name: POD_NAME
+  valueFrom: {fieldRef: {fieldPath: metadata.name}}
+- name: POD_NAMESPACE
+  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+{{- end }}
+
 {{/* The caller may append entries to env. */}}
 {{- define "gregor.variables" -}}
 {{- with .Values.extraEnvVarsSecret -}}
@@ -53,10 +67,7 @@ envFrom:
   - secretRef: {name: {{ quote . }}}
 {{ end -}}
 env:
-  - name: POD_NAME
-    valueFrom: {fieldRef: {fieldPath: metadata.name}}
-  - name: POD_NAMESPACE
-    valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+  {{- include "gregor.podNames" . | nindent 2 }}
   - name: POD_HOST
     value: $(POD_NAME).{{ include "gregor.name" . }}-nodes.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}
   {{- with .Values.env }}

@@ -42,10 +42,19 @@ annotations: {{- nindent 2 . }}
 {{- end }}
 {{- end }}
 
+{{/* The annotations of an object that pods of an earlier revision may need. A rollback and Argo CD cannot look at those pods. */}}
+{{- define "gregor.keep" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false
+argocd.argoproj.io/compare-options: IgnoreExtraneous
+{{- end }}
+
+{{- define "gregor.defaultWaitSeconds" }}2592000{{ end }}
+
 {{/* The 120 of earlier charts was only their default, and would let an upgrade break the quorum. */}}
 {{- define "gregor.waitSeconds" -}}
 {{- $seconds := int .Values.waitForSyncSeconds }}
-{{- and (eq $seconds 120) (not .Values.valuesVersion) | ternary 2592000 $seconds }}
+{{- and (eq $seconds 120) (not .Values.valuesVersion) | ternary (include "gregor.defaultWaitSeconds" .) $seconds }}
 {{- end }}
 
 {{/* Empty if the registry is off. */}}
@@ -64,6 +73,7 @@ annotations: {{- nindent 2 . }}
 {{- end }}
 {{ .metadata.name | trimPrefix (print $name "-") | quote }}:
   ready: {{ and $ready (not .metadata.deletionTimestamp) }}
+  user: {{ dig "securityContext" "runAsUser" 0 .spec | int }}
   volumes: {{ toJson .spec.volumes }}
 {{- end }}
 {{- end }}

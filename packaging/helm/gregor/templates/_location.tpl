@@ -75,10 +75,7 @@ name: {{ $account.name | default ($create | ternary (include "gregor.name" .) ""
       {{- with $external.domain }} --host {{ . }}{{ end }}
       {{- end }}
   env:
-    - name: POD_NAME
-      valueFrom: {fieldRef: {fieldPath: metadata.name}}
-    - name: POD_NAMESPACE
-      valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+    {{- include "gregor.podNames" . | nindent 4 }}
     - name: NODE_NAME
       valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
   volumeMounts:

@@ -1,4 +1,4 @@
-{{- /* Upgrades that are refused before anything has changed. Without a cluster to look at, as in helm template, all pass. */}}
+{{- /* Changes that are refused before anything has changed. Without a cluster to look at, as in helm template, all pass. */}}
 
 {{/*
 Kubernetes replaces the pods from the highest number down, and waits only for those that it has replaced. So it would delete a ready
@@ -45,12 +45,12 @@ pod while one with a lower number is down. If only the highest pods are down, or
 {{- fail (printf "storage.className cannot be changed; set it to %q" ($claim.spec.storageClassName | default "")) }}
 {{- end }}
 {{- else }}
-{{- /* While volumes grow there is no StatefulSet, so nothing else would refuse other voters. */}}
+{{- /* While volumes grow and after an uninstall there is no StatefulSet, so nothing else would refuse other voters. */}}
 {{- $claim = lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
 {{- end }}
 {{- $controllers := dig "metadata" "annotations" "gregor/controllers" .Values.controllers $claim | int }}
 {{- if ne $controllers (int .Values.controllers) }}
-{{- fail (printf "controllers cannot be changed, because other voters could lose metadata; set it to %d" $controllers) }}
+{{- fail (printf "controllers cannot be changed, because other voters could lose metadata; set it to %d, as on the volumes" $controllers) }}
 {{- end }}
 {{- end }}
 

@@ -24,6 +24,9 @@
 {{- $_ := set $all "web.console" "insecure" }}
 {{- end }}
 {{- if (.Values.sasl).existingSecret }}
+{{- if not (regexReplaceAll "CONTROLLER:[^,]*" (include "gregor.protocols" . | upper) "" | contains "SASL") }}
+{{- fail "sasl.existingSecret has passwords, but no listener asks clients for one; set listeners.client.protocol to SASL_SSL or SASL_PLAINTEXT" }}
+{{- end }}
 {{- range list "sasl.enabled.mechanisms" "sasl.mechanism.inter.broker.protocol" "sasl.mechanism.controller.protocol" }}
 {{- $_ := set $all . "PLAIN" }}
 {{- end }}
@@ -59,15 +62,23 @@
 {{- include "gregor.properties" . | regexMatch $secret | ternary "Secret" "ConfigMap" }}
 {{- end }}
 
-{{/* What env or config gives a property. The arguments are the root and the property's name. */}}
+{{/* What config and env set, by the names of the variables without KAFKA_. A value that the chart cannot see is "?". */}}
+{{- define "gregor.givenAll" -}}
+{{- $all := dict }}
+{{- range $key, $value := .Values.config }}
+{{- $_ := set $all (upper $key | replace "." "_") (toString $value | trim) }}
+{{- end }}
+{{- range .Values.env }}
+{{- if and (hasPrefix "KAFKA_" .name) (or .value .valueFrom) }}
+{{- $_ := set $all (trimPrefix "KAFKA_" .name | trimPrefix "CFG_") (.value | default "?" | toString | trim) }}
+{{- end }}
+{{- end }}
+{{- toYaml $all }}
+{{- end }}
+
+{{/* What env or config visibly gives a property. The arguments are the root and the property's name. */}}
 {{- define "gregor.given" -}}
-{{- $value := get ((first .).Values.config | default dict) (last .) }}
-{{- range (first .).Values.env }}
-{{- if and .value (eq .name (print "KAFKA_" (last $ | upper | replace "." "_"))) }}
-{{- $value = .value }}
-{{- end }}
-{{- end }}
-{{- toString $value | trim }}
+{{- get (include "gregor.givenAll" (first .) | fromYaml) (last . | upper | replace "." "_") | trimPrefix "?" }}
 {{- end }}
 
 {{/* The value of listener.security.protocol.map. By default all listeners have the protocol of the clients. */}}

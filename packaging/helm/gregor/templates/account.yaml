@@ -4,7 +4,9 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ quote $account.name }}
-  {{- include "gregor.metadata" (dict "root" . "annotations" (.Values.serviceAccount).annotations) | nindent 2 }}
+  {{- /* A pod cannot restart without its account. It can without the roles below, because it remembers what it has read. */}}
+  {{- $annotations := include "gregor.strings" (list (include "gregor.keep" . | fromYaml) (.Values.serviceAccount).annotations) | fromYaml }}
+  {{- include "gregor.metadata" (dict "root" . "annotations" $annotations) | nindent 2 }}
 automountServiceAccountToken: false
 {{- end }}
 {{- if dig "create" true (.Values.rbac | default dict) }}

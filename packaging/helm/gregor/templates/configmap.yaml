@@ -7,8 +7,7 @@ that Helm deletes them. If one of these upgrades fails, the two steps are repeat
 */}}
 {{- $name := include "gregor.name" . }}
 {{- $current := include "gregor.settingsName" . }}
-{{- /* Argo CD has no lookup. With PruneLast it deletes old settings when the new pods are healthy. */}}
-{{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "PruneLast=true" }}
+{{- $keep := include "gregor.keep" . | fromYaml }}
 {{- $text := print (include "gregor.properties" . | trim) "\n" }}
 {{- $all := list (dict "kind" (include "gregor.settingsKind" .) "name" $current "text" $text "annotations" $keep) }}
 

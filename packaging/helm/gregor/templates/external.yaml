@@ -1,4 +1,5 @@
 {{- with $s := include "gregor.external" . | fromYaml }}
+{{- include "gregor.refuseOpenExternal" $ }}
 {{- range $n := until (int $.Values.replicas) }}
 {{- $own := and $s.loadBalancerAnnotations (index $s.loadBalancerAnnotations $n) | default dict }}
 ---

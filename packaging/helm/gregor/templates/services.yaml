@@ -39,7 +39,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-ready
-  {{- include "gregor.metadata" (dict "root" .) | nindent 2 }}
+  {{- include "gregor.metadata" (dict "root" . "annotations" (include "gregor.keep" . | fromYaml)) | nindent 2 }}
 spec:
   clusterIP: None
   selector: {{- include "gregor.selector" . | nindent 4 }}

@@ -4,8 +4,8 @@
 {{- $name := include "gregor.name" . }}
 {{- $pod := include "gregor.brokerPod" . }}
 {{- $strategy := merge dict (.Values.updateStrategy | default dict) (dict "type" "RollingUpdate") }}
-{{- if .Release.IsUpgrade }}
 {{- include "gregor.refuseOtherClaims" . }}
+{{- if .Release.IsUpgrade }}
 {{- $present := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "gregor/pod-checksum" "" }}
 {{- if and (ne $present (sha256sum $pod)) (eq $strategy.type "RollingUpdate") (int .Values.waitForSyncSeconds) }}
 {{- include "gregor.refuseWhilePodIsDown" . }}

@@ -1,0 +1,79 @@
+{{- /*
+The listener EXTERNAL must not be more open than BROKER, although settings with the prefix of BROKER do not apply to it.
+All names here are spelled as in variables, without KAFKA_.
+*/}}
+
+{{/* What a listener asks of its clients. The arguments are the root and the listener's name. */}}
+{{- define "gregor.protection" -}}
+{{- $name := last . }}
+{{- $given := include "gregor.givenAll" (first .) | fromYaml }}
+{{- $map := include "gregor.protocols" (first .) | upper | nospace }}
+{{- $protocol := regexFind (printf "(^|,)%s:[^,]*" $name) $map }}
+{{- $tls := hasSuffix "SSL" $protocol }}
+{{- $sasl := contains "SASL" $protocol }}
+{{- $auth := list (get $given (printf "LISTENER_NAME_%s_SSL_CLIENT_AUTH" $name)) (get $given (printf "TLS_%s_CLIENT_AUTH" $name)) | compact }}
+{{- if not (or $auth $sasl) }}
+{{- $auth = list $given.SSL_CLIENT_AUTH $given.TLS_CLIENT_AUTH | compact }}
+{{- end }}
+{{- $certificates := false }}
+{{- range $auth }}
+{{- /* An unknown value counts as strict inside, and as lax outside. */}}
+{{- $certificates = or $certificates (eq (lower .) "required") (and (eq $name "BROKER") (not (has (lower .) (list "none" "requested")))) }}
+{{- end -}}
+tls: {{ $tls }}
+logins: [{{ if $sasl }}SASL, {{ end }}{{ if and $tls $certificates }}certificates{{ end }}]
+{{- end }}
+
+{{/* The settings that say whom a login of EXTERNAL admits, and that EXTERNAL has no values of its own for. */}}
+{{- define "gregor.sharedLoginSettings" -}}
+{{- $names := include "gregor.givenAll" . | fromYaml | keys | join "\n" }}
+{{- $settings := dict
+  "certificates" (list "SSL_TRUSTSTORE_[LC]" "SSL_PRINCIPAL_MAPPING")
+  "SASL" (list "SASL_ENABLED_MECHANISMS" "SASL_JAAS_CONFIG" "EXPECTED_AUDIENCE" "EXPECTED_ISSUER" "JWKS_ENDPOINT_URL") }}
+{{- range (include "gregor.protection" (list . "EXTERNAL") | fromYaml).logins }}
+{{- range get $settings . }}
+{{- if not (regexMatch (print "LISTENER_NAME_EXTERNAL_.*" .) $names) }}
+- {{ . }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "gregor.refuseOpenExternal" -}}
+{{- if get (include "gregor.givenAll" . | fromYaml) "LISTENER_SECURITY_PROTOCOL_MAP" | regexMatch "[?$]" }}
+{{- fail "externalAccess must see the protocols of the listeners; write listener.security.protocol.map as a plain value" }}
+{{- end }}
+{{- $inside := include "gregor.protection" (list . "BROKER") | fromYaml }}
+{{- $outside := include "gregor.protection" (list . "EXTERNAL") | fromYaml }}
+{{- $open := "externalAccess: the listener EXTERNAL would be more open than BROKER, which has " }}
+{{- if and $inside.tls (not $outside.tls) }}
+{{- fail (print $open "TLS; give EXTERNAL the protocol SSL or SASL_SSL") }}
+{{- end }}
+{{- if lt (len $outside.logins) (len $inside.logins) }}
+{{- fail (print $open (join " and " $inside.logins) "; give EXTERNAL the same protocol, "
+  "and for certificates set listener.name.external.ssl.client.auth=required in config") }}
+{{- end }}
+{{- $names := include "gregor.givenAll" . | fromYaml | keys | sortAlpha | join "\n" }}
+{{- range include "gregor.sharedLoginSettings" . | fromYamlArray }}
+{{- with regexFind (printf "LISTENER_NAME_BROKER_.*%s.*" .) $names }}
+{{- fail (print $open (lower . | replace "_" ".") "; also set that for listener.name.external in config or env") }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Only the pod sees the variables of extraEnvVarsSecret, so its script must check those. */}}
+{{- define "gregor.refuseOpenExternalScript" -}}
+{{- $seen := list }}
+{{- range .Values.env }}
+{{- $seen = append $seen .name }}
+{{- end -}}
+refuse() { echo "The listener EXTERNAL may be more open than BROKER: $1" >&2; exit 1; }
+for name in $(env | grep -Eo '^KAFKA_(CFG_)?(LISTENER_SECURITY_PROTOCOL_MAP|(LISTENER_NAME_|TLS_)?(BROKER_|EXTERNAL_)?(SSL_)?CLIENT_AUTH)'); do
+  case ' {{ join " " $seen }} ' in *" $name "*) ;; *) refuse "move $name from extraEnvVarsSecret to env" ;; esac
+done
+{{- range include "gregor.sharedLoginSettings" . | fromYamlArray }}
+if name=$(env | grep -Eo '^KAFKA_(CFG_)?LISTENER_NAME_BROKER_[^=]*{{ . }}[^=]*'); then
+  env | grep -Eq '^KAFKA_(CFG_)?LISTENER_NAME_EXTERNAL_[^=]*{{ . }}' || refuse "also set $name for EXTERNAL"
+fi
+{{- end }}
+{{- end }}
