@@ -20,8 +20,8 @@ func HeapLimit() (bytes int64, limited bool) {
 }
 
 // Buffers shrink in proportion to the heap limit between these two limits. The usual sizes of all
-// buffers add up to about 60 % of roomyHeapBytes, so they fit beside [RequestBytes] even if all are
-// full. Below tinyHeapBytes they would become too small to work with.
+// buffers add up to about 60 % of roomyHeapBytes, but few nodes fill more than some of them.
+// Below tinyHeapBytes they would become too small to work with.
 const (
 	roomyHeapBytes = 2 << 30
 	tinyHeapBytes  = 64 << 20

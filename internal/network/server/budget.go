@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -119,11 +120,12 @@ func (b *budget) grantFirst(queue []*budgetWait) []*budgetWait {
 // connBudget adapts the server's budget to the frame reader of one connection, and tracks how many
 // bytes the connection holds.
 type connBudget struct {
-	conn *Conn
-	held atomic.Int64
-	// receivingSince is the time after Server.began at which an incomplete frame got memory from
-	// the heap's budget, or 0.
-	receivingSince atomic.Int64
+	conn     *Conn
+	held     atomic.Int64
+	heldHuge atomic.Int64 // what the connection holds of Server.hugeBudget, in addition
+	// frameDue is the time after Server.began by which the frame that has memory of the heap's
+	// budget should be complete, or 0.
+	frameDue atomic.Int64
 }
 
 // Acquire charges n bytes to the budget, and waits if they are not available. If no limit is
@@ -135,12 +137,12 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	}
 	l := c.conn.server.limits.Load()
 	if l.heapBudgetBytes > 0 {
-		return c.acquireOfHeap(n, begun)
+		return c.acquireOfHeap(n, begun, l)
 	}
 	if l.queuedMaxBytes <= 0 {
 		return 0, nil
 	}
-	if err := c.wait(n, begun); err != nil {
+	if err := c.wait(c.conn.server.budget, n, begun); err != nil {
 		return 0, err
 	}
 	c.held.Add(int64(n))
@@ -148,12 +150,12 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	return n, nil
 }
 
-// wait takes n bytes from the server's budget as soon as they are available.
-func (c *connBudget) wait(n int, begun bool) error {
+// wait takes n bytes from b as soon as they are available.
+func (c *connBudget) wait(b *budget, n int, begun bool) error {
 	// Before waiting for memory, finish the earlier requests that this connection has postponed.
 	// Only this goroutine can release their memory, so waiting first could deadlock.
 	c.conn.RunPostponed()
-	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
+	if err := b.acquire(c.conn.ctx, int64(n), begun); err != nil {
 		return errConnClosing
 	}
 	return nil
@@ -180,16 +182,30 @@ func (c *connBudget) Charge(n int) {
 // Release returns n bytes to the budget, but never more than the connection still holds. A
 // connection that is stuck on a hung disk may already have returned all its bytes.
 func (c *connBudget) Release(n int) {
+	// A frame that has grown holds bytes of both budgets. Its size tells where most of them are.
+	s, rest := c.conn.server, int64(n)
+	if n > hugeRequestBytes {
+		rest -= s.hugeBudget.releaseHeld(&c.heldHuge, rest)
+	}
+	rest -= s.budget.releaseHeld(&c.held, rest)
+	s.hugeBudget.releaseHeld(&c.heldHuge, rest)
+}
+
+// releaseHeld moves up to n bytes from a connection's counter back to b, and returns how many.
+func (b *budget) releaseHeld(counter *atomic.Int64, n int64) int64 {
 	for {
-		held := c.held.Load()
-		part := min(held, int64(n))
-		if c.held.CompareAndSwap(held, held-part) {
-			c.conn.server.budget.release(part)
-			return
+		held := counter.Load()
+		part := min(held, n)
+		if part == 0 {
+			return 0
+		}
+		if counter.CompareAndSwap(held, held-part) {
+			b.release(part)
+			return part
 		}
 	}
 }
 
 // writeOff returns all of the connection's bytes to the budget. It is used when the connection's
 // requests may be stuck on a hung disk, and would never release their bytes.
-func (c *connBudget) writeOff() { c.conn.server.budget.release(c.held.Swap(0)) }
+func (c *connBudget) writeOff() { c.Release(math.MaxInt) }

@@ -8,38 +8,59 @@ import (
 )
 
 // If the heap has a limit and queued.max.request.bytes is not set, large requests share a part of
-// the heap. Nobody has asked for that budget, so it differs from the configured one in three ways:
+// the heap. Nobody has asked for that budget, so it differs from the configured one in these ways:
 //   - Until it is used up, it neither ends the batching of writes nor limits the time for a frame.
-//   - Small requests never wait for it, so heartbeats, commits and replication go on.
+//   - Small requests never wait for it, so heartbeats, commits and incremental fetches go on.
+//   - Huge requests have a half of their own. One of them can reserve all of that half, but cannot
+//     delay the requests of usual producers and followers.
 //   - While requests wait, senders that stall are closed, whatever size they have announced.
 
 // smallRequestBytes is the size up to which the heap's budget does not count a buffer.
 const smallRequestBytes = 64 << 10
 
+// hugeRequestBytes is twice the size of the largest request that clients send by default.
+const hugeRequestBytes = 2 << 20
+
 var errStalledSender = errors.New("its request arrives too slowly, and holds memory that other requests wait for")
 
 // acquireOfHeap is Acquire for the heap's budget.
-func (c *connBudget) acquireOfHeap(n int, begun bool) (held int, err error) {
+func (c *connBudget) acquireOfHeap(n int, begun bool, l *limits) (held int, err error) {
 	if n <= smallRequestBytes {
 		return 0, nil
 	}
 	s := c.conn.server
-	if !s.budget.tryAcquire(int64(n)) {
-		c.receivingSince.Store(0) // The wait is not the sender's fault.
+	half, counter := s.budget, &c.held
+	if n > hugeRequestBytes {
+		half, counter = s.hugeBudget, &c.heldHuge
+	}
+	// A frame can be larger than this budget. If its first reservation exceeded the limit, its
+	// second would wait for the first for ever. The second may exceed the limit, because it covers
+	// the rest of the frame, which therefore never waits again.
+	if !begun {
+		n = int(min(int64(n), l.heapBudgetBytes))
+	}
+	if !half.tryAcquire(int64(n)) {
+		c.frameDue.Store(0) // The wait is not the sender's fault.
 		s.watchSenders()
-		if err := c.wait(n, begun); err != nil {
+		if err := c.wait(half, n, begun); err != nil {
 			return 0, err
 		}
 	}
-	c.held.Add(int64(n))
-	c.receivingSince.Store(int64(max(time.Since(s.began), 1)))
+	counter.Add(int64(n))
+	// Clients give up after frameGrace. A usual frame gets a third of that, which leaves time for
+	// the requests that wait.
+	allowed := l.frameGrace / 3
+	if c.heldHuge.Load() > 0 {
+		allowed = l.frameGrace
+	}
+	c.frameDue.Store(int64(time.Since(s.began) + allowed))
 	return n, nil
 }
 
 // frameArrived notes that the connection no longer holds memory for bytes that are yet to come.
 func (c *connBudget) frameArrived() {
-	if c.receivingSince.Load() != 0 {
-		c.receivingSince.Store(0)
+	if c.frameDue.Load() != 0 {
+		c.frameDue.Store(0)
 	}
 }
 
@@ -48,10 +69,8 @@ func (c *connBudget) frameArrived() {
 func (s *Server) watchSenders() {
 	s.sendersWatched.Do(func() {
 		s.wg.Go(func() {
-			// A third of the 30 s after which clients give up leaves the waiting requests time.
-			patience := s.limits.Load().frameGrace / 3
-			for clock.Sleep(s.ctx, patience/10) {
-				for _, c := range s.stalledSenders(patience) {
+			for clock.Sleep(s.ctx, s.limits.Load().frameGrace/30) {
+				for _, c := range s.stalledSenders() {
 					c.Refuse(errStalledSender)
 				}
 			}
@@ -60,15 +79,15 @@ func (s *Server) watchSenders() {
 }
 
 // stalledSenders returns the connections that keep others waiting with an incomplete request.
-func (s *Server) stalledSenders(patience time.Duration) (stalled []*Conn) {
-	if !s.budget.isAwaited() {
+func (s *Server) stalledSenders() (stalled []*Conn) {
+	if !s.budget.isAwaited() && !s.hugeBudget.isAwaited() {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Since(s.began)
 	for c := range s.conns {
-		if since := time.Duration(c.budget.receivingSince.Load()); since != 0 && now-since > patience {
+		if due := time.Duration(c.budget.frameDue.Load()); due != 0 && now > due {
 			stalled = append(stalled, c)
 		}
 	}

@@ -9,46 +9,62 @@ import (
 	"gregor/test/kit"
 )
 
-// startWithStalledSender starts a server under a heap limit. One client takes the whole budget, and
-// then stops in the middle of its request.
+// startWithStalledSender starts a server under a heap limit. One client takes the whole budget for
+// huge requests, and then stops in the middle of its request.
 func startWithStalledSender(t *testing.T, frameGrace time.Duration) *testServer {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
 	ts := start(t, nil)
 	limits := *ts.limits.Load()
 	limits.frameGrace = frameGrace
 	ts.limits.Store(&limits)
-	_, err := ts.dial().Net.Write(append(binary.BigEndian.AppendUint32(nil, 64<<20), make([]byte, 100_000)...))
-	kit.Must(t, err)
-	kit.Until(t, "the budget is used up", func() bool {
-		used, _ := ts.memory()
-		return used == 64<<20
-	})
+	sendStartOfHugeFrame(t, ts)
+	kit.Until(t, "the budget is used up", func() bool { return usedOf(ts.hugeBudget) == 32<<20 })
 	return ts
 }
 
-func expectAnswer(t *testing.T, ts *testServer, requestBytes int) {
-	t.Helper()
-	c, req := ts.dial(), produce(requestBytes)
-	kit.Must(t, c.Net.SetDeadline(time.Now().Add(kit.Patience)))
-	c.Send(req)
-	_, err := c.TryReceive(req, c.Corr)
+func sendStartOfHugeFrame(t *testing.T, ts *testServer) {
+	_, err := ts.dial().Net.Write(append(binary.BigEndian.AppendUint32(nil, 64<<20), make([]byte, 70_000)...))
 	kit.Must(t, err)
 }
 
-func TestOnlyLargeRequestsWaitForTheHeapBudget(t *testing.T) {
+func usedOf(b *budget) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used
+}
+
+// expectAnswer sends a request of each size on one connection.
+func expectAnswer(t *testing.T, ts *testServer, sizes ...int) {
+	t.Helper()
+	c := ts.dial()
+	kit.Must(t, c.Net.SetDeadline(time.Now().Add(kit.Patience)))
+	for _, size := range sizes {
+		req := produce(size)
+		c.Send(req)
+		_, err := c.TryReceive(req, c.Corr)
+		kit.Must(t, err)
+	}
+}
+
+func TestHugeRequestsDoNotDelayUsualOnes(t *testing.T) {
 	ts := startWithStalledSender(t, time.Hour)
-	ts.dial().Send(produce(70_000))
-	kit.Until(t, "the large request waits", ts.budget.isAwaited)
-	expectAnswer(t, ts, 60_000)
+	sendStartOfHugeFrame(t, ts)
+	kit.Until(t, "the second huge request waits", ts.hugeBudget.isAwaited)
+	expectAnswer(t, ts, 1_000_000)
 }
 
 func TestStalledSenderLosesTheHeapBudget(t *testing.T) {
 	ts := startWithStalledSender(t, 300*time.Millisecond)
-	expectAnswer(t, ts, 500_000)
-	kit.Until(t, "the budget is free", func() bool {
-		used, _ := ts.memory()
-		return used == 0
-	})
+	expectAnswer(t, ts, 3_000_000)
+	kit.Until(t, "the budget is free", func() bool { return usedOf(ts.budget)+usedOf(ts.hugeBudget) == 0 })
+}
+
+func TestGrowingFramesAboveTheHeapBudgetDoNotWaitForThemselves(t *testing.T) {
+	before := debug.SetMemoryLimit(64 << 20)
+	ts := start(t, nil)
+	debug.SetMemoryLimit(before)
+	expectAnswer(t, ts, 1<<20, 9<<20, 12<<20, 13<<20, 17<<20)
+	kit.Until(t, "the budget is free", func() bool { return usedOf(ts.budget)+usedOf(ts.hugeBudget) == 0 })
 }
 
 func TestExplicitSettingReplacesTheHeapBudget(t *testing.T) {

@@ -69,6 +69,7 @@ type Server struct {
 	limits      atomic.Pointer[limits]
 	lastNumber  atomic.Uint64 // Conn.Number of the newest connection
 	budget      *budget
+	hugeBudget  *budget // see budget_heap.go
 	loginBudget loginBudget
 	poller      poller
 
@@ -101,7 +102,7 @@ type Server struct {
 type limits struct {
 	requestMaxBytes int           // socket.request.max.bytes
 	queuedMaxBytes  int64         // queued.max.request.bytes, -1: no limit
-	heapBudgetBytes int64         // applies instead if it is positive; see budget_heap.go
+	heapBudgetBytes int64         // if not 0, the size of each half of the heap's budget
 	idle            time.Duration // connections.max.idle.ms
 	frameGrace      time.Duration // base timeout for receiving a request; see limitFrameTime
 	sendBuffer      int           // socket.send.buffer.bytes, -1: the system's default
@@ -127,7 +128,7 @@ func New(o Options) *Server {
 	}
 	s.logLimit, s.onLogin = logging.NewLogLimiter(s.log), o.OnLogin
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.budget = newBudget(-1)
+	s.budget, s.hugeBudget = newBudget(-1), newBudget(-1)
 	s.configure(o.Config.Load())
 	s.unsubscribe = o.Config.Subscribe(func(_, v *config.Values) { s.configure(v) })
 	return s
@@ -149,9 +150,10 @@ func (s *Server) configure(v *config.Values) {
 		l.idle = forever
 	}
 	if v.Source("queued.max.request.bytes") == config.SourceDefault {
-		l.heapBudgetBytes = memory.RequestBytes()
+		l.heapBudgetBytes = max(memory.RequestBytes(), 0) / 2
 	}
 	s.limits.Store(l)
+	s.hugeBudget.resize(l.heapBudgetBytes)
 	s.budget.resize(cmp.Or(l.heapBudgetBytes, l.queuedMaxBytes))
 	s.limitConnections(newConnLimits(v, s.maxConnections))
 }

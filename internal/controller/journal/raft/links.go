@@ -11,7 +11,6 @@ import (
 
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/health"
-	"gregor/internal/base/memory"
 	"gregor/internal/base/neterr"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
@@ -178,7 +177,7 @@ func (s *links) send(r *MessageRequest) bool {
 	}
 	size := len(r.Messages[0])
 	l.mu.Lock()
-	room := l.size == 0 || l.size+size <= memory.Fit(maxLinkBytes)
+	room := l.size == 0 || l.size+size <= maxLinkBytes
 	if room {
 		l.queue = append(l.queue, r)
 		l.size += size

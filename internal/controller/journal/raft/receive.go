@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/base/memory"
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/protocol/ident"
@@ -44,7 +43,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 		size += len(data)
 	}
 	e.shared.mu.Lock()
-	full := e.shared.inboxBytes > 0 && e.shared.inboxBytes+size > memory.Fit(maxInboxBytes) ||
+	full := e.shared.inboxBytes > 0 && e.shared.inboxBytes+size > maxInboxBytes ||
 		!e.shared.stall.since.IsZero() && len(e.shared.queue) > maxStalledQueue
 	e.shared.stall.noteLeader(r.From, messages)
 	if !full {
