@@ -38,7 +38,7 @@ func splitPrincipals(text string) (users []string) {
 
 func checkAuthorizer(v *Values) error {
 	if !v.HasAuthorizer() {
-		return nil
+		return checkMisspelledAuthorizer(v)
 	}
 	if class := v.String(authorizerKey); class != standardAuthorizer && !isZooKeeperAuthorizer(class) {
 		return verbatimError(authorizerKey, "%s=%s is not supported: use %s, or remove the setting to let every client do everything",
@@ -48,6 +48,19 @@ func checkAuthorizer(v *Values) error {
 		if kind, _, ok := strings.Cut(user, ":"); !ok || kind == "" {
 			return verbatimError(superUsersKey, "%s: %s has no type. Write User:%s, and a semicolon between users",
 				superUsersKey, user, user)
+		}
+	}
+	return nil
+}
+
+// checkMisspelledAuthorizer refuses super users beside an unknown setting that names an authorizer.
+// Together they are a failed request for protection, and no leftover.
+func checkMisspelledAuthorizer(v *Values) error {
+	static := v.staticProps()
+	for _, name := range sortedKeys(static) {
+		class := trim(static[name])
+		if keyOf(name) == nil && len(v.SuperUsers()) > 0 && (class == standardAuthorizer || isZooKeeperAuthorizer(class)) {
+			return verbatimError(name, "%s is unknown, so every client would be a super user: write it as %s", name, authorizerKey)
 		}
 	}
 	return nil

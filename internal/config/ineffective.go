@@ -163,8 +163,11 @@ func (v *Values) openDoubts() (list []Warning) {
 }
 
 // authorizerDoubts warns about settings of the authorizer that restrict nobody, because there is no
-// authorizer.
+// authorizer, and about an authorizer of ZooKeeper on controllers.
 func (v *Values) authorizerDoubts() (list []Warning) {
+	if isZooKeeperAuthorizer(v.String(authorizerKey)) && !v.OnZooKeeper() {
+		return []Warning{{authorizerKey, "only the ACLs on the controllers count, and none in ZooKeeper; write " + standardAuthorizer}}
+	}
 	if v.HasAuthorizer() {
 		return nil
 	}

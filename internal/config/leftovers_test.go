@@ -31,6 +31,7 @@ func TestLeftoverGivesOneWarningAndOneFinding(t *testing.T) {
 		{linesOfZooKeeper, "controller.quorum.voters=1@kafka:9093", ""},
 		{linesOfZooKeeper + "process.roles= node.id=-1", "controller.quorum.bootstrap.servers=kafka:9093", ""},
 		{linesOfZooKeeper, "controller.listener.names=CONTROLLER", ""},
+		{linesOfQuorum, "authorizer.class.name=" + simpleAuthorizer, simpleAuthorizer},
 		{linesOfQuorum, "zookeeper.connect=zk:2181", ""},
 		{linesOfQuorum, "zookeeper.session.timeout.ms=", "18000"},
 		{linesOfQuorum + "broker.id=1", "inter.broker.protocol.version=0.10.2", "0.10.2"},
@@ -75,6 +76,7 @@ func TestLeftoverGivesOneWarningAndOneFinding(t *testing.T) {
 
 func TestLineThatKafkaDoesNotIgnoreIsNoLeftover(t *testing.T) {
 	for _, c := range []struct{ others, line, want string }{
+		{linesOfQuorum + "super.users=User:a", "authorizer.class=" + standardAuthorizer, "write it as authorizer.class.name"},
 		{linesOfQuorum, "broker.id=2", "both names"},
 		{linesOfQuorum, "num.partitions=", "Not a number"},
 		{linesOfQuorum, "log.dirs=,", "empty"},

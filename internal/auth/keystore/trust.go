@@ -101,11 +101,14 @@ func (r *reader) refuseEmptyTrust(all *entries) error {
 	case all.locked:
 		return fmt.Errorf("its certificates are encrypted; set %s", r.Names.Password)
 	case len(all.unmarked) > 0:
-		return r.convertPKCS12(
-			"none of its certificates is marked as trusted (keytool sets that mark, openssl does not), so Java too would trust nobody")
+		return NoTrustError{r.convertPKCS12(
+			"none of its certificates is marked as trusted (keytool sets that mark, openssl does not), so Java too would trust nobody")}
 	}
-	return errors.New("it holds no certificate")
+	return NoTrustError{errors.New("it holds no certificate")}
 }
+
+// NoTrustError means that a trust store can be read, but trusts nobody.
+type NoTrustError struct{ error }
 
 // warnOfUntrusted warns about certificates that are in the store but are not trusted, because users
 // tend to expect that they are.

@@ -85,13 +85,18 @@ func (s *store) trusted(usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
+// verifiesPeers is false for a server that requests no client certificates.
+func (s Settings) verifiesPeers(usage x509.ExtKeyUsage) bool {
+	auth := strings.ToLower(s.text("ssl.client.auth"))
+	return usage != x509.ExtKeyUsageClientAuth || auth != "" && auth != "none"
+}
+
 // checkNoTrustStore is called if no trust store is configured, which means trusting all of the
 // system's CAs. Like Kafka, it returns an error if this looks like a mistake, for example because
 // ssl.truststore.location is set but empty. A server that requests no client certificates is
 // exempt.
 func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
-	auth := strings.ToLower(s.text("ssl.client.auth"))
-	if usage == x509.ExtKeyUsageClientAuth && (auth == "" || auth == "none") {
+	if !s.verifiesPeers(usage) {
 		return nil
 	}
 	for _, key := range []string{"ssl.truststore.location", "ssl.truststore.certificates"} {

@@ -3,10 +3,12 @@ package tls
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"gregor/internal/auth/keystore"
 	"gregor/internal/auth/revocation"
 	"gregor/internal/auth/tls/disabled"
 )
@@ -90,7 +92,11 @@ func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 	if !store.isSet() {
 		w.add("%s=NONE trusts no certificate; set ssl.truststore.location", javaTrustStore.path)
 	} else if v.trusted, err = store.trusted(v.usage); err != nil {
-		return err
+		if s.verifiesPeers(v.usage) || !errors.As(err, new(keystore.NoTrustError)) {
+			return err
+		}
+		// The roots below are empty, so the system's authorities do not take their place.
+		w.add("the trust store is ignored, because no client is asked for a certificate: %v", err)
 	}
 	w.addAll(store.warnings)
 	v.roots, v.anchors = x509.NewCertPool(), bySubject(v.trusted)

@@ -34,12 +34,13 @@ func section(props map[string]string, name string) (modules []sasl.LoginModule, 
 }
 
 // checkModule returns an error unless m is ZooKeeper's DigestLoginModule or Kafka's
-// PlainLoginModule. The latter has the same options for user and password, and many guides use it.
+// PlainLoginModule or ScramLoginModule. ZooKeeper reads only the users and passwords in their
+// options, and many guides use them.
 func checkModule(m sasl.LoginModule) error {
 	if strings.HasSuffix(m.Class, ".Krb5LoginModule") {
 		return fmt.Errorf("a login at ZooKeeper with Kerberos is not supported; use %s", sasl.DigestModule)
 	}
-	if m.Class != sasl.DigestModule && m.Class != sasl.PlainModule {
+	if m.Class != sasl.DigestModule && m.Class != sasl.PlainModule && m.Class != sasl.ScramModule {
 		return fmt.Errorf("the login module must be %s", sasl.DigestModule)
 	}
 	return nil
