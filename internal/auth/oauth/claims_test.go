@@ -55,3 +55,13 @@ func TestExpectationsCountForBothKindsOfTokens(t *testing.T) {
 }
 
 const unsecuredHandler = javaPackage + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+
+func TestMadeUpIssuerWithoutKeysIsOnlyAProblem(t *testing.T) {
+	c, err := NewChecker(settingsOf(map[string]string{issuerKey: "kafka", audienceKey: "users"}), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, found := c.Problem(); !found {
+		t.Error("unsigned tokens are accepted without a problem")
+	}
+}

@@ -154,7 +154,7 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 		}, ""},
 		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a",
 			"sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://h/"}, AllowedURLs},
-		{map[string]string{issuerKey: "i"}, issuerKey + " is set, but " + keysURL + " is not"},
+		{map[string]string{issuerKey: "https://i"}, issuerKey + " is set, but " + keysURL + " is not"},
 		{map[string]string{audienceKey: "a"}, audienceKey + " is set, but " + keysURL + " is not"},
 		{map[string]string{validatorClass: javaPackage + "BrokerJwtValidator"}, validatorClass + " is set, but"},
 		{map[string]string{validatorClass: "com.example.V"}, validatorClass + "=com.example.V is not supported"},

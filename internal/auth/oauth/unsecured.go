@@ -66,9 +66,11 @@ func refuseChecksOfSignatures(s Settings) error {
 	// If the operator has explicitly chosen the unsecured handler, issuer and audience may be set,
 	// and are checked.
 	case s.get(ServerHandler) != "":
-	case s.get(issuerKey) != "":
+	// An issuer that is a URL names an identity provider, whose keys were forgotten. Setups for
+	// development make up a plain name, with which Kafka accepts unsigned tokens too.
+	case strings.Contains(s.get(issuerKey), "://"):
 		asked = issuerKey
-	case s.get(audienceKey) != "":
+	case s.get(audienceKey) != "" && s.get(issuerKey) == "":
 		asked = audienceKey
 	}
 	if asked != "" {
