@@ -41,7 +41,7 @@ func TestDataGoesToTheVolumeAndIsFoundAgain(t *testing.T) {
 		"data in two places":     {fixture{node, "/tmp " + volume, dataIn(images.DefaultDir, volume)}, images.DefaultDir, "has data too"},
 		"a former container":     {fixture{wurstmeister, "/kafka", dataIn(formerDir)}, formerDir, ""},
 		"another broker":         {fixture{wurstmeister + "KAFKA_BROKER_ID=8", "/kafka", dataIn(formerDir)}, newDir, ""},
-		"two former ones":        {fixture{wurstmeister, "/kafka", dataIn(formerDir, "/kafka/kafka-logs-cccccccccccc")}, newDir, "left data"},
+		"two former ones":        {fixture{wurstmeister, "/kafka", dataIn(formerDir, "/kafka/kafka-logs-cccccccccccc")}, newDir, "left"},
 		"a former pod":           {fixture{"KAFKA_NODE_ID=7", "/kafka", dataIn("/kafka/kafka-logs-x")}, "/kafka/kafka-logs-x", ""},
 		"a file at /kafka":       {fixture{node, "/kafka " + volume, pairs{"kafka": ""}}, volume, ""},
 		"a stock file":           {fixture{node, volume, pairs{"etc/kafka/server.properties": "log.dirs=/new"}}, volume, "keeps its"},

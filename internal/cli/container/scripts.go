@@ -87,7 +87,8 @@ func (c *Container) readJavaEnv(ctx context.Context) error {
 		}
 	}
 	for _, dir := range dirs {
-		for _, file := range []string{dir + "/zookeeper-env.sh", dir + "/java.env"} {
+		for _, name := range images.ZooKeeperEnvFiles {
+			file := path.Join(dir, name)
 			if !tool.MayExist(c.path(file)) {
 				continue
 			}

@@ -76,6 +76,9 @@ var ApacheZooKeeper = &Image{
 	Links: map[string]string{"/usr/bin/zkServer.sh": "/opt/kafka/bin/zkServer.sh", "/usr/bin/zkCli.sh": "/opt/kafka/bin/zkCli.sh"},
 }
 
+// ZooKeeperEnvFiles are the scripts beside zoo.cfg that ZooKeeper reads at its start.
+var ZooKeeperEnvFiles = []string{"zookeeper-env.sh", "java.env"}
+
 const ownZooKeeperPort = `${ZOO_PORT_NUMBER:-${ZOO_PORT:-${ZOOKEEPER_CLIENT_PORT:-2181}}}`
 
 const zkServerScript = `case "$1 $#" in

@@ -33,7 +33,7 @@ var differences = []difference{{
 	unless: "offsets.topic.value.version",
 }, {
 	what:   "Stored records in the formats before Kafka 0.11 are not served",
-	advice: "If `kafka-dump-log.sh` shows `magic: 0` or `magic: 1`, let those records expire, or copy them to a new topic",
+	advice: "If `gregor dump-log` shows `magic: 0` or `magic: 1`, let those records expire, or copy them to a new topic",
 }, {
 	what:   "A topic cannot be given `message.format.version`, `message.timestamp.difference.max.ms`, or `segment.bytes` below 1 MiB",
 	advice: "Correct the programs that create such topics, and raise `segment.bytes` of existing ones",
@@ -46,7 +46,7 @@ var differences = []difference{{
 	advice:   "Remove the setting",
 	settings: []string{"message.format.version", "log.message.format.version"},
 }, {
-	what:   "Features are chosen with `kafka-features.sh`",
+	what:   "Features are chosen with `gregor features`",
 	advice: "Remove the setting after the migration",
 	settings: []string{
 		"inter.broker.protocol.version", "eligible.leader.replicas.enable", "group.coordinator.new.enable", "group.share.enable",
