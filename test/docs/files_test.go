@@ -26,7 +26,7 @@ var (
 // temporary directory.
 var notFiles = []string{
 	"gregor-console", "gregor-decommission", "gregor-doctor", "gregor-forwarder", "gregor-node",
-	"gregor-recover", "gregor-tutorial", "gregor-tutorial-", "gregor-up",
+	"gregor-recover", "gregor-registry", "gregor-tutorial", "gregor-tutorial-", "gregor-up",
 }
 
 func TestFilesPageListsExactlyTheFilesInTheCode(t *testing.T) {
