@@ -66,7 +66,7 @@ func Serve(ctx context.Context, l net.Listener, address string, isSecure bool, l
 			}
 			return
 		}
-		defer server.Close()
+		defer func() { _ = server.Close() }()
 		defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 		var sending sync.WaitGroup
 		sending.Go(func() {
@@ -86,7 +86,7 @@ func connect(ctx context.Context, address string, isSecure bool) (*net.TCPConn, 
 	if err != nil {
 		return nil, err
 	}
-	defer announcer.Close()
+	defer func() { _ = announcer.Close() }()
 	_ = announcer.SetDeadline(dialer.Deadline)
 	var port, securePort int
 	if _, err := fmt.Fscanln(io.LimitReader(announcer, 32), &port, &securePort); err != nil {
@@ -118,7 +118,7 @@ func accept(ctx context.Context, l net.Listener, serve func(net.Conn)) {
 			continue
 		}
 		running.Go(func() {
-			defer conn.Close()
+			defer func() { _ = conn.Close() }()
 			defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 			serve(conn)
 		})
