@@ -69,7 +69,7 @@ func (c *connBudget) frameArrived() {
 func (s *Server) watchSenders() {
 	s.sendersWatched.Do(func() {
 		s.wg.Go(func() {
-			for clock.Sleep(s.ctx, s.limits.Load().frameGrace/30) {
+			for clock.Sleep(s.ctx, s.limits.Load().frameGrace/checksPerGrace) {
 				for _, c := range s.stalledSenders() {
 					c.Refuse(errStalledSender)
 				}
@@ -87,9 +87,37 @@ func (s *Server) stalledSenders() (stalled []*Conn) {
 	defer s.mu.Unlock()
 	now := time.Since(s.began)
 	for c := range s.conns {
-		if due := time.Duration(c.budget.frameDue.Load()); due != 0 && now > due {
+		if due := time.Duration(c.budget.frameDue.Load()); due != 0 && (now > due || c.budget.progress.hasStopped(due)) {
 			stalled = append(stalled, c)
 		}
 	}
 	return stalled
+}
+
+// While requests wait, the senders are checked every 100 ms. One that sends next to nothing for a
+// second is closed at once, because each stalled sender in the queue adds to the wait.
+const (
+	checksPerGrace   = 300
+	maxQuietChecks   = 10
+	minProgressBytes = 8 << 10
+)
+
+// frameProgress tells whether the bytes of a frame still arrive. It counts checks instead of time,
+// so that a pause of this process is not blamed on the sender. Only watchSenders changes it.
+type frameProgress struct {
+	socket      *rawReader    // set before the first frame; nil if the bytes are not counted
+	due         time.Duration // identifies the frame
+	bytes       int64
+	quietChecks int
+}
+
+func (p *frameProgress) hasStopped(due time.Duration) bool {
+	if p.socket == nil {
+		return false
+	}
+	p.quietChecks++
+	if bytes := p.socket.bytesRead(); due != p.due || bytes >= p.bytes+minProgressBytes {
+		p.due, p.bytes, p.quietChecks = due, bytes, 0
+	}
+	return p.quietChecks >= maxQuietChecks
 }

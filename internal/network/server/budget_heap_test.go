@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/binary"
 	"runtime/debug"
+	"slices"
 	"testing"
 	"time"
 
@@ -54,9 +55,19 @@ func TestHugeRequestsDoNotDelayUsualOnes(t *testing.T) {
 }
 
 func TestStalledSenderLosesTheHeapBudget(t *testing.T) {
-	ts := startWithStalledSender(t, 300*time.Millisecond)
+	ts := startWithStalledSender(t, frameGrace)
 	expectAnswer(t, ts, 3_000_000)
 	kit.Until(t, "the budget is free", func() bool { return usedOf(ts.budget)+usedOf(ts.hugeBudget) == 0 })
+}
+
+func TestWaitingRequestsLeaveHalfOfTheBudget(t *testing.T) {
+	b := newBudget(100)
+	got := []bool{b.park(70), b.park(1), b.park(0)}
+	b.unpark(70)
+	got = append(got, b.park(30), b.park(20), b.park(1))
+	if want := []bool{true, false, true, true, true, false}; !slices.Equal(got, want) {
+		t.Errorf("the requests may wait: got %v, want %v", got, want)
+	}
 }
 
 func TestGrowingFramesAboveTheHeapBudgetDoNotWaitForThemselves(t *testing.T) {

@@ -150,6 +150,7 @@ func (c *Conn) start() {
 	}
 	source := frameSource(c.net)
 	c.socket = socketOf(source)
+	c.budget.progress.socket = c.socket
 	if len(c.received) > 0 {
 		source = io.MultiReader(bytes.NewReader(c.received), source)
 	}

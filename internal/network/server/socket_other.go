@@ -14,6 +14,8 @@ type rawReader struct{}
 
 func socketOf(io.Reader) *rawReader { return nil }
 
+func (*rawReader) bytesRead() int64 { return 0 }
+
 func (*rawReader) setWaiting(bool) {}
 
 const canWriteRaw = false

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"gregor/internal/protocol/wire"
@@ -64,7 +65,12 @@ type rawReader struct {
 	// after such an error.
 	noWait  bool
 	emptied bool // the last Read emptied the socket's buffer
+
+	total atomic.Int64
 }
+
+// bytesRead returns how much has been read so far. Any goroutine may call it.
+func (r *rawReader) bytesRead() int64 { return r.total.Load() }
 
 // setWaiting sets whether a read of an empty socket blocks, or fails with a timeout.
 func (r *rawReader) setWaiting(wait bool) {
@@ -112,6 +118,7 @@ func (r *rawReader) read(fd uintptr) bool {
 	switch {
 	case n > 0:
 		r.n = n
+		r.total.Add(int64(n))
 		return true
 	case err == nil && len(r.buf) > 0:
 		r.err = io.EOF
