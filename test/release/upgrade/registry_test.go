@@ -37,7 +37,7 @@ func TestSchemasSurviveARollback(t *testing.T) {
 		s.replace(s.nodes[0], current)
 		expectID(`"int"`, 1)
 		_, err = registry.CreateSchema(kit.Context(t), "orders-value", sr.Schema{Schema: `"long"`})
-		if err == nil || !strings.Contains(err.Error(), "through which the registry cannot write") {
+		if err == nil || !strings.Contains(err.Error(), "finish the upgrade") {
 			t.Fatalf("a write through the old version must be refused: %v", err)
 		}
 
