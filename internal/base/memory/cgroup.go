@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/mountinfo"
 )
 
 // Limit is the memory limit of a control group. The zero value means that there is none.
@@ -48,24 +50,20 @@ func ContainerLimit(root fs.FS) (lowest Limit) {
 // groupDirs returns the directories of this process's memory group and of its visible ancestors.
 func groupDirs(root fs.FS) (dirs []string) {
 	group, fsType := ownGroup(root)
-	for _, line := range readLines(root, "/proc/self/mountinfo") {
-		// ID PARENT DEVICE ROOT POINT OPTIONS [TAG...] - TYPE SOURCE OPTIONS
-		before, after, _ := strings.Cut(line, " - ")
-		mount, system := strings.Split(before, " "), strings.Split(after, " ")
-		if len(mount) < 5 || len(system) < 3 || system[0] != fsType || fsType == "cgroup" && !listsMemory(system[2]) {
+	for _, m := range mountinfo.Read(root) {
+		if m.Type != fsType || fsType == "cgroup" && !listsMemory(m.Options) {
 			continue
 		}
 		// A container often has only its own group mounted. A mount of another subtree says nothing
 		// about this process.
-		top, point := mountEscapes.Replace(mount[3]), mountEscapes.Replace(mount[4])
-		below, isInside := strings.CutPrefix(group+"/", strings.TrimSuffix(top, "/")+"/")
+		below, isInside := strings.CutPrefix(group+"/", strings.TrimSuffix(m.Root, "/")+"/")
 		if !isInside || strings.HasPrefix(below, "../") {
 			continue
 		}
 		for dir := path.Join("/", below); dir != "/"; dir = path.Dir(dir) {
-			dirs = append(dirs, path.Join(point, dir))
+			dirs = append(dirs, path.Join(m.Point, dir))
 		}
-		dirs = append(dirs, point)
+		dirs = append(dirs, m.Point)
 	}
 	return dirs
 }
@@ -85,8 +83,6 @@ func ownGroup(root fs.FS) (group, fsType string) {
 	}
 	return group, fsType
 }
-
-var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 func listsMemory(list string) bool { return slices.Contains(strings.Split(list, ","), "memory") }
 

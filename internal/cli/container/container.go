@@ -23,7 +23,7 @@ func Open(environ []string, root string) *Container {
 		name, value, _ := strings.Cut(pair, "=")
 		c.env[name] = value
 	}
-	c.mounts = readMounts(c.path("/proc/self/mountinfo"))
+	c.mounts = readMounts(root)
 	return c
 }
 

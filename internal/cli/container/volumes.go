@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/mountinfo"
 	"gregor/internal/cli/container/images"
 )
 
@@ -30,28 +31,20 @@ type mount struct {
 // mounts lists the file systems of a container, in the order in which they were mounted.
 type mounts []mount
 
-// readMounts parses a file in the format of /proc/self/mountinfo. It returns nil without that file.
-func readMounts(file string) (all mounts) {
-	text, _ := os.ReadFile(file)
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+// readMounts returns nil if root has no /proc.
+func readMounts(root string) (all mounts) {
 	// Docker, Podman and containerd give a volume without a name 64 random digits.
 	unnamed := regexp.MustCompile(`/[0-9a-f]{64}/_data$|/volumes/[0-9a-f]{64}$`)
-	for line := range strings.Lines(string(text)) {
-		head, fileSystem, _ := strings.Cut(line, " - ")
-		fields := strings.Fields(head)
-		if len(fields) < 5 {
-			continue
-		}
-		source := fields[3]
-		m := mount{point: unescape.Replace(fields[4]), kind: lastingVolume}
+	for _, info := range mountinfo.Read(os.DirFS(root)) {
+		m := mount{point: info.Point, kind: lastingVolume}
 		switch {
 		case m.point == "/":
 			m.kind = noVolume
-		case unnamed.MatchString(source) && m.point == images.Volume:
+		case unnamed.MatchString(info.Root) && m.point == images.Volume:
 			m.kind = imageVolume
-		case unnamed.MatchString(source), strings.Contains(source, "kubernetes.io~empty-dir"):
+		case unnamed.MatchString(info.Root), strings.Contains(info.Root, "kubernetes.io~empty-dir"):
 			m.kind = temporaryVolume
-		case strings.HasPrefix(fileSystem, "tmpfs ") && source == "/":
+		case info.Type == "tmpfs" && info.Root == "/":
 			m.kind = temporaryVolume
 		}
 		all = append(all, m)
