@@ -8,10 +8,10 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode"
 
 	"gregor/internal/auth/revocation"
 	"gregor/internal/base/neterr"
+	"gregor/internal/base/words"
 )
 
 // maxDetail limits the text that a peer can put into an error through its certificate.
@@ -25,7 +25,7 @@ type refusal struct {
 }
 
 func refuse(reason, format string, args ...any) *refusal {
-	return &refusal{reason: reason, detail: printable(fmt.Sprintf(format, args...))}
+	return &refusal{reason: reason, detail: words.Printable(fmt.Sprintf(format, args...), maxDetail)}
 }
 
 func refuseCertificate(c *x509.Certificate, reason string) *refusal {
@@ -59,20 +59,7 @@ func shortName(raw []byte) string {
 	if len(raw) > maxNameBytes {
 		return fmt.Sprintf("a name of %d bytes", len(raw))
 	}
-	return printable(DN(raw))
-}
-
-// printable truncates a peer-supplied string, and replaces its control characters.
-func printable(text string) string {
-	if len(text) > maxDetail {
-		text = text[:maxDetail] + "..."
-	}
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
+	return words.Printable(DN(raw), maxDetail)
 }
 
 // HandshakeError says why a TLS connection to a server was not made.

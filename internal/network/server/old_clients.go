@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/words"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,15 +53,7 @@ func (c *Conn) admitOld(api *API, h wire.RequestHeader, size int) error {
 	return nil
 }
 
-// printableID shortens a client id, and replaces invalid UTF-8 and control characters.
-func printableID(id string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, id[:min(len(id), maxIDBytes)])
-}
+func printableID(id string) string { return words.Printable(id, maxIDBytes) }
 
 // OldUse says that a client id has sent an old version of a request.
 type OldUse struct {
@@ -95,7 +87,7 @@ func (o *oldClients) note(use OldUse, host string, now time.Time) {
 		if o.uses == nil {
 			o.uses = map[OldUse]*oldActivity{}
 		}
-		use.ClientID = strings.Clone(use.ClientID) // it may be the front of a much longer string
+		use.ClientID = strings.Clone(use.ClientID) // it may share the memory of a request
 		a = new(oldActivity)
 		o.uses[use] = a
 	}
