@@ -72,7 +72,7 @@ func (m *Member) isPublished(advertised config.Listener) bool {
 		return false
 	}
 	hasSamePort := func(l config.Listener) bool { return l.Name == advertised.Name && l.Port == advertised.Port }
-	return advertised.IsLoopback() || !slices.ContainsFunc(configured.Broker, hasSamePort)
+	return advertised.IsLoopback() || advertised.Host == "host.docker.internal" || !slices.ContainsFunc(configured.Broker, hasSamePort)
 }
 
 // recheckAdvertised is the interval at which a failed advertised address is checked again.

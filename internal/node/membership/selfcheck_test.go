@@ -48,6 +48,7 @@ func TestOnlyAContainerHasPublishedPorts(t *testing.T) {
 	}{
 		{listener: "SSL", host: "example.com", port: 29093, inContainer: true, want: true},
 		{listener: "SSL", host: "localhost", port: 9093, inContainer: true, want: true},
+		{listener: "SSL", host: "host.docker.internal", port: 9093, inContainer: true, want: true},
 		{listener: "SSL", host: "misspelled", port: 9093, inContainer: true},
 		{listener: "SSL", host: "localhost", port: 29093},
 		{listener: "PLAINTEXT", host: "localhost", port: 29092, inContainer: true},
