@@ -6,11 +6,13 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -142,6 +144,45 @@ func TestOldConsumerReadsRemoteRecords(t *testing.T) {
 	}
 	arrive()
 	expectMessages(t, c.Receive(req, c.Corr), "0:remote")
+}
+
+// markerTier has five markers and then a record. It fails when it has used up its reads.
+type markerTier struct {
+	replica.Tier // nil; embedded only to satisfy the interface
+	reads        atomic.Int32
+}
+
+func (tier *markerTier) Read(_ *log.Log, r log.RemoteRead) (log.RemoteRecords, error) {
+	if tier.reads.Add(-1) < 0 {
+		return log.RemoteRecords{}, replica.ErrTierUnavailable
+	}
+	b := record.Batch(batch("remote"))
+	if r.Offset < 5 {
+		b = record.EndTxnBatch(1, 0, true, 0, 0)
+	}
+	b.SetBaseOffset(r.Offset)
+	return log.RemoteRecords{Slice: log.SliceOf(b, nil)}, nil
+}
+
+func TestOldConsumerCrossesRemoteMarkersInSeveralFetches(t *testing.T) {
+	tier := new(markerTier)
+	c := startTiered(t, tier, map[string]string{"remote.fetch.max.wait.ms": "1"}).dial()
+	var resp kmsg.Response
+	for range 3 {
+		tier.reads.Store(2)
+		resp = c.Ask(2, fetchRequest(2, "t", 0))
+	}
+	expectMessages(t, resp, "5:remote")
+}
+
+func TestNothingIsReadForAnOldConsumerAboveItsQuota(t *testing.T) {
+	tier := new(markerTier)
+	tb := startTiered(t, tier, map[string]string{"remote.fetch.max.wait.ms": "1"})
+	tb.quota("request_percentage", 1e-12)
+	resp := tb.dial().Ask(2, fetchRequest(2, "t", 0)).(*kmsg.FetchResponse)
+	if reads := -tier.reads.Load(); resp.ThrottleMillis == 0 || reads != 0 {
+		t.Errorf("got a throttle time of %d ms after %d reads, want a throttle time and no read", resp.ThrottleMillis, reads)
+	}
 }
 
 func TestOldVersionsNeedTheUsualPermissions(t *testing.T) {

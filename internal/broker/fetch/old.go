@@ -81,6 +81,14 @@ func (s *Service) ServeOld(c *Call, r OldRequest, body *kmsg.FetchRequest) {
 func (o *oldCall) Run() {
 	o.request.AwaitTurn()
 	o.request.AllowBlocking()
+	// A client above its quota gets no records, so none are converted for it.
+	if throttleMs, send := o.request.Throttle(false, 0); !send {
+		defer o.call.releaseParts()
+		resp := o.call.emptyResponse()
+		resp.ThrottleMs = throttleMs
+		o.request.ReplyFetch(resp)
+		return
+	}
 	found := o.call.read()
 	o.call.replyOrWait(&found)
 }
@@ -143,7 +151,12 @@ func (o *oldCall) read(p *part, options replica.ReadOptions, found *readResult) 
 func (o *oldCall) readAs(target convert.Target, p *part, options replica.ReadOptions, found *readResult) (replica.ReadResult, error) {
 	converter := o.call.service.Converter
 	options.MaxBytes = min(options.MaxBytes, converter.ReadBytes())
+	gap := startOfGap(p.replica, options.Offset)
+	if target.Magic != record.Magic {
+		options.Offset = o.call.service.gaps.skip(gap)
+	}
 	for {
+		p.options.Offset = options.Offset
 		result, err := p.replica.Read(options)
 		if err != nil || result.Slice.Len() == 0 {
 			return result, err
@@ -165,6 +178,6 @@ func (o *oldCall) readAs(target convert.Target, p *part, options replica.ReadOpt
 			return result, nil
 		}
 		options.Offset = converted.SkipTo
-		p.options.Offset = converted.SkipTo
+		o.call.service.gaps.add(gap, converted.SkipTo)
 	}
 }

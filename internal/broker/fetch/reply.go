@@ -20,15 +20,17 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 	throttleMs, send := c.request.Throttle(c.follower != nil, sizeOfRecords(answers))
 	resp := c.emptyResponse()
 	resp.ThrottleMs = throttleMs
+	// A conversion counts even if the quota of bytes refuses its records. Its cost only delays the
+	// next request. If it refused this one, each attempt could fail in the same way.
+	if c.old != nil {
+		resp.ThrottleMs = max(throttleMs, c.old.request.CountConversion(c.old.client.Worked))
+	}
 	if !send {
 		closeRecords(answers)
 		c.request.ReplyFetch(resp)
 		return
 	}
-	// Charge a conversion only if its records are sent. Otherwise each attempt could exceed the
-	// quota again, and the client would never get records.
 	if c.old != nil {
-		resp.ThrottleMs = max(throttleMs, c.old.request.CountConversion(c.old.client.Worked))
 		c.service.Converter.StartSending(&c.old.client, sizeOfRecords(answers))
 	}
 	c.countTraffic(answers)

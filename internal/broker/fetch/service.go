@@ -101,6 +101,7 @@ type Service struct {
 	Options
 	sessions      *sessionCache
 	pools         partsPools
+	gaps          gaps
 	remoteExpired atomic.Int64
 }
 
@@ -122,7 +123,7 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Service{Options: o, sessions: newSessionCache(o.SessionSlots, o.Now, o.SessionID)}
+	return &Service{Options: o, sessions: newSessionCache(o.SessionSlots, o.Now, o.SessionID), gaps: newGaps()}
 }
 
 // partition looks up the local replica of a partition, by topic id or by name.
