@@ -1,6 +1,9 @@
 package config
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 const (
 	authorizerKey    = "authorizer.class.name"
@@ -15,9 +18,10 @@ const (
 	simpleAuthorizer = "kafka.security.auth.SimpleAclAuthorizer"
 )
 
-func isZooKeeperAuthorizer(class string) bool {
-	return class == zooKeeperAuthorizer || class == simpleAuthorizer
-}
+// ZooKeeperAuthorizers lists the classes with which Apache Kafka keeps ACLs in ZooKeeper.
+var ZooKeeperAuthorizers = []string{zooKeeperAuthorizer, simpleAuthorizer}
+
+func isZooKeeperAuthorizer(class string) bool { return slices.Contains(ZooKeeperAuthorizers, class) }
 
 // HasAuthorizer reports whether an authorizer is configured, so that ACLs are enforced.
 func (v *Values) HasAuthorizer() bool { return v.String(authorizerKey) != "" }

@@ -48,7 +48,8 @@ type Listeners struct {
 	Unused string
 }
 
-var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
+// SecurityProtocols lists the protocols that a listener can have.
+var SecurityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 // parseListener parses NAME://host:port. The host may be empty. IPv6 addresses are in brackets.
 func parseListener(key, text string) (Listener, error) {
@@ -104,8 +105,8 @@ func (v *Values) protocolMap() (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, &Error{Key: key, Value: &pair, Reason: "expected NAME:PROTOCOL, such as CLIENTS:PLAINTEXT"}
 		}
-		if !slices.Contains(securityProtocols, protocol) {
-			return nil, &Error{Key: key, Value: &pair, Reason: "the protocol must be one of " + strings.Join(securityProtocols, ", ")}
+		if !slices.Contains(SecurityProtocols, protocol) {
+			return nil, &Error{Key: key, Value: &pair, Reason: "the protocol must be one of " + strings.Join(SecurityProtocols, ", ")}
 		}
 		if _, twice := m[name]; twice {
 			return nil, &Error{Key: key, Value: &pair, Reason: "listener " + name + " is mapped twice"}

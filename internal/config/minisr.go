@@ -1,5 +1,8 @@
 package config
 
+// MinISRKey is the setting of brokers and topics for the copies that acks=all needs.
+const MinISRKey = "min.insync.replicas"
+
 // With eligible leader replicas (KIP-966), a cluster stores min.insync.replicas at its first start,
 // and the properties files no longer count. These settings let the stored value follow the files.
 const (
@@ -12,7 +15,6 @@ const (
 
 // MinISROfFile returns the min.insync.replicas that would apply without stored settings.
 func (v *Values) MinISROfFile() int {
-	const key = "min.insync.replicas"
-	n, _ := parseLeniently(key, v.staticProps()[key]).(int64)
+	n, _ := parseLeniently(MinISRKey, v.staticProps()[MinISRKey]).(int64)
 	return max(int(n), 1)
 }

@@ -6,6 +6,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/zkadmin"
+	"gregor/internal/config"
 )
 
 // zooKeeperOptions are the options with which the tool of Kafka 3 wrote ACLs to ZooKeeper.
@@ -15,8 +16,7 @@ func declareZooKeeper(f *tool.Flags) zooKeeperOptions {
 	return zooKeeperOptions{
 		properties: f.String("authorizer-properties", "zookeeper.connect=host:port",
 			"For old scripts: find the brokers in ZooKeeper.").Repeatable(),
-		class: f.String("authorizer", "class", "For old scripts: one of Kafka's own authorizers.").
-			OneOf("kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"),
+		class:   f.String("authorizer", "class", "For old scripts: one of Kafka's own authorizers.").OneOf(config.ZooKeeperAuthorizers...),
 		tlsFile: zkadmin.TLSFileFlag(f),
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"gregor/internal/config"
 )
 
-const keyMinISR = "min.insync.replicas"
-
 // warnOfHidden logs each setting of the file that a stored value hides, once after a start and
 // again if the values change. The caller holds p.mu.
 func (p *Dynamic) warnOfHidden() {
@@ -37,9 +35,9 @@ func (p *Dynamic) adviceFor(h config.Hidden, v *config.Values) string {
 	switch {
 	case h.Source == config.SourceBroker:
 		return fmt.Sprintf("%s --entity-name %d --delete-config %s", alter, p.node, words.Command(h.StoredKey))
-	case h.Key != keyMinISR:
+	case h.Key != config.MinISRKey:
 		return fmt.Sprintf("%s --entity-default --delete-config %s", alter, words.Command(h.StoredKey))
-	case v.Bool(config.MinISRFollowsFileKey) && v.Int(keyMinISR) == v.Int(config.MinISROfFileKey):
+	case v.Bool(config.MinISRFollowsFileKey) && v.Int(config.MinISRKey) == v.Int(config.MinISROfFileKey):
 		return "the file's value takes effect when the active controller has it too, and enough replicas are in sync"
 	}
 	// The cluster's value cannot be deleted while the feature of eligible leader replicas is on.
@@ -49,8 +47,8 @@ func (p *Dynamic) adviceFor(h config.Hidden, v *config.Values) string {
 // reportHidden reports a file that promises more copies than records get. Other hidden settings are
 // no problem, because somebody has stored them on purpose.
 func (p *Dynamic) reportHidden(report health.Report) {
-	if v := p.live.Load(); v.Int(keyMinISR) < v.MinISROfFile() {
-		detail := fmt.Sprintf("the file has %d, but the stored value %d hides it", v.MinISROfFile(), v.Int(keyMinISR))
-		report(health.Problem{Kind: health.DoubtfulSetting, Subject: keyMinISR, Detail: detail})
+	if v := p.live.Load(); v.Int(config.MinISRKey) < v.MinISROfFile() {
+		detail := fmt.Sprintf("the file has %d, but the stored value %d hides it", v.MinISROfFile(), v.Int(config.MinISRKey))
+		report(health.Problem{Kind: health.DoubtfulSetting, Subject: config.MinISRKey, Detail: detail})
 	}
 }

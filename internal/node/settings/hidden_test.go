@@ -13,7 +13,7 @@ import (
 func TestNodeWarnsOnceOfEachHiddenSettingWithoutSecrets(t *testing.T) {
 	const password = "listener.name.other.ssl.key.password"
 	static, _, err := config.ParseBroker(map[string]string{
-		"log.dirs": t.TempDir(), keyMinISR: "2", "log.retention.hours": "1", "unclean.leader.election.enable": "TRUE",
+		"log.dirs": t.TempDir(), config.MinISRKey: "2", "log.retention.hours": "1", "unclean.leader.election.enable": "TRUE",
 		password: "secret-1", "plugin.pin": "1234",
 	})
 	kit.Must(t, err)
@@ -21,9 +21,9 @@ func TestNodeWarnsOnceOfEachHiddenSettingWithoutSecrets(t *testing.T) {
 	p := NewDynamic(1, config.NewLive(static), slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
 	image := metadata.NewImage("c")
 	for _, step := range []struct{ broker, name, value, want string }{
-		{"", keyMinISR, "2", ""},
-		{"", keyMinISR, "3", "--entity-default --add-config min.insync.replicas=2"},
-		{"", keyMinISR, "1", "key=min.insync.replicas file=2 stored=1"},
+		{"", config.MinISRKey, "2", ""},
+		{"", config.MinISRKey, "3", "--entity-default --add-config min.insync.replicas=2"},
+		{"", config.MinISRKey, "1", "key=min.insync.replicas file=2 stored=1"},
 		{"", "num.io.threads", "9", ""},
 		{"", "unclean.leader.election.enable", "true", ""},
 		{"", "log.retention.ms", "3600000", ""},
@@ -44,5 +44,5 @@ func TestNodeWarnsOnceOfEachHiddenSettingWithoutSecrets(t *testing.T) {
 			t.Errorf("after %s=%s the log has %q, want only %q", step.name, step.value, got, step.want)
 		}
 	}
-	kit.ExpectProblems(t, p.ReportProblems, "doubtful_setting "+keyMinISR)
+	kit.ExpectProblems(t, p.ReportProblems, "doubtful_setting "+config.MinISRKey)
 }

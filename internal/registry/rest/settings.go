@@ -142,10 +142,10 @@ func getMode(c *call) (any, error) {
 	return modeAnswer{mode}, err
 }
 
-// putMode sets the mode, or deletes it if the request's mode is null. The response echoes the
-// request body.
 var errFixedModes = decide.Errorf(decide.NotPermitted, "Modes cannot be changed, because this registry has mode.mutability=false.")
 
+// putMode sets the mode, or deletes it if the request's mode is null. The response echoes the
+// request body.
 func putMode(c *call) (any, error) {
 	if c.api.o.FixedModes {
 		return nil, errFixedModes

@@ -22,7 +22,7 @@ type browsers struct {
 	hosts                     []string // the names in the Host header; nil allows all
 }
 
-func readBrowsers(p *properties) browsers {
+func readBrowsers(p *reader) browsers {
 	b := browsers{
 		methods: p.list("access.control.allow.methods", "GET", "POST", "HEAD"),
 		headers: p.list("access.control.allow.headers", "X-Requested-With", "Content-Type", "Accept", "Origin"),

@@ -18,7 +18,7 @@ type listener struct {
 	tls     map[string]string // the ssl.* settings under Kafka's names; nil for http
 }
 
-func readListeners(p *properties, java map[string]string) (all []listener) {
+func readListeners(p *reader, java map[string]string) (all []listener) {
 	schemes := map[string]string{"http": "http", "https": "https"}
 	for _, pair := range p.list("listener.protocol.map") {
 		name, scheme, _ := strings.Cut(strings.ToLower(pair), ":")
@@ -48,7 +48,7 @@ func readListeners(p *properties, java map[string]string) (all []listener) {
 
 // readTLS returns the TLS settings of a listener. Those with the listener's prefix override the
 // general ones.
-func readTLS(p *properties, listener string, java map[string]string) map[string]string {
+func readTLS(p *reader, listener string, java map[string]string) map[string]string {
 	ssl := maps.Clone(java)
 	var clientAuth, deprecated string
 	for _, prefix := range []string{"", config.ListenerPrefix(listener)} {

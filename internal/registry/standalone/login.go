@@ -14,6 +14,7 @@ import (
 	"gregor/internal/auth/loginconfig"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/logging"
+	"gregor/internal/base/properties"
 	"gregor/internal/registry/access"
 )
 
@@ -37,7 +38,7 @@ type loginSettings struct {
 }
 
 // readLogin returns nil if requests need no login.
-func readLogin(p *properties, java map[string]string) *loginSettings {
+func readLogin(p *reader, java map[string]string) *loginSettings {
 	s := &loginSettings{realm: p.text(realmKey), roles: p.list(rolesKey, "*"), openPaths: p.list(skipKey)}
 	if p.choice("authentication.method", "NONE", "BASIC") != "BASIC" {
 		for _, key := range []string{realmKey, rolesKey} {
@@ -47,7 +48,7 @@ func readLogin(p *properties, java map[string]string) *loginSettings {
 		}
 		return nil
 	}
-	if roles, isSet := p.values[rolesKey]; isSet && len(splitList(roles)) == 0 {
+	if roles, isSet := p.values[rolesKey]; isSet && len(properties.List(roles)) == 0 {
 		p.refuse(rolesKey, "nobody could log in; name roles of the password file, or ** for all its users")
 	}
 	modules, where, err := loginconfig.Section(java, s.realm)

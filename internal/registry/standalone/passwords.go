@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
 )
 
@@ -49,7 +50,7 @@ func (f *passwordFile) read() error {
 	f.users = map[string]user{}
 	for name, line := range lines {
 		password, roles, _ := strings.Cut(line, ",")
-		f.users[name] = user{digest: digestOf(strings.TrimSpace(password)), roles: splitList(roles)}
+		f.users[name] = user{digest: digestOf(strings.TrimSpace(password)), roles: properties.List(roles)}
 		if f.users[name].digest == nil {
 			f.log.Warn("a user cannot log in; write the password as plain text, or with OBF: or MD5:", "user", name, "file", f.path)
 		}

@@ -20,10 +20,7 @@ const (
 	topicKey     = storePrefix + "topic"
 )
 
-var (
-	protocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
-	levels    = []string{"NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"}
-)
+var levels = []string{"NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"}
 
 // Settings are the checked settings of a registry.
 type Settings struct {
@@ -64,7 +61,7 @@ func ReadSettings(props map[string]string, options jvm.Options) (*Settings, []co
 	if err != nil {
 		return nil, nil, err
 	}
-	p := &properties{values: props, used: map[string]bool{}}
+	p := &reader{values: props, used: map[string]bool{}}
 	java := p.java()
 	config.AddJava(java, options)
 	s := &Settings{
@@ -89,7 +86,7 @@ func ReadSettings(props map[string]string, options jvm.Options) (*Settings, []co
 	return s, append(p.warnings, warnings...), cmp.Or(p.err, err)
 }
 
-func readLevel(p *properties, key string) string {
+func readLevel(p *reader, key string) string {
 	if p.text(key) == "" {
 		return ""
 	}
@@ -109,7 +106,7 @@ func (s *Settings) uses() config.Uses {
 
 // readBrokers reads how the registry reaches its brokers. As in Confluent's registry, an address
 // with another protocol in front is left out.
-func (s *Settings) readBrokers(p *properties, java map[string]string) {
+func (s *Settings) readBrokers(p *reader, java map[string]string) {
 	s.Client = maps.Clone(java)
 	s.Client["client.id"] = "schema-registry"
 	for key := range p.values {
@@ -119,7 +116,7 @@ func (s *Settings) readBrokers(p *properties, java map[string]string) {
 		}
 	}
 	addresses := p.list(bootstrapKey)
-	protocol := cmp.Or(p.choice(protocolKey, protocols...), commonProtocol(addresses))
+	protocol := cmp.Or(p.choice(protocolKey, config.SecurityProtocols...), commonProtocol(addresses))
 	s.Client["security.protocol"] = protocol
 	for _, address := range addresses {
 		named, rest, hasProtocol := strings.Cut(address, "://")
@@ -142,7 +139,7 @@ func (s *Settings) readBrokers(p *properties, java map[string]string) {
 
 // commonProtocol returns the security protocol that all addresses name, or else PLAINTEXT.
 func commonProtocol(addresses []string) string {
-	for _, protocol := range protocols {
+	for _, protocol := range config.SecurityProtocols {
 		if !slices.ContainsFunc(addresses, func(a string) bool { return !strings.HasPrefix(strings.ToUpper(a), protocol+"://") }) {
 			return protocol
 		}

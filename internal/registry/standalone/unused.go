@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
 )
 
@@ -33,7 +34,7 @@ var featureExtensions = []string{
 
 // checkUnused refuses each setting that nothing has read if the setting asks for protection, and
 // otherwise warns.
-func checkUnused(p *properties) {
+func checkUnused(p *reader) {
 	for _, key := range slices.Sorted(maps.Keys(p.values)) {
 		name, value := withoutListener(key), p.values[key]
 		switch {
@@ -51,7 +52,7 @@ func checkUnused(p *properties) {
 
 func asksForProtection(name, value string) bool {
 	if hasAnyPrefix(name, "resource.extension.class", "schema.registry.resource.extension.class") {
-		return slices.ContainsFunc(splitList(value), func(class string) bool { return !hasAnyPrefix(class, featureExtensions...) })
+		return slices.ContainsFunc(properties.List(value), func(class string) bool { return !hasAnyPrefix(class, featureExtensions...) })
 	}
 	if name == "access.control.skip.options" {
 		return !config.IsTrue(value)
