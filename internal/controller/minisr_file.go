@@ -24,6 +24,12 @@ func (m *machine) followFileMinISR(e env) decision {
 	defaults := m.hard.image.Config(metadata.BrokerConfig, "")
 	stored, _ := strconv.Atoi(strings.TrimSpace(defaults[keyMinISR]))
 	lastSeen, _ := strconv.Atoi(defaults[config.MinISROfFileKey])
+	// Without eligible leader replicas the cluster stores no value by itself, so the files count
+	// unless an operator has overruled them. Such a cluster may also return to Kafka 3.9, whose
+	// kafka-configs refuses to alter the defaults while they have a setting that the broker lacks.
+	if lastSeen == 0 && !m.hard.image.HasELR() {
+		return decision{}
+	}
 	wanted := e.config.MinISROfFile()
 	if wanted == lastSeen {
 		return decision{}
