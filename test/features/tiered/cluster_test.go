@@ -32,6 +32,7 @@ type cluster struct {
 // the tests.
 var quickSettings = []string{
 	"log.retention.check.interval.ms=100",
+	"log.cleaner.backoff.ms=200",
 	"remote.log.manager.task.interval.ms=200",
 	"remote.log.manager.task.retry.backoff.ms=50",
 	"remote.log.manager.task.retry.backoff.max.ms=200",

@@ -34,6 +34,7 @@ var topicCases = []testCase{
 	{"invalid settings", invalidSettings, true},
 	{"delete topic", deleteTopic, true},
 	{"read committed", readCommitted, false},
+	{"old clients", oldClients, true},
 	{"share group", shareGroup, true},
 	{"new replica", newReplica, true},
 	{"move between directories", moveBetweenDirectories, false},
