@@ -3,7 +3,6 @@ package interop
 import (
 	"errors"
 	"fmt"
-	"gregor/test/kit"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -15,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/interop/oldadmin"
+	"gregor/test/kit"
 )
 
 // securedFiles holds the files that `gregor secure` generates for two nodes. Node 1 is both broker
@@ -55,7 +57,9 @@ func (f securedFiles) start(id int, apache bool) *kit.Server {
 	port, _ := strconv.Atoi(m[1])
 	return kit.Start(f.t, kit.Options{
 		Apache: apache, Ours: !apache, Port: port, Dir: m[2], TLS: kit.Trusting(f.t, filepath.Join(f.dir, "ca.pem")),
-		Extra: append(lines, "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"),
+		Extra: append(lines, "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000",
+			// With a trash, our broker would not let Apache Kafka's controller delete a topic.
+			"deleted.topic.retention.ms=0", "delegation.token.secret.key=secret"),
 	})
 }
 
@@ -66,7 +70,7 @@ func (f securedFiles) asAdmin(s *kit.Server, tool, args string) string {
 
 // TestSecuredMixedCluster runs one gregor node and one Apache Kafka node, both configured by
 // `gregor secure`. When the broker forwards a request, the controller must authorize it for the
-// original client's principal.
+// original client's principal. gregor's broker also serves the versions that Kafka has removed.
 func TestSecuredMixedCluster(t *testing.T) {
 	t.Parallel()
 	for name, theirs := range map[string]bool{"our controller": false, "Apache Kafka's controller": true} {
@@ -94,6 +98,12 @@ func TestSecuredMixedCluster(t *testing.T) {
 					}
 					return nil
 				})
+			}
+			if theirs {
+				old := oldadmin.Client{T: t, Addr: broker.Addr, Login: kit.Secured(t, f.dir, "admin", kit.AdminPassword(t, f.dir))}
+				old.CheckTopics()
+				old.CheckACLs()
+				old.CheckTokens("admin")
 			}
 			mixed(t, controller.Addr, broker.Kill, func() { broker.Restart(t) }, ann...)
 		})

@@ -17,6 +17,8 @@ type release struct {
 	// oldFormat is true if the release writes data format 1, as described in docs/upgrade.md. Such
 	// a release refuses to start after the cluster's feature levels have been raised.
 	oldFormat bool
+	// hasLogins is true if the release has logins, ACLs and delegation tokens.
+	hasLogins bool
 	// hasTiering is true if the release supports tiered storage. Such a release also has the schema
 	// registry and the migration from ZooKeeper to KRaft.
 	hasTiering bool
@@ -26,8 +28,8 @@ type release struct {
 // releases are all released versions, the oldest first.
 var releases = []release{
 	{number: "0.1.0", commit: "6450c97ef8f84442d4b87d39a8f16b0373e786af", oldFormat: true},
-	{number: "0.2.0", commit: "c09a720542af603a481969bfefac7cf9b1887b59"},
-	{number: "0.3.0", commit: "988d7466ed3488e268cc9e334fcd6451ae406727", hasTiering: true},
+	{number: "0.2.0", commit: "c09a720542af603a481969bfefac7cf9b1887b59", hasLogins: true},
+	{number: "0.3.0", commit: "988d7466ed3488e268cc9e334fcd6451ae406727", hasLogins: true, hasTiering: true},
 }
 
 func TestMain(m *testing.M) {
