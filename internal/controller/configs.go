@@ -32,6 +32,7 @@ func (m *machine) alterConfigs(e env, req *kmsg.AlterConfigsRequest) decision {
 			}
 		}
 		if err == nil {
+			m.keepMinISROfFile(e, resource, next)
 			var made []metadata.Record
 			made, err = m.changeConfig(e, pending, resource, next, slices.Collect(maps.Keys(next)))
 			records = append(records, made...)

@@ -54,6 +54,16 @@ func (m *machine) followFileMinISR(e env) decision {
 	}}}
 }
 
+// keepMinISROfFile adds the stored copy of the file's value to the settings of an AlterConfigs
+// request that omits it. Without the copy, [machine.followFileMinISR] would take a lower
+// min.insync.replicas in that request for the value of an earlier file, and replace it at once.
+func (m *machine) keepMinISROfFile(e env, resource metadata.ConfigResource, next map[string]string) {
+	lastSeen, isStored := m.hard.image.Config(resource.Kind, resource.Name)[config.MinISROfFileKey]
+	if _, isNamed := next[config.MinISROfFileKey]; isStored && !isNamed && e.config.Bool(config.MinISRFollowsFileKey) {
+		next[config.MinISROfFileKey] = lastSeen
+	}
+}
+
 // prepareHigherMinISR reports whether the default can be raised without failing any producer. If
 // not, the caller must commit the decision, and ask again later.
 //
