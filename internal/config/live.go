@@ -15,6 +15,8 @@ type Live struct {
 	blocked atomic.Pointer[[]string] // blocked holds the result of BlockedListeners.
 	reader  timedReader
 
+	alsoBlocks func(listener string) bool // see AlsoBlock; may be nil
+
 	mu     sync.Mutex // guards the fields below, and keeps calls to subscribers in order
 	nextID int
 	subs   map[int]func(old, new *Values)
@@ -109,11 +111,17 @@ func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 }
 
 // Blocked reports whether a listener must refuse all connections, because one of its security
-// settings contains a ${...} that cannot be resolved (see [Values.Blocked]). It takes no lock.
-func (l *Live) Blocked(listener string) bool { return slices.Contains(l.BlockedListeners(), listener) }
+// settings contains a ${...} that cannot be resolved (see [Values.Blocked]), or because of
+// AlsoBlock.
+func (l *Live) Blocked(listener string) bool {
+	return slices.Contains(l.BlockedListeners(), listener) || l.alsoBlocks != nil && l.alsoBlocks(listener)
+}
 
-// BlockedListeners returns the names of all listeners for which Blocked is true. The caller must
-// not modify the slice.
+// AlsoBlock gives Blocked a second reason. It must be called before any listener is open.
+func (l *Live) AlsoBlock(blocks func(listener string) bool) { l.alsoBlocks = blocks }
+
+// BlockedListeners returns the names of the listeners with a setting that cannot be resolved. The
+// caller must not modify the slice.
 func (l *Live) BlockedListeners() []string {
 	if names := l.blocked.Load(); names != nil {
 		return *names

@@ -7,8 +7,7 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// blockable is a listener that closes every new connection while one of its security settings
-// contains a ${...} reference that cannot be resolved.
+// blockable is a listener that closes every new connection while [config.Live.Blocked] says so.
 type blockable struct {
 	wire.DeadlineListener
 	name string

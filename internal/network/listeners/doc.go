@@ -8,6 +8,8 @@
 //
 // A listener is blocked while one of its security settings cannot be resolved. A blocked listener
 // closes every new connection, because a default in place of the setting might admit more clients.
+// [Protection] also blocks a listener that is more open than another one.
+//
 // An early connection was accepted while the node was starting, before the broker's server ran; see
 // [Early].
 //

@@ -17,6 +17,9 @@ func (s *Set) ReportProblems(report health.Report) {
 			Detail:  "one of its security settings cannot be resolved",
 		})
 	}
+	for name, err := range s.Protection.current() {
+		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: err.Error()})
+	}
 	if problems := s.lastChange.Load(); problems != nil {
 		for _, p := range *problems {
 			report(p)

@@ -40,6 +40,7 @@ type Server interface {
 type Set struct {
 	Configured *config.Listeners // the listeners that were configured when the node started
 	Security   *Security
+	Protection *Protection
 	// Logins is the SASL state that all listeners share. The caller starts and closes it.
 	Logins          *login.Shared
 	DialBrokers     peer.Dialer // dials the inter-broker listener of other brokers
@@ -70,6 +71,9 @@ func New(o Options) (*Set, error) {
 		return nil, err
 	}
 	s := &Set{o: o, Configured: configured, Security: newSecurity(o.Live, o.Logger)}
+	if s.Protection, err = newProtection(o.Live, configured, o.Logger); err != nil {
+		return nil, err
+	}
 	if err := s.Security.prepareNodes(v.ControllerListener()); err != nil {
 		return nil, err
 	}
@@ -97,6 +101,9 @@ func New(o Options) (*Set, error) {
 // listener could not work with them.
 func (s *Set) Check(values *config.Values) error {
 	if err := s.Security.Check(values); err != nil {
+		return err
+	}
+	if err := s.Protection.check(values); err != nil {
 		return err
 	}
 	return s.Logins.Check(values)

@@ -10,11 +10,12 @@ import (
 
 // Ready returns an error if this node should receive no traffic.
 //
-// Two conditions need to hold only once, at startup, so that a rolling restart waits for them:
+// Three conditions need to hold only once, at startup, so that a rolling restart waits for them:
 //   - The node's replicas have caught up. If one falls behind later, the node can still serve its
 //     clients.
 //   - The node has the keys of its OAuth identity providers. If this were checked later, a failed
 //     or changed provider would make all nodes unready at once.
+//   - No listener is blocked for being more open than another.
 //
 // If restart is set, Ready also checks that any one node of the cluster can safely be stopped now.
 func (h *Listener) Ready(restart bool) error {
@@ -43,7 +44,7 @@ func (h *Listener) Ready(restart bool) error {
 		return fmt.Errorf("listener %s has a setting that cannot be resolved; the log has the cause", blocked[0])
 	}
 	if !h.caughtUp.Load() {
-		if err := h.o.Listeners.Logins.Ready(); err != nil {
+		if err := errors.Join(h.o.Listeners.Logins.Ready(), h.o.Listeners.Protection.Err()); err != nil {
 			return err
 		}
 		if err := firstBehind(image, func(p *metadata.Partition, id int32) bool {

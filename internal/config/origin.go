@@ -1,0 +1,26 @@
+package config
+
+import "strings"
+
+// Origin says how deliberately a listener has got the value of a setting. Higher is more so.
+type Origin int
+
+// The origins of a listener's setting.
+const (
+	ForAllListeners   Origin = iota // a default, or a setting without a listener's prefix
+	ForListener                     // a file names the listener
+	StoredForListener               // a dynamic setting names the listener
+)
+
+// Origin returns the origin of the setting with this full name.
+func (v *Values) Origin(name string) Origin {
+	if _, isSet := v.Text(name); !isSet || !strings.HasPrefix(name, "listener.name.") {
+		return ForAllListeners
+	}
+	for _, source := range runTimeSources {
+		if _, isStored := v.layer(source)[name]; isStored {
+			return StoredForListener
+		}
+	}
+	return ForListener
+}

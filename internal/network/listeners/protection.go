@@ -1,0 +1,123 @@
+package listeners
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"gregor/internal/config"
+)
+
+// protectionKey has pairs OUTER:INNER of broker listeners. OUTER must be no more open than INNER.
+const protectionKey = "listener.protection.map"
+
+// Protection blocks the listeners that are more open than listener.protection.map allows. Only the
+// node can tell that, because only the node sees the stored settings and the JAAS files.
+//
+// The node starts anyway, because a stored setting can only be corrected while its broker runs. No
+// client gets in before the stored settings are known: the broker serves only afterwards, and
+// closes the early connections of a blocked listener.
+type Protection struct {
+	live  *config.Live
+	log   *slog.Logger
+	pairs []listenerPair
+
+	mu     sync.Mutex
+	values *config.Values   // the configuration from which gaps was computed
+	gaps   map[string]error // by the name of the outer listener; replaced, and never changed
+}
+
+type listenerPair struct{ outer, inner string }
+
+// newProtection must be called after newSecurity. Subscribers are called in order, so a listener
+// then has its corrected TLS settings before it opens again.
+func newProtection(live *config.Live, configured *config.Listeners, log *slog.Logger) (*Protection, error) {
+	p := &Protection{live: live, log: log}
+	if !live.Load().Roles().Broker {
+		return p, nil
+	}
+	for _, entry := range live.Load().List(protectionKey) {
+		outer, inner, _ := strings.Cut(strings.ToUpper(entry), ":")
+		if brokerListener(configured, outer) == nil || brokerListener(configured, inner) == nil {
+			return nil, fmt.Errorf("%s has %q; write OUTER:INNER with the names of two of this broker's listeners", protectionKey, entry)
+		}
+		p.pairs = append(p.pairs, listenerPair{outer, inner})
+	}
+	live.Subscribe(func(_, next *config.Values) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.update(next)
+	})
+	live.AlsoBlock(func(name string) bool {
+		isOuter := slices.ContainsFunc(p.pairs, func(pair listenerPair) bool { return pair.outer == name })
+		return isOuter && p.current()[name] != nil
+	})
+	return p, nil
+}
+
+func brokerListener(all *config.Listeners, name string) *config.Listener {
+	if i := slices.IndexFunc(all.Broker, func(l config.Listener) bool { return l.Name == name }); i >= 0 {
+		return &all.Broker[i]
+	}
+	return nil
+}
+
+// Err returns why listeners are blocked, or nil.
+func (p *Protection) Err() error { return errors.Join(slices.Collect(maps.Values(p.current()))...) }
+
+// check refuses altered settings that would block a listener which is open now.
+func (p *Protection) check(next *config.Values) error {
+	for name, err := range p.gapsIn(next) {
+		if p.current()[name] == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// current returns the gaps. The broker reads the JAAS files again for each new Values, also if no
+// subscriber is called, so this does the same. Only the subscriber opens a listener again.
+func (p *Protection) current() map[string]error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if v := p.live.Load(); v != p.values && len(p.gaps) == 0 {
+		p.update(v)
+	}
+	return p.gaps
+}
+
+// update computes the gaps. The caller holds mu.
+func (p *Protection) update(v *config.Values) {
+	p.values = v
+	p.gaps = p.gapsIn(v)
+	for _, err := range p.gaps {
+		p.log.Error("a listener refuses all clients, because it lacks the protection of another", "error", err.Error())
+	}
+}
+
+func (p *Protection) gapsIn(v *config.Values) map[string]error {
+	gaps := map[string]error{}
+	for _, pair := range p.pairs {
+		if err := pair.check(v); err != nil {
+			gaps[pair.outer] = fmt.Errorf("listener %s would be more open than %s (%s): %s",
+				pair.outer, pair.inner, protectionKey, v.Redact(err.Error()))
+		}
+	}
+	return gaps
+}
+
+func (pair listenerPair) check(v *config.Values) error {
+	all, err := v.Listeners()
+	if err != nil {
+		return err
+	}
+	outer, inner := brokerListener(all, pair.outer), brokerListener(all, pair.inner)
+	if outer == nil || inner == nil {
+		return errors.New("the stored setting listeners lacks one of them; add it with kafka-configs")
+	}
+	return checkNoMoreOpen(v, *outer, *inner)
+}
