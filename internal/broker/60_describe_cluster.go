@@ -46,6 +46,9 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool asks how far this broker has applied the metadata
 		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
+	if b.tellLeaving != nil {
+		b.tellLeaving(&req.UnknownTags, &resp.UnknownTags)
+	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
 	}

@@ -80,8 +80,10 @@ type Options struct {
 	// TellSettings adds some of this broker's settings to the tagged fields of a DescribeLogDirs
 	// response, so that the partition balancer can compare them between brokers. It may be nil.
 	TellSettings func(question, answer *kmsg.Tags)
-	Logger       *slog.Logger
-	Now          func() time.Time
+	// TellLeaving adds to a DescribeCluster response that the node will stop. It may be nil.
+	TellLeaving func(question, answer *kmsg.Tags)
+	Logger      *slog.Logger
+	Now         func() time.Time
 	// ActiveController returns the id of the active controller, or -1. It may be nil.
 	ActiveController func() int32
 	// OtherBroker returns the connection to another broker. It may be nil.
@@ -126,6 +128,7 @@ type Broker struct {
 	unsubscribe   func()
 
 	tellSettings func(question, answer *kmsg.Tags) // Options.TellSettings; may be nil
+	tellLeaving  func(question, answer *kmsg.Tags) // Options.TellLeaving; may be nil
 }
 
 // New returns a broker without listeners.
@@ -142,6 +145,7 @@ func New(o Options) *Broker {
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
 	b.tellSettings = o.TellSettings
+	b.tellLeaving = o.TellLeaving
 	b.activeController = o.ActiveController
 	b.otherBroker = o.OtherBroker
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic

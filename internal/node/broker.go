@@ -97,6 +97,7 @@ func (n *Node) newBroker() {
 		Audit:         n.audit,
 		Problems:      &n.problems,
 		TellSettings:  n.tellSettings,
+		TellLeaving:   n.monitoring.TellLeaving,
 		Logger:        n.logs.Part("broker"),
 	})
 }

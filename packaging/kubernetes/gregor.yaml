@@ -111,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
   annotations:
-    gregor/pod-checksum: abb7feee9d6e1233dc42f667f4cdf4ececebe50e71a08ad89684536f5577fc64
+    gregor/pod-checksum: 9740cb122d68224b3bd5afcb30e074c682e4f709ac8bdf6f9ce175c52a27693b
 spec:
   serviceName: gregor-nodes
   replicas: 3
@@ -221,7 +221,7 @@ spec:
                   - |
                     url=http://localhost:8092
                     if gregor pod --help >/dev/null 2>&1; then
-                      exec gregor pod await-stop --url "$url" --id "${POD_NAME##*-}" --timeout-seconds 2592000 \
+                      exec gregor pod await-stop --url "$url" --timeout-seconds 2592000 \
                         --staying "gregor-ready.$POD_NAMESPACE.svc.cluster.local."
                     fi
                     # An older image cannot tell when waiting is useless, so it does not wait for days.

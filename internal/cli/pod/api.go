@@ -60,7 +60,8 @@ func (a *apiServer) read(ctx context.Context, path string) (o object, err error)
 	if err != nil {
 		return o, err
 	}
-	status, body, err := get(ctx, a.transport, a.url+path, http.Header{"Authorization": {"Bearer " + strings.TrimSpace(string(token))}})
+	header := http.Header{"Authorization": {"Bearer " + strings.TrimSpace(string(token))}}
+	status, body, err := send(ctx, a.transport, http.MethodGet, a.url+path, header)
 	if err != nil {
 		return o, fmt.Errorf("cannot read %s: %w", path, err)
 	}

@@ -23,11 +23,11 @@ func Command() tool.Command {
 	})
 }
 
-// get sends a GET request, and returns the status and the body of the answer.
-func get(ctx context.Context, transport http.RoundTripper, url string, header http.Header) (status int, body []byte, err error) {
+// send sends a request without a body, and returns the status and the body of the answer.
+func send(ctx context.Context, transport http.RoundTripper, method, url string, header http.Header) (status int, body []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	req, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return 0, nil, err
 	}

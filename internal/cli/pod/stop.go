@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"strings"
@@ -16,15 +17,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-const (
-	// patience is how long a pod waits in a cluster that is broken or shuts down. It outlasts the
-	// election of a controller, and the caches of name servers.
-	patience = time.Minute
-	// turnLength is enough for one pod to begin its shutdown, and for the others to notice that.
-	turnLength = 3 * time.Second
-	// maxTurns bounds the delay of each stop in a large cluster.
-	maxTurns = 32
-)
+// patience is how long a pod waits in a cluster that is broken or shuts down. It outlasts the
+// election of a controller, and the caches of name servers.
+const patience = time.Minute
 
 func awaitStopCommand() tool.Command {
 	return tool.Command{
@@ -33,7 +28,6 @@ func awaitStopCommand() tool.Command {
 			f.Examples = []string{"gregor pod await-stop --url http://localhost:8092 --timeout-seconds 3600"}
 			url := f.String("url", "url", "The web.listener of this pod's node.").Required()
 			limit := f.Int("timeout-seconds", "seconds", "Give up after this time.").Required()
-			id := f.Int("id", "id", "The id of the node. Of several pods that wait, the lowest id goes first.").Default("0")
 			staying := f.String("staying", "host", "A name that resolves while some pod is ready and not being deleted.")
 			return func(ctx context.Context, io tool.IO) error {
 				ctx, cancel := context.WithTimeout(ctx, time.Duration(limit.Int())*time.Second)
@@ -41,7 +35,7 @@ func awaitStopCommand() tool.Command {
 				g := stopGuard{
 					ask:         func() (verdict, string) { return askNode(ctx, url.Value()) },
 					nobodyStays: func() bool { return staying.Has() && isUnknownHost(ctx, staying.Value()) },
-					turn:        time.Duration(id.Int()%maxTurns) * turnLength,
+					pause:       func() time.Duration { return pollInterval/2 + rand.N(pollInterval) },
 					out:         io.Out,
 				}
 				if limit.Int() > 0 && !g.wait(ctx) {
@@ -67,10 +61,9 @@ const (
 type stopGuard struct {
 	ask         func() (v verdict, reason string)
 	nobodyStays func() bool
-	// turn is how long a pod must stay dispensable. Otherwise pods that are deleted together, or
-	// that wait for the same replica, would each count on the others and all stop at once.
-	turn time.Duration
-	out  io.Writer
+	// pause is random, so that two nodes whose claims have collided do not collide again.
+	pause func() time.Duration
+	out   io.Writer
 }
 
 // wait returns true when the pod may stop, and false if ctx ends first.
@@ -81,36 +74,35 @@ type stopGuard struct {
 //   - No ready pod stays, as after helm uninstall. The pods that this one waits for never return.
 func (g stopGuard) wait(ctx context.Context) bool {
 	began := time.Now()
-	lastRefusal, lastUseful := began, began
+	lastUseful := began
 	for {
 		v, reason := g.ask()
-		if v != mayStop {
-			lastRefusal = time.Now()
+		if v == mayStop {
+			return true
 		}
 		// The kubelet keeps the output in its memory, and the wait may take days.
-		if v != mayStop && time.Since(began) < patience {
+		if time.Since(began) < patience {
 			fmt.Fprintln(g.out, "Waiting:", reason)
 		}
 		switch {
-		case v == mayStop && time.Since(lastRefusal) >= g.turn:
-			return true
-		case v == mayStop, v == needed && !g.nobodyStays():
+		case v == needed && !g.nobodyStays():
 			lastUseful = time.Now()
 		case time.Since(lastUseful) >= patience:
 			fmt.Fprintln(g.out, "The node is out of service, or no ready pod stays. The pod stops.")
 			return true
 		}
-		if !clock.Sleep(ctx, pollInterval) {
+		if !clock.Sleep(ctx, g.pause()) {
 			return false
 		}
 	}
 }
 
+// askNode claims the stop. The nodes grant no two claims that the cluster cannot spare together.
 func askNode(ctx context.Context, url string) (v verdict, reason string) {
 	// As with Kubernetes' probes, the certificate is not checked. It does not name localhost, and
 	// the request has no secret and does not leave the pod.
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-	status, body, err := get(ctx, transport, url+"/may-stop", http.Header{})
+	status, body, err := send(ctx, transport, http.MethodPut, url+"/may-stop", http.Header{})
 	switch {
 	case status == http.StatusOK, errors.Is(err, syscall.ECONNREFUSED):
 		return mayStop, ""

@@ -17,14 +17,12 @@ func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
 		nobodyStays bool
 		wantSeconds int
 	}{
-		"healthy":                {map[int]verdict{0: mayStop}, false, 6},
-		"deleted with another":   {map[int]verdict{0: mayStop, 4: needed, 100: mayStop}, false, 105},
-		"a pod stays down":       {map[int]verdict{0: needed}, false, limit},
-		"the pod returns":        {map[int]verdict{0: needed, 1000: mayStop}, false, 1005},
-		"another pod goes first": {map[int]verdict{0: needed, 10: mayStop, 13: needed, 100: mayStop}, false, 105},
-		"two elections":          {map[int]verdict{0: cannotTell, 50: needed, 60: cannotTell, 110: needed}, false, limit},
-		"the quorum is lost":     {map[int]verdict{0: cannotTell}, false, 60},
-		"uninstalled":            {map[int]verdict{0: needed}, true, 60},
+		"healthy":            {map[int]verdict{0: mayStop}, false, 0},
+		"a pod stays down":   {map[int]verdict{0: needed}, false, limit},
+		"the pod returns":    {map[int]verdict{0: needed, 1000: mayStop}, false, 1000},
+		"two elections":      {map[int]verdict{0: cannotTell, 50: needed, 60: cannotTell, 110: needed}, false, limit},
+		"the quorum is lost": {map[int]verdict{0: cannotTell}, false, 60},
+		"uninstalled":        {map[int]verdict{0: needed}, true, 60},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit*time.Second)
@@ -32,7 +30,8 @@ func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
 			began := time.Now()
 			seconds := func() int { return int(time.Since(began).Seconds()) }
 			var current verdict
-			g := stopGuard{nobodyStays: func() bool { return c.nobodyStays }, turn: 2 * turnLength, out: io.Discard}
+			g := stopGuard{nobodyStays: func() bool { return c.nobodyStays }, out: io.Discard}
+			g.pause = func() time.Duration { return time.Second }
 			g.ask = func() (verdict, string) {
 				if v, ok := c.verdicts[seconds()]; ok {
 					current = v

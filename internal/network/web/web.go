@@ -45,6 +45,9 @@ type Options struct {
 	// StopCost returns what the cluster would lose if this node stopped now, or "". It returns an
 	// error if the node cannot tell. If StopCost is nil, /may-stop is not served.
 	StopCost func(context.Context) (string, error)
+	// ClaimStop serves PUT /may-stop. It is like StopCost, but after a result without a cost the
+	// other nodes count this one as gone.
+	ClaimStop func(context.Context) (string, error)
 	// Logs returns the node's most recent log lines. If Logs is nil, /debug/ is not served.
 	Logs   func() []byte
 	Logger *slog.Logger
@@ -109,11 +112,12 @@ func (s *Server) routes() http.Handler {
 		mux.HandleFunc("GET /debug/", s.debug)
 	}
 	if s.o.StopCost != nil {
-		mux.HandleFunc("GET /may-stop", s.mayStop)
+		mux.HandleFunc("GET /may-stop", mayStop(s.o.StopCost))
+		mux.HandleFunc("PUT /may-stop", mayStop(s.o.ClaimStop))
 	}
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case isProbe(r), r.URL.Path == "/may-stop" && isFromLoopback(r):
+		case isProbe(r), r.URL.Path == "/may-stop" && isLocal(r):
 			mux.ServeHTTP(w, r)
 		case s.o.Blocked != nil && s.o.Blocked():
 			text(w, http.StatusServiceUnavailable, "A setting of this listener cannot be resolved. The log of the node has the cause.")
@@ -133,9 +137,14 @@ func isProbe(r *http.Request) bool {
 	return r.URL.Path == "/health" || r.URL.Path == "/ready" && !r.URL.Query().Has("restart")
 }
 
-func isFromLoopback(r *http.Request) bool {
+// isLocal reports whether a request was made on this machine. A proxy on this machine has a
+// loopback address too. But that of a mesh connects to the pod's address, and a reverse proxy names
+// its client.
+func isLocal(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err == nil && from.Addr().IsLoopback()
+	to, isTCP := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	isForwarded := r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != ""
+	return err == nil && from.Addr().IsLoopback() && isTCP && to.IP.IsLoopback() && !isForwarded
 }
 
 // limitRequests aborts the requests that exceed maxRequests. It sends no error response, because
@@ -199,18 +208,22 @@ func verdict(w http.ResponseWriter, err error) {
 	text(w, http.StatusOK, "ok")
 }
 
-// mayStop answers only the node's own machine, because each answer costs a request to every broker.
-func (s *Server) mayStop(w http.ResponseWriter, r *http.Request) {
-	if !isFromLoopback(r) {
-		text(w, http.StatusForbidden, "Ask for /may-stop at localhost. From another machine, use /ready?restart.")
-		return
+// mayStop answers only the node's own machine, because each answer costs a request to every broker,
+// and a claim holds other nodes back. A claim is a PUT, which browsers do not send for foreign
+// pages.
+func mayStop(stopCost func(context.Context) (string, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !isLocal(r) {
+			text(w, http.StatusForbidden, "Ask for /may-stop at localhost. From another machine, use /ready?restart.")
+			return
+		}
+		cost, err := stopCost(r.Context())
+		if cost != "" {
+			text(w, http.StatusConflict, cost)
+			return
+		}
+		verdict(w, err)
 	}
-	cost, err := s.o.StopCost(r.Context())
-	if cost != "" {
-		text(w, http.StatusConflict, cost)
-		return
-	}
-	verdict(w, err)
 }
 
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -46,23 +47,27 @@ func TestRequestsAtOnceAreLimited(t *testing.T) {
 
 func TestMayStopAnswersOnlyLoopbackAndAlsoWhileBlocked(t *testing.T) {
 	for _, c := range []struct {
-		from    string
-		blocked bool
-		want    int
+		from, to, forwardedFor string
+		blocked                bool
+		want                   int
 	}{
-		{"127.0.0.1:1", false, http.StatusConflict},
-		{"[::1]:1", true, http.StatusConflict},
-		{"192.0.2.1:1", false, http.StatusForbidden},
+		{"127.0.0.1:1", "127.0.0.1", "", false, http.StatusConflict},
+		{"[::1]:1", "::1", "", true, http.StatusConflict},
+		{"192.0.2.1:1", "192.0.2.2", "", false, http.StatusForbidden},
+		{"127.0.0.6:1", "192.0.2.2", "", false, http.StatusForbidden}, // the proxy of a mesh
+		{"127.0.0.1:1", "127.0.0.1", "192.0.2.1", false, http.StatusForbidden},
 	} {
-		s := &Server{o: Options{
-			StopCost: func(context.Context) (string, error) { return "the quorum", nil },
-			Blocked:  func() bool { return c.blocked },
-		}}
-		request, answer := httptest.NewRequest(http.MethodGet, "/may-stop", nil), httptest.NewRecorder()
-		request.RemoteAddr = c.from
-		s.routes().ServeHTTP(answer, request)
-		if answer.Code != c.want {
-			t.Errorf("%s gets the status %d, want %d", c.from, answer.Code, c.want)
+		cost := func(context.Context) (string, error) { return "the quorum", nil }
+		s := &Server{o: Options{StopCost: cost, ClaimStop: cost, Blocked: func() bool { return c.blocked }}}
+		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(c.to)})
+		for _, method := range []string{http.MethodGet, http.MethodPut} {
+			request, answer := httptest.NewRequestWithContext(ctx, method, "/may-stop", nil), httptest.NewRecorder()
+			request.RemoteAddr = c.from
+			request.Header.Set("X-Forwarded-For", c.forwardedFor)
+			s.routes().ServeHTTP(answer, request)
+			if answer.Code != c.want {
+				t.Errorf("%s with %+v gets the status %d", method, c, answer.Code)
+			}
 		}
 	}
 }

@@ -68,6 +68,7 @@ type Listener struct {
 	caughtUp  atomic.Bool        // true once the replicas have caught up after the start
 
 	lastStopCost atomic.Value // the last result of stopCost, a string
+	intent       stopIntent
 }
 
 // New returns a Listener that is not open yet.
@@ -88,7 +89,7 @@ func (h *Listener) Open(ctx context.Context) (err error) {
 		return errors.New("web.console needs web.listener or web.console.listener, such as http://localhost:8092")
 	}
 	if v.String(listenerKey) != "" {
-		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.Ready, StopCost: h.stopCost}
+		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.Ready, StopCost: h.stopCost, ClaimStop: h.claimStop}
 		if v.Bool("web.debug.enable") {
 			o.Logs = h.o.Logs.Keep()
 		}

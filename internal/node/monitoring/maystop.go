@@ -2,19 +2,15 @@ package monitoring
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 	"gregor/internal/node/settings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// pingTimeout is how long the other brokers get to show that they run.
-const pingTimeout = 3 * time.Second
 
 // stopCost returns what the cluster would lose if this node stopped now, or "". It returns an error
 // if the node cannot tell, for example without an active controller.
@@ -22,25 +18,32 @@ const pingTimeout = 3 * time.Second
 // Only a loss that waiting can avoid counts. So the only controller may stop, and so may the only
 // replica of a partition, and a node that is itself the one that is behind.
 func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
-	if !h.running.Load() || h.o.Health() != nil {
+	if h.isOutOfService() {
 		return "", nil
 	}
 	defer func() { h.logStopCost(cost) }()
-	if h.parts.Probes.QuorumCost != nil {
-		cost, err = h.parts.Probes.QuorumCost(h.isStopping)
+	if !h.isBroker() {
+		return h.quorumCost(peerAnswers{})
 	}
-	if cost != "" || !h.isBroker() {
-		return cost, err
+	peers := h.askPeers(ctx)
+	stale := h.awaitMetadata(ctx, peers.metadataOffset)
+	peers.staying = slices.DeleteFunc(peers.staying, h.isStopping)
+	peers.silent = slices.DeleteFunc(peers.silent, h.isStopping)
+	cost, err = h.quorumCost(peers)
+	if cost != "" {
+		return cost, nil
 	}
-	if err := h.parts.InService(); err != nil {
-		return "", err // The ISRs in the image may be stale.
+	if stale != nil {
+		return "", stale
 	}
-	working := h.workingBrokers(ctx)
-	if cost := h.partitionCost(h.parts.Controller.Committed(), working); cost != "" {
+	if cost := h.partitionCost(h.parts.Controller.Committed(), peers.staying); cost != "" {
 		return cost, nil
 	}
 	return "", err
 }
+
+// isOutOfService reports whether the node starts, stops or has failed. Such a node may always stop.
+func (h *Listener) isOutOfService() bool { return !h.running.Load() || h.o.Health() != nil }
 
 // isStopping reports whether a node's broker is in its controlled shutdown, or is fenced, as it is
 // afterwards. Only an active broker waits for such a node, so that two never wait for each other.
@@ -50,6 +53,43 @@ func (h *Listener) isStopping(id int32) bool {
 	return self != nil && self.IsActive() && other != nil && !other.IsActive()
 }
 
+// quorumCost is the part of stopCost that concerns this node's vote.
+//
+// A needed voter that votes, but whose broker is silent, gives an error instead of a cost. The
+// cause may be a wrong password of this node, and then the rollback must not wait for ever.
+func (h *Listener) quorumCost(peers peerAnswers) (string, error) {
+	if h.parts.Probes.QuorumCost == nil {
+		return "", nil
+	}
+	image := h.parts.Controller.Committed()
+	countingOn := func(brokers []int32) (string, error) {
+		return h.parts.Probes.QuorumCost(func(id int32) bool {
+			return h.isBroker() && image.Broker(id) != nil && !slices.Contains(brokers, id)
+		})
+	}
+	cost, err := countingOn(peers.staying)
+	if cost == "" || len(peers.silent) == 0 {
+		return cost, err
+	}
+	if cost, _ := countingOn(slices.Concat(peers.staying, peers.silent)); cost != "" {
+		return cost, nil
+	}
+	return "", fmt.Errorf("broker %d does not say whether it stays; check the listener between brokers", peers.silent[0])
+}
+
+// awaitMetadata returns an error if this node's ISRs may be stale. A broker that has just restarted
+// has no intent to stop any more, so this node must know that the broker has left the ISRs.
+func (h *Listener) awaitMetadata(ctx context.Context, offset int64) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for h.parts.Controller.Committed().Offset() < offset {
+		if !clock.Sleep(ctx, 10*time.Millisecond) {
+			return errors.New("the metadata of this node is behind that of other brokers")
+		}
+	}
+	return h.parts.InService()
+}
+
 // logStopCost shows why a pod does not end. Kubernetes discards the output of the hook that waits.
 func (h *Listener) logStopCost(cost string) {
 	if h.lastStopCost.Swap(cost) != cost && cost != "" {
@@ -57,33 +97,8 @@ func (h *Listener) logStopCost(cost string) {
 	}
 }
 
-// workingBrokers returns the other brokers that answer now and are not stopping. The ISR does not
-// tell that, because a broker whose machine has failed stays there until its session ends.
-func (h *Listener) workingBrokers(ctx context.Context) (working []int32) {
-	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	var pings sync.WaitGroup
-	for b := range h.parts.Controller.Committed().Brokers() {
-		if b.ID == h.parts.NodeID || !b.IsActive() {
-			continue
-		}
-		pings.Go(func() {
-			req := kmsg.NewPtrMetadataRequest()
-			req.Topics = []kmsg.MetadataRequestTopic{}
-			if _, err := h.links.To(b.ID).Request(ctx, req); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				working = append(working, b.ID)
-			}
-		})
-	}
-	pings.Wait()
-	return working
-}
-
 // partitionCost names a partition that needs this broker for acks=all until a replica is back.
-func (h *Listener) partitionCost(image *metadata.Image, working []int32) string {
+func (h *Listener) partitionCost(image *metadata.Image, staying []int32) string {
 	for t := range image.Topics() {
 		for index, p := range t.Partitions {
 			if !p.InISR(h.parts.NodeID) || p.Leader == metadata.NoLeader {
@@ -91,7 +106,7 @@ func (h *Listener) partitionCost(image *metadata.Image, working []int32) string 
 			}
 			var missing []int32
 			for _, id := range p.Replicas {
-				if id != h.parts.NodeID && !(p.InISR(id) && slices.Contains(working, id)) {
+				if id != h.parts.NodeID && !(p.InISR(id) && slices.Contains(staying, id)) {
 					missing = append(missing, id)
 				}
 			}
@@ -101,7 +116,7 @@ func (h *Listener) partitionCost(image *metadata.Image, working []int32) string 
 			// A topic whose settings are invalid may need all its replicas.
 			c, err := settings.Topic(h.o.Live.Load(), image.Config(metadata.TopicConfig, t.Name))
 			if err != nil || len(p.Replicas)-len(missing)-1 < c.MinInSyncReplicas {
-				return fmt.Sprintf("%s-%d would refuse acks=all, because its replica on broker %d is not in sync; "+
+				return fmt.Sprintf("%s-%d would refuse acks=all, because its replica on broker %d is behind or stopping; "+
 					"bring that broker back, or move its replicas with gregor decommission", t.Name, index, missing[0])
 			}
 		}

@@ -1,10 +1,34 @@
 package monitoring
 
 import (
+	"net/http"
 	"testing"
 
 	"gregor/test/kit"
 )
+
+// claimStop asks as a deleted pod does, and reports whether the node may stop.
+func (n node) claimStop() bool {
+	resp := kit.MustGet(http.DefaultClient.Do(kit.MustGet(http.NewRequest(http.MethodPut, n.url()+"/may-stop", nil))))
+	defer resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
+}
+
+// The first node goes on running, so only its claim can hold the second one back.
+func TestClaimedStopHoldsOthersBackUntilTheNodeHasReturned(t *testing.T) {
+	t.Parallel()
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort}})
+	first, second := node{c.Node(3), t}, node{c.Node(2), t}
+	await("/may-stop", []node{second}, "^200")
+	kit.Until(t, "the first node may stop", first.claimStop)
+	if second.claimStop() {
+		t.Fatal("two of three controllers may stop")
+	}
+	await("/may-stop", []node{second}, "^409 the quorum would be lost, because controller 3")
+	c.Node(3).Kill()
+	c.Node(3).Restart(t)
+	kit.Until(t, "the second node may stop", second.claimStop)
+}
 
 func TestNodeMayStopUnlessThatCostsTheQuorum(t *testing.T) {
 	t.Parallel()
@@ -31,8 +55,13 @@ func TestNodeMayStopUnlessThatCostsAcksAll(t *testing.T) {
 	first, second := []node{{c.Node(1), t}}, []node{{c.Node(2), t}}
 	await("/may-stop", second, "^200")
 	c.Node(3).Kill()
-	await("/may-stop", second, "^409 pair-0 would refuse acks=all, because its replica on broker 3 is not in sync; bring")
+	await("/may-stop", second, "^409 pair-0 would refuse acks=all, because its replica on broker 3 is behind or stopping; bring")
 	await("/may-stop", first, "^200")
 	c.Node(3).Restart(t)
 	await("/may-stop", second, "^200")
+	kit.Until(t, "node 2 may stop", second[0].claimStop)
+	if (node{c.Node(3), t}).claimStop() {
+		t.Error("both replicas of a partition may stop")
+	}
+	kit.Until(t, "a node that can be spared too may stop", first[0].claimStop)
 }

@@ -49,6 +49,7 @@ func TestInKubernetes(t *testing.T) {
 		{"UninstallEndsWaitingPods", soak, kubernetes.Run, uninstallEndsWaitingPods},
 		{"FrozenNodeIsKilled", soak, kubernetes.Run, frozenNodeIsKilled},
 		{"PodsDeletedTogetherTakeTurns", soak, kubernetes.Run, podsDeletedTogetherTakeTurns},
+		{"PodThatReachesNoBrokerIsRolledBack", soak, kubernetes.Run, podThatReachesNoBrokerIsRolledBack},
 		{"SecretCannotOpenTheOutside", soak, kubernetes.Run, secretCannotOpenTheOutside},
 		{"SecuredClusterInZones", soak, kubernetes.Run, securedClusterInZones},
 		{"NodePortsAreAdvertised", soak, kubernetes.Run, nodePortsAreAdvertised},

@@ -49,7 +49,7 @@ func TestValuesReachTheObjects(t *testing.T) {
 		{"--set serviceAccount.name=mine,serviceAccount.create=false", `serviceAccountName: "mine"`, "kind: ServiceAccount"},
 		{"--set 'env[0].name=KAFKA_WEB_LISTENER,env[0].value=https://:8443'", "port: 8443, scheme: HTTPS", "ort: 8092"},
 		{"--set metrics.podMonitor.enabled=true -n shop", "kind: PodMonitor.*port: web.*gregor/shop/gregor", "interval"},
-		{"--set sasl.existingSecret=s,externalAccess.enabled=true", "EXTERNAL:SASL_PLAINTEXT", ":PLAINTEXT"},
+		{"--set sasl.existingSecret=s,externalAccess.enabled=true", "map=EXTERNAL:BROKER.*EXTERNAL:SASL_PLAINTEXT", ":PLAINTEXT"},
 		{`--set 'config.remote\.log\.storage\.url=s3://id:word@bucket'`, "kind: Secret", "kind: ConfigMap"},
 		{"--set replicas=5,scaleDown.from=4", "replicas: 5", "kind: Job"},
 		{"--set scaleDown.from=5,scaleDown.enabled=false", "replicas: 3", "kind: Job"},

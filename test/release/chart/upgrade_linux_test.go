@@ -135,11 +135,23 @@ func podsDeletedTogetherTakeTurns(r release) {
 	r.install("")
 	r.Sh("kubectl delete statefulset gregor --cascade=orphan") // The first pod must not return too soon.
 	r.Sh("kubectl delete pod gregor-0 gregor-2 --wait=false")
-	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost, because controller 0")
+	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost")
+	r.Await("kubectl get pods -o name | wc -l", "^2")
 	r.apply(template + "-s templates/statefulset.yaml | kubectl create -f -")
 	if strings.Contains(r.Log(), "The pod stops") {
 		r.t.Error("the second pod has given up, and has not waited for the first")
 	}
+}
+
+// The replaced pod still votes, but cannot ask the other brokers whether they stay.
+func podThatReachesNoBrokerIsRolledBack(r release) {
+	r.Sh(`for name in old new; do kubectl create secret generic $name \
+		--from-literal={client-passwords=p,controller-password=p,inter-broker-password=$name}; done`)
+	r.install("--set sasl.existingSecret=old")
+	r.apply(upgrade + "--set sasl.existingSecret=new,updateStrategy.rollingUpdate.partition=2")
+	r.Await("inside gregor-2 curl -s localhost:8092/may-stop", "does not say whether it stays")
+	r.keepsPods("gregor-0 gregor-1", func() { r.apply("helm rollback gregor") })
+	r.Await("inside gregor-2 curl -s localhost:8092/may-stop", "^ok")
 }
 
 func volumesGrowAsAdvised(r release) {

@@ -75,12 +75,19 @@ func nodePortsAreAdvertised(r release) {
 	r.Await(settings, "EXTERNAL://kafka.test:30002")
 }
 
+// Helm sees neither the JAAS file, nor the variables in a Secret.
 func secretCannotOpenTheOutside(r release) {
-	const create = "kubectl create secret generic variables --from-literal KAFKA_LISTENER_NAME_BROKER_"
-	r.Sh(create + "SSL_CLIENT_AUTH=required")
-	r.Sh("helm install gregor " + chart + " --set replicas=1,controllers=1,extraEnvVarsSecret=variables," +
-		"listeners.client.protocol=SASL_SSL,externalAccess.enabled=true,externalAccess.service.loadBalancerNames={a.test}")
-	kit.AwaitText(r.t, r.Log, "move KAFKA_LISTENER_NAME_BROKER_SSL_CLIENT_AUTH from extraEnvVarsSecret")
-	r.Sh("kubectl delete secret variables; " + create + "SASL_ENABLED_MECHANISMS=PLAIN")
-	kit.AwaitText(r.t, r.Log, "also set KAFKA_LISTENER_NAME_BROKER_SASL_ENABLED_MECHANISMS for EXTERNAL")
+	const module = `org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="p" user_a="p"`
+	r.Sh(`kubectl create secret generic files --from-literal 'jaas=broker.KafkaServer { ` + module + `; };
+		KafkaServer { ` + module + ` user_stranger="p"; };'`)
+	r.Sh("kubectl create secret generic variables --from-literal KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/secrets/jaas " +
+		"--from-literal=KAFKA_SASL_{ENABLED_MECHANISMS,MECHANISM_{INTER_BROKER,CONTROLLER}_PROTOCOL}=PLAIN")
+	r.install("--set replicas=1,controllers=1,secretName=files,extraEnvVarsSecret=variables,listeners.client.protocol=SASL_PLAINTEXT")
+	r.Sh(upgrade + "--set 'externalAccess.enabled=true,externalAccess.service.loadBalancerNames={localhost}'")
+	r.Await("inside gregor-0 curl -s localhost:8092/ready", "more open than BROKER.*section broker.KafkaServer")
+
+	r.Sh("kubectl create secret generic users --from-literal 'KAFKA_LISTENER_NAME_BROKER_PLAIN_SASL_JAAS_CONFIG=" + module + ";'")
+	r.Sh("kubectl create secret generic passwords --from-literal={client-passwords,inter-broker-password,controller-password}=p")
+	r.Sh(upgrade + "--set sasl.existingSecret=passwords,extraEnvVarsSecret=users")
+	kit.AwaitText(r.t, r.Log, "also set the variable KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG")
 }

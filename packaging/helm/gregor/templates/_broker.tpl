@@ -164,9 +164,7 @@ read -r KAFKA_BROKER_RACK </mnt/location/rack || exit
 export KAFKA_BROKER_RACK
 {{- end }}
 {{- with include "gregor.external" . | fromYaml }}
-{{- if $.Values.extraEnvVarsSecret }}
 {{ include "gregor.refuseOpenExternalScript" $ }}
-{{- end }}
 {{- if .addresses }}
 set --{{ range .addresses }} '{{ . }}'{{ end }}
 shift "$KAFKA_NODE_ID" || exit
@@ -195,7 +193,7 @@ exec gregor container
 {{- $seconds := include "gregor.waitSeconds" . -}}
 url={{ $web.scheme }}://localhost:{{ $web.port }}
 if gregor pod --help >/dev/null 2>&1; then
-  exec gregor pod await-stop --url "$url" --id "${POD_NAME##*-}" --timeout-seconds {{ $seconds }} \
+  exec gregor pod await-stop --url "$url" --timeout-seconds {{ $seconds }} \
     --staying "{{ include "gregor.name" . }}-ready.$POD_NAMESPACE.svc.{{ trimSuffix "." .Values.clusterDomain }}."
 fi
 # An older image cannot tell when waiting is useless, so it does not wait for days.

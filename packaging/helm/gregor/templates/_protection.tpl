@@ -1,5 +1,6 @@
 {{- /*
 The listener EXTERNAL must not be more open than BROKER, although settings with the prefix of BROKER do not apply to it.
+Each node enforces that by listener.protection.map. These templates refuse what the values already show, before any pod stops.
 All names here are spelled as in variables, without KAFKA_.
 */}}
 
@@ -61,19 +62,15 @@ logins: [{{ if $sasl }}SASL, {{ end }}{{ if and $tls $certificates }}certificate
 {{- end }}
 {{- end }}
 
-{{/* Only the pod sees the variables of extraEnvVarsSecret, so its script must check those. */}}
+{{/*
+The two cases that the node cannot catch. An older one ignores listener.protection.map. And the users of sasl.existingSecret become
+a setting of EXTERNAL itself, so they look intended also if extraEnvVarsSecret gives BROKER other users.
+*/}}
 {{- define "gregor.refuseOpenExternalScript" -}}
-{{- $seen := list }}
-{{- range .Values.env }}
-{{- $seen = append $seen .name }}
-{{- end -}}
 refuse() { echo "The listener EXTERNAL may be more open than BROKER: $1" >&2; exit 1; }
-for name in $(env | grep -Eo '^KAFKA_(CFG_)?(LISTENER_SECURITY_PROTOCOL_MAP|(LISTENER_NAME_|TLS_)?(BROKER_|EXTERNAL_)?(SSL_)?CLIENT_AUTH)'); do
-  case ' {{ join " " $seen }} ' in *" $name "*) ;; *) refuse "move $name from extraEnvVarsSecret to env" ;; esac
-done
-{{- range include "gregor.sharedLoginSettings" . | fromYamlArray }}
-if name=$(env | grep -Eo '^KAFKA_(CFG_)?LISTENER_NAME_BROKER_[^=]*{{ . }}[^=]*'); then
-  env | grep -Eq '^KAFKA_(CFG_)?LISTENER_NAME_EXTERNAL_[^=]*{{ . }}' || refuse "also set $name for EXTERNAL"
-fi
+gregor pod --help >/dev/null 2>&1 || refuse "this image cannot compare them; raise image.tag"
+{{- if and (.Values.sasl).existingSecret .Values.extraEnvVarsSecret }}
+users() { env | grep -Eq "^KAFKA_(CFG_)?LISTENER_NAME_$1_PLAIN_SASL_JAAS_CONFIG"; }
+! users BROKER || users EXTERNAL || refuse "also set the variable KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG"
 {{- end }}
 {{- end }}

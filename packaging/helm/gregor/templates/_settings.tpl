@@ -20,6 +20,9 @@
 {{- with include "gregor.registryScheme" . }}
 {{- $_ := set $all "schema.registry.listener" (print . "://:8081") }}
 {{- end }}
+{{- if (.Values.externalAccess).enabled }}
+{{- $_ := set $all "listener.protection.map" "EXTERNAL:BROKER" }}
+{{- end }}
 {{- if (.Values.console).insecure }}
 {{- $_ := set $all "web.console" "insecure" }}
 {{- end }}
