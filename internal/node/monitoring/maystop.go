@@ -36,7 +36,7 @@ func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
 	if stale != nil {
 		return "", stale
 	}
-	if cost := h.partitionCost(h.parts.Controller.Committed(), peers.staying); cost != "" {
+	if cost := h.partitionCost(h.parts.Controller.Committed(), peers); cost != "" {
 		return cost, nil
 	}
 	return "", err
@@ -98,15 +98,18 @@ func (h *Listener) logStopCost(cost string) {
 }
 
 // partitionCost names a partition that needs this broker for acks=all until a replica is back.
-func (h *Listener) partitionCost(image *metadata.Image, staying []int32) string {
+func (h *Listener) partitionCost(image *metadata.Image, peers peerAnswers) string {
+	isLeaving := func(id int32) bool { return slices.Contains(peers.leaving, id) }
 	for t := range image.Topics() {
 		for index, p := range t.Partitions {
-			if !p.InISR(h.parts.NodeID) || p.Leader == metadata.NoLeader {
+			// A leaving broker may already have seen this replica join the ISR, and count on it.
+			isCountedOn := p.InISR(h.parts.NodeID) || slices.Contains(p.Replicas, h.parts.NodeID) && slices.ContainsFunc(p.ISR, isLeaving)
+			if !isCountedOn || p.Leader == metadata.NoLeader {
 				continue
 			}
 			var missing []int32
 			for _, id := range p.Replicas {
-				if id != h.parts.NodeID && !(p.InISR(id) && slices.Contains(staying, id)) {
+				if id != h.parts.NodeID && !(p.InISR(id) && slices.Contains(peers.staying, id)) {
 					missing = append(missing, id)
 				}
 			}

@@ -85,10 +85,10 @@ func (h *Listener) TellLeaving(question, answer *kmsg.Tags) {
 	}
 }
 
-// peerAnswers is what the other brokers say now. Those that are about to stop are in neither list.
+// peerAnswers is what the other brokers say now.
 type peerAnswers struct {
-	staying, silent []int32
-	metadataOffset  int64 // the highest of the staying brokers
+	staying, leaving, silent []int32
+	metadataOffset           int64 // the highest of the staying brokers
 }
 
 // askPeers asks all other brokers whether they stay. The ISR does not even tell who runs, because a
@@ -109,9 +109,12 @@ func (h *Listener) askPeers(ctx context.Context) (peers peerAnswers) {
 			resp, err := req.RequestWith(ctx, h.links.To(b.ID))
 			mu.Lock()
 			defer mu.Unlock()
-			if err != nil || resp.ErrorCode != 0 {
+			switch {
+			case err != nil || resp.ErrorCode != 0:
 				peers.silent = append(peers.silent, b.ID)
-			} else if !tagged.Has(&resp.UnknownTags, leavingTag) {
+			case tagged.Has(&resp.UnknownTags, leavingTag):
+				peers.leaving = append(peers.leaving, b.ID)
+			default:
 				peers.staying = append(peers.staying, b.ID)
 				peers.metadataOffset = max(peers.metadataOffset, wire.MetadataOffset(&resp.UnknownTags))
 			}
