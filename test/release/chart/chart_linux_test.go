@@ -117,7 +117,7 @@ func (r release) install(flags string) {
 func (r release) setDown(pod string, down bool) {
 	r.t.Helper()
 	r.SetDown(pod, down)
-	r.Await(get("pod "+pod, ".status.conditions[0].status"), fmt.Sprint("(?i)", !down))
+	r.Await(get("pod "+pod, `.status.conditions[?(@.type=="Ready")].status`), fmt.Sprint("(?i)", !down))
 }
 
 // get returns a command that prints a field of some objects.
