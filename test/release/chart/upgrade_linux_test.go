@@ -133,11 +133,12 @@ func frozenNodeIsKilled(r release) {
 // There is no topic, so only the quorum holds the second pod back.
 func podsDeletedTogetherTakeTurns(r release) {
 	r.install("")
-	r.Sh("kubectl delete statefulset gregor --cascade=orphan") // The first pod must not return too soon.
-	r.Sh("kubectl delete pod gregor-0 gregor-2 --wait=false")
-	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost")
-	r.Await("kubectl get pods -o name | wc -l", "^2")
-	r.apply(template + "-s templates/statefulset.yaml | kubectl create -f -")
+	// This is a pod whose hook has ended, but whose SIGTERM is late.
+	r.Await("inside gregor-2 curl -fsS -X PUT localhost:8092/may-stop")
+	r.Sh("kubectl delete pod gregor-0 --wait=false")
+	kit.AwaitText(r.t, r.Log, "Waiting: the quorum would be lost, because controller 2")
+	r.apply("kubectl delete pod gregor-0 gregor-2 --timeout 3m")
+	r.apply("kubectl delete pod gregor-1 gregor-2 --timeout 3m")
 	if strings.Contains(r.Log(), "The pod stops") {
 		r.t.Error("the second pod has given up, and has not waited for the first")
 	}
