@@ -34,7 +34,7 @@ func (p *produceState) convert(part *replica.Partition, records []byte) (record.
 	defer func() { p.converting += time.Since(began) }()
 	ctx, cancel := context.WithTimeout(p.request.Conn.Context(), maxConverting-p.converting)
 	defer cancel()
-	client := &convert.Client{Context: ctx, Block: p.request.HoldConnIfRoom}
+	client := &convert.Client{Context: ctx, Block: p.request.HoldConn}
 	return p.b.converter.Up(client, records, part.Config().Log.MaxMessageBytes)
 }
 

@@ -55,8 +55,7 @@ func New() *Converter {
 type Client struct {
 	// Context ends when the connection closes, or earlier.
 	Context context.Context
-	// Block, if not nil, is called to run each wait for a slot. If it does not, the conversion is
-	// canceled.
+	// Block, if not nil, is called to run each wait for a slot.
 	Block func(wait func())
 	// Disconnect closes the connection, and must not block. Only Down needs it.
 	Disconnect func()

@@ -19,7 +19,6 @@ type budget struct {
 	mu       sync.Mutex
 	limit    int64 // <= 0: no limit
 	used     int64
-	parked   int64         // the part of used whose requests wait in HoldConnIfRoom
 	begun    []*budgetWait // requests that already hold memory
 	notBegun []*budgetWait
 }
@@ -93,24 +92,6 @@ func (b *budget) release(n int64) {
 	b.grant()
 }
 
-// park notes that n bytes belong to a request that waits. It refuses if such requests would hold
-// more than half of the budget. One may always wait, whatever its size.
-func (b *budget) park(n int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if n > 0 && b.parked > 0 && b.limit > 0 && b.parked+n > b.limit/2 {
-		return false
-	}
-	b.parked += n
-	return true
-}
-
-func (b *budget) unpark(n int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.parked -= n
-}
-
 // resize changes the limit.
 func (b *budget) resize(limit int64) {
 	b.mu.Lock()
@@ -146,6 +127,8 @@ type connBudget struct {
 	// budget should be complete, or 0.
 	frameDue atomic.Int64
 	progress frameProgress
+	// isOldProducer is set by the reader at the first Produce request of an old version.
+	isOldProducer bool
 }
 
 // Acquire charges n bytes to the budget, and waits if they are not available. If no limit is

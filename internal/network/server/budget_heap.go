@@ -12,7 +12,8 @@ import (
 //   - Until it is used up, it neither ends the batching of writes nor limits the time for a frame.
 //   - Small requests never wait for it, so heartbeats, commits and incremental fetches go on.
 //   - Huge requests have a half of their own. One of them can reserve all of that half, but cannot
-//     delay the requests of usual producers and followers.
+//     delay the requests of usual producers and followers. Old producers use that half too, because
+//     their requests keep their memory while they wait for a conversion.
 //   - While requests wait, senders that stall are closed, whatever size they have announced.
 
 // smallRequestBytes is the size up to which the heap's budget does not count a buffer.
@@ -30,7 +31,7 @@ func (c *connBudget) acquireOfHeap(n int, begun bool, l *limits) (held int, err 
 	}
 	s := c.conn.server
 	half, counter := s.budget, &c.held
-	if n > hugeRequestBytes {
+	if n > hugeRequestBytes || c.isOldProducer {
 		half, counter = s.hugeBudget, &c.heldHuge
 	}
 	// A frame can be larger than this budget. If its first reservation exceeded the limit, its
@@ -80,14 +81,17 @@ func (s *Server) watchSenders() {
 
 // stalledSenders returns the connections that keep others waiting with an incomplete request.
 func (s *Server) stalledSenders() (stalled []*Conn) {
-	if !s.budget.isAwaited() && !s.hugeBudget.isAwaited() {
+	usualAwaited, hugeAwaited := s.budget.isAwaited(), s.hugeBudget.isAwaited()
+	if !usualAwaited && !hugeAwaited {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Since(s.began)
 	for c := range s.conns {
-		if due := time.Duration(c.budget.frameDue.Load()); due != 0 && (now > due || c.budget.progress.hasStopped(due)) {
+		isInTheWay := usualAwaited && c.budget.held.Load() > 0 || hugeAwaited && c.budget.heldHuge.Load() > 0
+		due := time.Duration(c.budget.frameDue.Load())
+		if isInTheWay && due != 0 && (now > due || c.budget.progress.hasStopped(due)) {
 			stalled = append(stalled, c)
 		}
 	}

@@ -3,11 +3,13 @@ package server
 import (
 	"encoding/binary"
 	"runtime/debug"
-	"slices"
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/wire"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // startWithStalledSender starts a server under a heap limit. One client takes the whole budget for
@@ -60,13 +62,20 @@ func TestStalledSenderLosesTheHeapBudget(t *testing.T) {
 	kit.Until(t, "the budget is free", func() bool { return usedOf(ts.budget)+usedOf(ts.hugeBudget) == 0 })
 }
 
-func TestWaitingRequestsLeaveHalfOfTheBudget(t *testing.T) {
-	b := newBudget(100)
-	got := []bool{b.park(70), b.park(1), b.park(0)}
-	b.unpark(70)
-	got = append(got, b.park(30), b.park(20), b.park(1))
-	if want := []bool{true, false, true, true, true, false}; !slices.Equal(got, want) {
-		t.Errorf("the requests may wait: got %v, want %v", got, want)
+func TestOldProducersLeaveTheUsualHalfToOthers(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
+	ts := start(t, nil)
+	c := &Conn{server: ts.Server}
+	c.budget.conn = c
+	kit.Must(t, c.admitOld(&API{Key: kmsg.Produce, Min: 3, Old: true}, wire.RequestHeader{Version: 2}, 100))
+	held, err := c.budget.Acquire(1<<20, false)
+	kit.Must(t, err)
+	if usual, huge := usedOf(ts.budget), usedOf(ts.hugeBudget); usual != 0 || huge != 1<<20 {
+		t.Errorf("the request has %d bytes of the usual half, and %d of the other", usual, huge)
+	}
+	c.budget.Release(held)
+	if left := usedOf(ts.hugeBudget); left != 0 {
+		t.Errorf("%d bytes are not released", left)
 	}
 }
 

@@ -15,6 +15,19 @@ func TestASilentSenderIsStalledLongBeforeItsFrameIsDue(t *testing.T) {
 	kit.Until(t, "only the sender that holds memory is stalled", func() bool { return len(ts.stalledSenders()) == 1 })
 }
 
+func TestASenderMayPauseIfNobodyWaitsForItsHalf(t *testing.T) {
+	ts := startWithStalledSender(t, 1000*time.Hour)
+	sendStartOfHugeFrame(t, ts)
+	_, err := ts.dial().Net.Write(kit.Frame(make([]byte, 1<<20)...)[:70_000])
+	kit.Must(t, err)
+	kit.Until(t, "both frames have begun", func() bool { return ts.hugeBudget.isAwaited() && usedOf(ts.budget) > 0 })
+	for range 10 * maxQuietChecks {
+		if len(ts.stalledSenders()) > 1 {
+			t.Fatal("the sender of the usual request is stalled")
+		}
+	}
+}
+
 func TestASlowSenderIsNotStalled(t *testing.T) {
 	p := frameProgress{socket: new(rawReader)}
 	for check := range 10 * maxQuietChecks {

@@ -50,6 +50,9 @@ func (c *Conn) admitOld(api *API, h wire.RequestHeader, size int) error {
 	if refusal.old {
 		return refusal
 	}
+	if api.Key == kmsg.Produce {
+		c.budget.isOldProducer = true
+	}
 	return nil
 }
 

@@ -175,20 +175,6 @@ func (r *Request) HoldConn(wait func()) {
 	}
 }
 
-// HoldConnIfRoom is like HoldConn, for waits that may be frequent. It does not call wait if the
-// requests that wait already hold so much memory that others could soon not be read.
-func (r *Request) HoldConnIfRoom(wait func()) {
-	r.Conn.RunPostponed() // releases the memory of earlier requests
-	from, held := r.Conn.server.budget, r.Conn.budget.held.Load()
-	if huge := r.Conn.budget.heldHuge.Load(); huge > 0 {
-		from, held = r.Conn.server.hugeBudget, huge
-	}
-	if from.park(held) {
-		defer from.unpark(held)
-		r.HoldConn(wait)
-	}
-}
-
 // Size returns the length of the request in bytes, without its length prefix. It is 0 after
 // Release.
 func (r *Request) Size() int { return len(r.frame.Bytes) }
