@@ -142,11 +142,10 @@ func (f *servedFetch) Client() convert.Client {
 }
 
 // CountConversion implements [fetch.OldRequest].
-func (f *servedFetch) CountConversion(took time.Duration) (throttleMs int32) {
-	if !f.b.quotas.worked.IsOn() {
-		return 0
-	}
-	return int32(workQuota{f.b.quotas.worked, f.b.now}.Count(f.Request, took).Milliseconds())
+func (f *servedFetch) CountConversion(took time.Duration, size int) (throttleMs int32) {
+	forWork := workQuota{f.b.quotas.worked, f.b.now}.Count(f.Request, took)
+	forBytes := f.b.quotas.fetched.Count(quotaClient(f.Request), float64(size), f.b.now())
+	return int32(max(forWork, forBytes).Milliseconds())
 }
 
 // AddLeaders implements [fetch.Request].

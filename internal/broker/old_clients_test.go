@@ -185,6 +185,20 @@ func TestNothingIsReadForAnOldConsumerAboveItsQuota(t *testing.T) {
 	}
 }
 
+func TestConvertedRecordsAreSentAndThenCountAgainstTheQuota(t *testing.T) {
+	tb := startBroker(t, nil)
+	tb.createTopic("t", 1)
+	value := strings.Repeat("x", 6000)
+	tb.dial().produce(2, "t", 0, 1, oldMessage(value))
+	tb.quota("consumer_byte_rate", 1000) // allows 10,000 bytes at once
+	for range 2 {
+		expectMessages(t, tb.dial().Ask(2, fetchRequest(2, "t", 0)), "0:"+value)
+	}
+	if resp := tb.dial().Ask(2, fetchRequest(2, "t", 0)).(*kmsg.FetchResponse); len(resp.Topics) > 0 || resp.ThrottleMillis == 0 {
+		t.Errorf("above the quota: got %d topics, and a throttle time of %d ms", len(resp.Topics), resp.ThrottleMillis)
+	}
+}
+
 func TestOldVersionsNeedTheUsualPermissions(t *testing.T) {
 	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
 	tb.createTopic("t", 1)

@@ -27,8 +27,9 @@ type OldRequest interface {
 	HoldConn(wait func())
 	// Client describes the connection to the converter.
 	Client() convert.Client
-	// CountConversion charges processing time to the client's quota, and returns the throttle time.
-	CountConversion(took time.Duration) (throttleMs int32)
+	// CountConversion charges processing time and size bytes of records to the client's quotas, and
+	// returns the throttle time.
+	CountConversion(took time.Duration, size int) (throttleMs int32)
 }
 
 // NeedsMessages reports whether the sender of a request can read only message format 0 or 1.

@@ -17,21 +17,13 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 		return
 	}
 	defer c.releaseParts()
-	throttleMs, send := c.request.Throttle(c.follower != nil, sizeOfRecords(answers))
+	throttleMs, send := c.charge(sizeOfRecords(answers))
 	resp := c.emptyResponse()
 	resp.ThrottleMs = throttleMs
-	// A conversion counts even if the quota of bytes refuses its records. Its cost only delays the
-	// next request. If it refused this one, each attempt could fail in the same way.
-	if c.old != nil {
-		resp.ThrottleMs = max(throttleMs, c.old.request.CountConversion(c.old.client.Worked))
-	}
 	if !send {
 		closeRecords(answers)
 		c.request.ReplyFetch(resp)
 		return
-	}
-	if c.old != nil {
-		c.service.Converter.StartSending(&c.old.client, sizeOfRecords(answers))
 	}
 	c.countTraffic(answers)
 	switch {
@@ -47,6 +39,16 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 		c.request.AddLeaders(resp)
 	}
 	c.request.ReplyFetch(resp)
+}
+
+// charge is like [Request.Throttle]. Converted records are always sent, so that no conversion is
+// wasted. As with Produce, their cost delays the client's next request.
+func (c *Call) charge(size int) (throttleMs int32, send bool) {
+	if c.old == nil {
+		return c.request.Throttle(c.follower != nil, size)
+	}
+	c.service.Converter.StartSending(&c.old.client, size)
+	return c.old.request.CountConversion(c.old.client.Worked, size), true
 }
 
 // emptyResponse returns a response that contains no partitions yet.
