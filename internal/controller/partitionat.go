@@ -58,7 +58,7 @@ func (m *machine) sortedTopics(set partitionSet) []*metadata.Topic {
 
 const (
 	keyUnclean = "unclean.leader.election.enable"
-	keyMinISR  = "min.insync.replicas"
+	keyMinISR  = config.MinISRKey
 )
 
 // rules returns the election settings of a topic. It reads dynamic settings directly from the

@@ -23,7 +23,7 @@ const (
 	deleteOnDisableKey = "remote.log.delete.on.disable"
 	retentionKey       = "retention.ms"
 	retentionBytesKey  = "retention.bytes"
-	minISRKey          = "min.insync.replicas"
+	minISRKey          = config.MinISRKey
 )
 
 // These margins say how many leader epochs and producer ids the new cluster skips. The old cluster

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/balance/differ"
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/config"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -20,7 +21,7 @@ import (
 // controller failover.
 const retryTimeout = 30 * time.Second
 
-const minISRSetting = "min.insync.replicas"
+const minISRSetting = config.MinISRKey
 
 // Look reads the state of the whole cluster, and changes nothing. It never returns a partial
 // result: it fails with a *Denied if a topic is hidden from the user, and also fails if an unfenced
