@@ -12,8 +12,8 @@ import (
 
 const (
 	pollInterval   = time.Second
-	requestTimeout = 10 * time.Second
-	maxAnswerBytes = 4 << 20 // more than the largest object of Kubernetes
+	requestTimeout = 30 * time.Second // A claim takes up to 20 s if brokers and controllers are silent.
+	maxAnswerBytes = 4 << 20          // more than the largest object of Kubernetes
 )
 
 // Command returns the command `gregor pod`.

@@ -33,13 +33,14 @@ func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
 	if cost != "" {
 		return cost, nil
 	}
-	if stale != nil {
-		return "", stale
+	if err := h.parts.InService(); err != nil {
+		return "", err
 	}
+	// Metadata that only lags is good enough to hold a stop back, but not to grant one.
 	if cost := h.partitionCost(h.parts.Controller.Committed(), peers); cost != "" {
 		return cost, nil
 	}
-	return "", err
+	return "", errors.Join(stale, err)
 }
 
 // isOutOfService reports whether the node starts, stops or has failed. Such a node may always stop.
@@ -87,7 +88,7 @@ func (h *Listener) awaitMetadata(ctx context.Context, offset int64) error {
 			return errors.New("the metadata of this node is behind that of other brokers")
 		}
 	}
-	return h.parts.InService()
+	return nil
 }
 
 // logStopCost shows why a pod does not end. Kubernetes discards the output of the hook that waits.
