@@ -86,8 +86,8 @@ func secretCannotOpenTheOutside(r release) {
 	r.Sh(upgrade + "--set 'externalAccess.enabled=true,externalAccess.service.loadBalancerNames={localhost}'")
 	r.Await("inside gregor-0 curl -s localhost:8092/ready", "more open than BROKER.*section broker.KafkaServer")
 
-	r.Sh("kubectl create secret generic users --from-literal 'KAFKA_LISTENER_NAME_BROKER_PLAIN_SASL_JAAS_CONFIG=" + module + ";'")
-	r.Sh("kubectl create secret generic passwords --from-literal={client-passwords,inter-broker-password,controller-password}=p")
-	r.Sh(upgrade + "--set sasl.existingSecret=passwords,extraEnvVarsSecret=users")
+	r.Sh("kubectl create secret generic users --from-literal 'KAFKA_LISTENER_NAME_BROKER_PLAIN_SASL_JAAS_CONFIG=" + module + ";' " +
+		"--from-literal=KAFKA_CLIENT_{USERS,PASSWORDS}=stranger")
+	r.Sh(upgrade + "--set extraEnvVarsSecret=users")
 	kit.AwaitText(r.t, r.Log, "also set the variable KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG")
 }
