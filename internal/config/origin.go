@@ -24,3 +24,14 @@ func (v *Values) Origin(name string) Origin {
 	}
 	return ForListener
 }
+
+// StoredForListener returns the dynamic settings that name a listener, without that prefix.
+func (v *Values) StoredForListener(listener string) map[string]string {
+	stored := map[string]string{}
+	for name, text := range v.texts() {
+		if key, ok := strings.CutPrefix(name, ListenerPrefix(listener)); ok && v.Origin(name) == StoredForListener {
+			stored[key] = text
+		}
+	}
+	return stored
+}

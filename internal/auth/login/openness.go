@@ -30,7 +30,7 @@ func MissedSetting(v *config.Values, outer, inner string) (string, error) {
 	outside, outerErr := NewListener(v, outer, nil)
 	inside, innerErr := NewListener(v, inner, nil)
 	if err := errors.Join(outerErr, innerErr); err != nil {
-		return "", fmt.Errorf("their logins cannot be compared: %w", err)
+		return "", fmt.Errorf("their logins cannot be compared: %w; correct that, and restart the node", err)
 	}
 	for _, mechanism := range outside.mechanisms {
 		if !inside.Has(mechanism) {
@@ -39,11 +39,14 @@ func MissedSetting(v *config.Values, outer, inner string) (string, error) {
 			}
 			continue
 		}
+		out, in := settings{v, outer, mechanism}, settings{v, inner, mechanism}
+		if name := missed(out, in, "connections.max.reauth.ms"); name != "" && inside.Session(mechanism) > 0 {
+			return name, nil
+		}
 		// All listeners have the same users of SCRAM, which are in the metadata.
 		if sasl.IsScram(mechanism) || mechanism == sasl.Plain && inside.hasPasswordsOf(outside) {
 			continue
 		}
-		out, in := settings{v, outer, mechanism}, settings{v, inner, mechanism}
 		for _, key := range admissionKeys[mechanism] {
 			if name := missed(out, in, key); name != "" {
 				return name, nil

@@ -3,6 +3,7 @@ package listeners
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/auth/login"
@@ -92,4 +93,22 @@ func missedSetting(v *config.Values, outer, inner config.Listener) (string, erro
 		return login.MissedSetting(v, outer.Name, inner.Name)
 	}
 	return "", nil
+}
+
+// forgottenCopy returns a stored setting about admission that was equal for both listeners, and
+// changes only for the inner one, or "". The outer value was a copy that checkNoMoreOpen demanded,
+// so it is no choice to keep admitting the clients of that value.
+func forgottenCopy(old, next *config.Values, pair listenerPair) string {
+	tlsKeys := slices.Concat(slices.Concat(handshakeKeys, certificateKeys)...)
+	for key, copied := range old.StoredForListener(pair.outer) {
+		has := func(v *config.Values, listener string) bool {
+			text, _ := v.Text(config.ListenerPrefix(listener) + key)
+			return text == copied
+		}
+		isAboutAdmission := slices.Contains(tlsKeys, key) || strings.Contains(key, "sasl.")
+		if isAboutAdmission && has(old, pair.inner) && !has(next, pair.inner) && has(next, pair.outer) {
+			return key
+		}
+	}
+	return ""
 }

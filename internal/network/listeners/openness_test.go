@@ -43,6 +43,8 @@ func TestOuterListenerIsMoreOpenOnlyByChoice(t *testing.T) {
 		{"SASL_SSL", "SASL_SSL", "", "", section("in.", `user_a="p" user_b="p"`), accepted},
 		{"SASL_SSL", "SASL_SSL", "", "", section("in.", `user_b="p"`) + section("out.", `user_c="p"`), accepted},
 		{"SASL_SSL", "SASL_SSL", "", "", "damaged {", "cannot be compared"},
+		{"SASL_SSL", "SASL_SSL", in + "connections.max.reauth.ms=9000", "", "", "in.connections.max.reauth.ms"},
+		{"SSL", "PLAINTEXT", "", "listeners=NODES://localhost:1,IN://localhost:2", "", accepted},
 		{"SASL_SSL", "SASL_SSL", oauth, "", "", accepted},
 		{"SASL_SSL", "SASL_SSL", oauth + in + "oauthbearer.sasl.oauthbearer.expected.issuer=b", "", "", "expected.issuer does not"},
 	} {

@@ -69,18 +69,26 @@ func brokerListener(all *config.Listeners, name string) *config.Listener {
 // Err returns why listeners are blocked, or nil.
 func (p *Protection) Err() error { return errors.Join(slices.Collect(maps.Values(p.current()))...) }
 
-// check refuses altered settings that would block a listener which is open now.
+// check refuses altered settings that would block a listener which is open now, or that would
+// leave its copy of a setting behind.
 func (p *Protection) check(next *config.Values) error {
 	for name, err := range p.gapsIn(next) {
 		if p.current()[name] == nil {
 			return err
 		}
 	}
+	for _, pair := range p.pairs {
+		if key := forgottenCopy(p.live.Load(), next, pair); key != "" {
+			return fmt.Errorf("listener %s would keep the old %s of %s (%s); change both in one command, "+
+				"or first give %[1]s another value", pair.outer, key, pair.inner, protectionKey)
+		}
+	}
 	return nil
 }
 
 // current returns the gaps. The broker reads the JAAS files again for each new Values, also if no
-// subscriber is called, so this does the same. Only the subscriber opens a listener again.
+// subscriber is called, so this does the same. Only the subscriber opens a listener again: after
+// a JAAS file alone has been corrected, the broker still has the logins of the old file.
 func (p *Protection) current() map[string]error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,8 +124,11 @@ func (pair listenerPair) check(v *config.Values) error {
 		return err
 	}
 	outer, inner := brokerListener(all, pair.outer), brokerListener(all, pair.inner)
-	if outer == nil || inner == nil {
-		return errors.New("the stored setting listeners lacks one of them; add it with kafka-configs")
+	switch {
+	case outer == nil:
+		return nil // A listener that was removed admits nobody.
+	case inner == nil:
+		return fmt.Errorf("the stored setting listeners lacks %s; add it with kafka-configs", pair.inner)
 	}
 	return checkNoMoreOpen(v, *outer, *inner)
 }

@@ -38,6 +38,10 @@ func TestStoredLoginsOfTheInnerListenerCloseTheOuterOne(t *testing.T) {
 	if err := b.alter("listener.name.in.sasl.enabled.mechanisms=SCRAM-SHA-256"); !strings.Contains(fmt.Sprint(err), "more open than IN") {
 		t.Errorf("a change that restricts only the inner listener returns %v, want a refusal", err)
 	}
+	if err := b.alter(users("in", "newer")); !strings.Contains(fmt.Sprint(err), "change both in one command") {
+		t.Errorf("a change that leaves the outer listener's copy behind returns %v, want a refusal", err)
+	}
+	kit.Must(t, b.alter(users("in", "newer"), users("out", "newer")))
 }
 
 func TestProtectionMapMustNameListeners(t *testing.T) {
