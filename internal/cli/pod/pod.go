@@ -12,7 +12,7 @@ import (
 
 const (
 	pollInterval   = time.Second
-	requestTimeout = 30 * time.Second // A claim takes up to 20 s if brokers and controllers are silent.
+	requestTimeout = 30 * time.Second // A claim takes up to 14 s if brokers and controllers are silent.
 	maxAnswerBytes = 4 << 20          // more than the largest object of Kubernetes
 )
 

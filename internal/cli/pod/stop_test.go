@@ -3,9 +3,11 @@ package pod
 import (
 	"context"
 	"io"
+	"net/http"
 	"testing"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/test/kit"
 )
 
@@ -43,4 +45,25 @@ func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
 			}
 		})
 	}
+}
+
+// slowNode answers 409 after this time.
+type slowNode time.Duration
+
+func (n slowNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !clock.Sleep(r.Context(), time.Duration(n)) {
+		return nil, r.Context().Err()
+	}
+	return &http.Response{StatusCode: http.StatusConflict, Body: http.NoBody}, nil
+}
+
+// A refusal that the hook does not wait for would count as "cannot tell", and so free the pod.
+func TestHookOutlastsTheSlowestClaimButNotAHungNode(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		for delay, want := range map[time.Duration]int{14 * time.Second: http.StatusConflict, patience: 0} {
+			if status, _, err := send(t.Context(), slowNode(delay), http.MethodPut, "http://localhost/may-stop", nil); status != want {
+				t.Errorf("an answer after %v gives %d and %v, want %d", delay, status, err, want)
+			}
+		}
+	})
 }

@@ -90,9 +90,8 @@ type Probes struct {
 	// it returns the length of the outage as a negative number.
 	ZooKeeperContact func() time.Duration
 	SilentVoter      func() error // returns an error if a controller is behind or does not vote
-	// QuorumCost returns why the quorum needs this node until another controller is back, or "".
-	// A controller that is stopping still votes, but counts as gone.
-	QuorumCost func(isStopping func(id int32) bool) (string, error)
+	// Voters asks the active controller about the voters. It returns none unless this node votes.
+	Voters func() (Voters, error)
 }
 
 // Options are the arguments of New. Only Dial and Audit may be nil.

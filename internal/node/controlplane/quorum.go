@@ -235,7 +235,7 @@ func (q *quorum) Probes() (p Probes) {
 	}
 	if !q.o.Member.Alone() {
 		p.SilentVoter = q.silentVoter
-		p.QuorumCost = q.stopCost
+		p.Voters = q.probeVoters
 	}
 	return p
 }

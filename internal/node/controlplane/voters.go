@@ -34,22 +34,31 @@ func (q *quorum) silentVoter() error {
 	return err
 }
 
-// stopCost implements Probes.QuorumCost.
-func (q *quorum) stopCost(isStopping func(id int32) bool) (string, error) {
-	if !q.journal.Status().Votes {
-		return "", nil
-	}
-	behind, voters, err := q.votersBehind()
+// Voters is the state of the quorum at one time. The zero value means that no vote is needed.
+type Voters struct{ All, Behind []int32 }
+
+// StopCost returns why the quorum needs the voter self until another controller is back, or "". A
+// controller that is stopping still votes, but counts as gone.
+func (v Voters) StopCost(self int32, isStopping func(id int32) bool) string {
 	var gone []int32
-	for _, id := range voters {
-		if id != q.o.Member.ID().NodeID && (slices.Contains(behind, id) || isStopping(id)) {
+	for _, id := range v.All {
+		if id != self && (slices.Contains(v.Behind, id) || isStopping(id)) {
 			gone = append(gone, id)
 		}
 	}
-	if len(gone) > 0 && len(voters)-len(gone)-1 <= len(voters)/2 {
-		return fmt.Sprintf("the quorum would be lost, because controller %d is behind or stopping", gone[0]), nil
+	if len(gone) > 0 && len(v.All)-len(gone)-1 <= len(v.All)/2 {
+		return fmt.Sprintf("the quorum would be lost, because controller %d is behind or stopping", gone[0])
 	}
-	return "", err
+	return ""
+}
+
+// probeVoters implements Probes.Voters.
+func (q *quorum) probeVoters() (Voters, error) {
+	if !q.journal.Status().Votes {
+		return Voters{}, nil
+	}
+	behind, all, err := q.votersBehind()
+	return Voters{all, behind}, err
 }
 
 // votersBehind returns the voters that were not caught up at any time during this call, and all

@@ -22,14 +22,15 @@ func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
 		return "", nil
 	}
 	defer func() { h.logStopCost(cost) }()
+	committed := h.parts.Controller.Committed
 	if !h.isBroker() {
-		return h.quorumCost(peerAnswers{})
+		return h.quorumCost(committed(), peerAnswers{})
 	}
 	peers := h.askPeers(ctx)
-	stale := h.awaitMetadata(ctx, peers.metadataOffset)
+	stale := awaitMetadata(ctx, committed, peers.metadataOffset)
 	peers.staying = slices.DeleteFunc(peers.staying, h.isStopping)
 	peers.silent = slices.DeleteFunc(peers.silent, h.isStopping)
-	cost, err = h.quorumCost(peers)
+	cost, err = h.quorumCost(committed(), peers)
 	if cost != "" {
 		return cost, nil
 	}
@@ -37,7 +38,7 @@ func (h *Listener) stopCost(ctx context.Context) (cost string, err error) {
 		return "", err
 	}
 	// Metadata that only lags is good enough to hold a stop back, but not to grant one.
-	if cost := h.partitionCost(h.parts.Controller.Committed(), peers); cost != "" {
+	if cost := h.partitionCost(committed(), peers); cost != "" {
 		return cost, nil
 	}
 	return "", errors.Join(stale, err)
@@ -58,21 +59,23 @@ func (h *Listener) isStopping(id int32) bool {
 //
 // A needed voter that votes, but whose broker is silent, gives an error instead of a cost. The
 // cause may be a wrong password of this node, and then the rollback must not wait for ever.
-func (h *Listener) quorumCost(peers peerAnswers) (string, error) {
-	if h.parts.Probes.QuorumCost == nil {
+func (h *Listener) quorumCost(image *metadata.Image, peers peerAnswers) (string, error) {
+	if h.parts.Probes.Voters == nil {
 		return "", nil
 	}
-	image := h.parts.Controller.Committed()
-	countingOn := func(brokers []int32) (string, error) {
-		return h.parts.Probes.QuorumCost(func(id int32) bool {
+	voters, err := h.parts.Probes.Voters()
+	if err != nil {
+		return "", err
+	}
+	countingOn := func(brokers []int32) string {
+		return voters.StopCost(h.parts.NodeID, func(id int32) bool {
 			return h.isBroker() && image.Broker(id) != nil && !slices.Contains(brokers, id)
 		})
 	}
-	cost, err := countingOn(peers.staying)
-	if cost == "" || len(peers.silent) == 0 {
-		return cost, err
+	if countingOn(peers.staying) == "" {
+		return "", nil
 	}
-	if cost, _ := countingOn(slices.Concat(peers.staying, peers.silent)); cost != "" {
+	if cost := countingOn(slices.Concat(peers.staying, peers.silent)); cost != "" {
 		return cost, nil
 	}
 	return "", fmt.Errorf("broker %d does not say whether it stays; check the listener between brokers", peers.silent[0])
@@ -80,10 +83,10 @@ func (h *Listener) quorumCost(peers peerAnswers) (string, error) {
 
 // awaitMetadata returns an error if this node's ISRs may be stale. A broker that has just restarted
 // has no intent to stop any more, so this node must know that the broker has left the ISRs.
-func (h *Listener) awaitMetadata(ctx context.Context, offset int64) error {
+func awaitMetadata(ctx context.Context, committed func() *metadata.Image, offset int64) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for h.parts.Controller.Committed().Offset() < offset {
+	for committed().Offset() < offset {
 		if !clock.Sleep(ctx, 10*time.Millisecond) {
 			return errors.New("the metadata of this node is behind that of other brokers")
 		}
