@@ -55,9 +55,8 @@ type Options struct {
 	// CheckSecurity returns an error if the open listeners cannot work with a changed
 	// configuration. If it is nil, the check is skipped.
 	CheckSecurity func(*config.Values) error
-	// Logins is the login state that all servers of the node share. If it is nil, each listener
-	// loads its own keys when a login needs them.
-	Logins *login.Shared
+	// Logins has the SASL settings of the listeners. It is required.
+	Logins *login.Table
 	// ControlPlane is set if the metadata is in ZooKeeper. Any broker can then become the
 	// controller, so the broker also serves the controller's APIs.
 	ControlPlane *ControlPlane
@@ -182,7 +181,7 @@ func New(o Options) *Broker {
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
 		MaxConnections: logdirs.MaxConnections, // leaves file descriptors for the logs
 		NewState:       func() any { return new(connState) },
-		Login:          (&logins{n: &b.node, shared: o.Logins}).of,
+		Login:          b.loginsFrom(o.Logins),
 		Authorize:      b.beforeHandler(),
 		OnLogin:        b.onLogin(),
 		Quota:          workQuota{b.quotas.worked, b.now},

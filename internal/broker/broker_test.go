@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/login"
 	"gregor/internal/base/health"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/txn"
@@ -104,6 +105,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	}
 	tb.b = New(Options{
 		Authorizer:  authorizer,
+		Logins:      login.NewTable(tb.live, nil, logger),
 		Problems:    &tb.problems,
 		OtherBroker: func(int32) kmsg.Requestor { return &tb.other },
 		AskNodes:    func(done func([]health.Node)) { done([]health.Node{{ID: node, Problems: tb.problems.Found()}}) },

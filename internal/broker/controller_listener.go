@@ -85,7 +85,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
 		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections,
-		Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),
+		Login: l.loginsFrom(login.NewTable(o.Config, o.Logins, l.log)), Authorize: l.beforeHandler(),
 		OnLogin: l.onLogin(),
 		Quota:   workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})

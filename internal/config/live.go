@@ -69,7 +69,7 @@ func (l *Live) Update(defaults, own map[string]string) error {
 	if err != nil {
 		return err
 	}
-	if next.sameAtRunTime(old) {
+	if next.SameAtRunTime(old) {
 		l.current.Store(next)
 		return nil
 	}
@@ -129,9 +129,9 @@ func (l *Live) BlockedListeners() []string {
 	return nil
 }
 
-// sameAtRunTime reports whether v and other have the same dynamic settings, both as written and as
+// SameAtRunTime reports whether v and other have the same dynamic settings, both as written and as
 // resolved.
-func (v *Values) sameAtRunTime(other *Values) bool {
+func (v *Values) SameAtRunTime(other *Values) bool {
 	for _, source := range runTimeSources {
 		same := func(a, b reference) bool { return a.written == b.written }
 		if !maps.Equal(v.layer(source), other.layer(source)) || !maps.EqualFunc(v.references[source], other.references[source], same) {

@@ -2,7 +2,8 @@ package config
 
 import "strings"
 
-// Origin says how deliberately a listener has got the value of a setting. Higher is more so.
+// Origin says where the value of a listener's setting comes from. A higher origin overrides a lower
+// one.
 type Origin int
 
 // The origins of a listener's setting.

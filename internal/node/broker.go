@@ -89,7 +89,7 @@ func (n *Node) newBroker() {
 		SchemasTopic:  n.schemasTopic,
 		KRaftVersion:  n.plane.Controller().KRaftVersion,
 		CheckSecurity: n.listeners.Check,
-		Logins:        n.listeners.Logins,
+		Logins:        n.listeners.BrokerLogins,
 		Ready:         n.broker.ready,
 		Loggers:       n.logs,
 		Authorizer:    n.plane.Authorizer(),

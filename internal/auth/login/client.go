@@ -43,7 +43,8 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 			mechanism, listener, strings.Join(sasl.Mechanisms, ", "))
 	}
 	s := settings{v, listener, mechanism}
-	modules, err := s.modules()
+	found, err := s.modules()
+	modules := found.modules
 	if mechanism == sasl.OAuthBearer {
 		options, err := oauthOptions(modules, err)
 		if err != nil {

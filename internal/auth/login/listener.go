@@ -23,17 +23,21 @@ type Listener struct {
 	checkToken sasl.TokenCheck    // validates OAUTHBEARER tokens
 	kerberos   *kerberos.Acceptor // nil unless GSSAPI is enabled
 	maxMessage int
+
+	// These are the sources of the fields above, for the comparison with another listener.
+	settings settings
+	jaas     map[string]jaas // by mechanism
 }
 
 // NewListener reads the settings of a SASL_PLAINTEXT or SASL_SSL listener. On error it still
 // returns a Listener, which refuses every login. image provides the SCRAM users, and is nil if the
 // metadata is not loaded yet.
 func NewListener(v *config.Values, name string, image func() *metadata.Image) (*Listener, error) {
-	l := &Listener{sessions: map[string]time.Duration{}, scram: map[string]*scramUsers{}}
+	s := settings{v, name, ""}
+	l := &Listener{settings: s, jaas: map[string]jaas{}, sessions: map[string]time.Duration{}, scram: map[string]*scramUsers{}}
 	if err := v.Blocked(config.Listener{Name: name, Protocol: "SASL_PLAINTEXT"}); err != nil {
 		return l, err
 	}
-	s := settings{v, name, ""}
 	maxMessage, err := s.number("sasl.server.max.receive.size")
 	if err != nil {
 		return l, err
@@ -59,15 +63,17 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 			return l, err
 		}
 		l.sessions[mechanism] = time.Duration(lifetime) * time.Millisecond
+		found, err := s.modules()
+		l.jaas[mechanism] = found
 		if mechanism == sasl.OAuthBearer {
-			checker, err := s.tokenChecker()
+			checker, err := s.tokenChecker(found, err)
 			if err != nil {
 				return l, fmt.Errorf("listener %s: %w", name, err)
 			}
 			l.checkToken = checker.Check
 			continue
 		}
-		modules, err := s.modules()
+		modules := found.modules
 		if err := s.refuseHandlers(); err != nil {
 			return l, err
 		}

@@ -12,18 +12,24 @@ import (
 
 var errNoModules = errors.New("is not set, and there is no login configuration file")
 
+// jaas is the login modules of one mechanism on one listener.
+type jaas struct {
+	modules []sasl.LoginModule
+	where   string // the name of the setting, or the file and its section
+}
+
 // modules returns the validated JAAS login modules from sasl.jaas.config or, if that is not set,
 // from the JAAS file.
-func (s settings) modules() ([]sasl.LoginModule, error) {
+func (s settings) modules() (jaas, error) {
 	props := s.v.Static()
 	modules, where, err := s.findModules(props)
 	if err != nil {
-		return nil, err
+		return jaas{}, err
 	}
 	if err := loginconfig.Check(props, modules); err != nil {
-		return nil, fmt.Errorf("%s: %w", where, err)
+		return jaas{}, fmt.Errorf("%s: %w", where, err)
 	}
-	return modules, nil
+	return jaas{modules, where}, nil
 }
 
 func (s settings) findModules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {

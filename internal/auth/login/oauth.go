@@ -11,10 +11,10 @@ import (
 	"gregor/internal/config"
 )
 
-// tokenChecker returns the OAUTHBEARER token checker for the listener's settings.
-func (s settings) tokenChecker() (*oauth.Checker, error) {
-	modules, err := s.modules()
-	options, err := oauthOptions(modules, err)
+// tokenChecker returns the OAUTHBEARER token checker for the listener's settings. Its arguments are
+// the results of s.modules.
+func (s settings) tokenChecker(found jaas, err error) (*oauth.Checker, error) {
+	options, err := oauthOptions(found.modules, err)
 	if err != nil {
 		return nil, err
 	}
@@ -22,7 +22,7 @@ func (s settings) tokenChecker() (*oauth.Checker, error) {
 	if err != nil {
 		return nil, err
 	}
-	hasModule := slices.ContainsFunc(modules, func(m sasl.LoginModule) bool { return m.Class == sasl.OAuthModule })
+	hasModule := slices.ContainsFunc(found.modules, func(m sasl.LoginModule) bool { return m.Class == sasl.OAuthModule })
 	// As in Kafka, unsigned tokens require an explicit OAuthBearerLoginModule. Anyone can forge
 	// such a token, so a forgotten setting must not open the listener to the network. On a loopback
 	// listener, which is used for development, the module is optional.

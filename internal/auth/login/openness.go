@@ -1,12 +1,10 @@
 package login
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 
-	"gregor/internal/auth/loginconfig"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
 )
@@ -23,23 +21,25 @@ var admissionKeys = map[string][]string{
 	},
 }
 
-// MissedSetting returns the name of a setting, or of a section of a JAAS file, that restricts the
-// logins of the listener inner and has passed the listener outer by. It returns "" if there is
-// none. A different value of outer is intended if its [config.Origin] is at least that of inner's.
-func MissedSetting(v *config.Values, outer, inner string) (string, error) {
-	outside, outerErr := NewListener(v, outer, nil)
-	inside, innerErr := NewListener(v, inner, nil)
-	if err := errors.Join(outerErr, innerErr); err != nil {
-		return "", fmt.Errorf("their logins cannot be compared: %w; correct that, and restart the node", err)
+// MissedSetting looks for a setting or a JAAS section that restricts the logins of the listener
+// inner, but does not apply to the listener outer. It returns the name, or "" if there is none.
+// Both listeners must use SASL. No file is read.
+//
+// The operator may give outer another value on purpose. So a difference counts only if the value of
+// outer has a lower [config.Origin] than that of inner.
+func (s *Snapshot) MissedSetting(outer, inner string) (string, error) {
+	outside, inside := s.byListener[outer], s.byListener[inner]
+	if len(inside.mechanisms) == 0 {
+		return "", fmt.Errorf("%s refuses every login until its settings are corrected: %w", inner, s.err)
 	}
 	for _, mechanism := range outside.mechanisms {
 		if !inside.Has(mechanism) {
-			if name := missed(settings{v, outer, ""}, settings{v, inner, ""}, "sasl.enabled.mechanisms"); name != "" {
+			if name := missed(outside.settings, inside.settings, "sasl.enabled.mechanisms"); name != "" {
 				return name, nil
 			}
 			continue
 		}
-		out, in := settings{v, outer, mechanism}, settings{v, inner, mechanism}
+		out, in := settings{outside.settings.v, outer, mechanism}, settings{inside.settings.v, inner, mechanism}
 		if name := missed(out, in, "connections.max.reauth.ms"); name != "" && inside.Session(mechanism) > 0 {
 			return name, nil
 		}
@@ -52,17 +52,15 @@ func MissedSetting(v *config.Values, outer, inner string) (string, error) {
 				return name, nil
 			}
 		}
-		// NewListener has reported the errors that matter.
-		outerModules, _, _ := out.findModules(v.Static())
-		innerModules, where, _ := in.findModules(v.Static())
-		if out.modulesOrigin() < in.modulesOrigin() && !reflect.DeepEqual(outerModules, innerModules) {
-			return where, nil
+		outerJAAS, innerJAAS := outside.jaas[mechanism], inside.jaas[mechanism]
+		if outerJAAS.origin(out.v) < innerJAAS.origin(in.v) && !reflect.DeepEqual(outerJAAS.modules, innerJAAS.modules) {
+			return innerJAAS.where, nil
 		}
 	}
 	return "", nil
 }
 
-// missed returns the full name of inner's setting if outer has a different, less deliberate value.
+// missed returns the full name of inner's setting if outer has another value of a lower origin.
 func missed(outer, inner settings, key string) string {
 	outerName, outerText := outer.text(key)
 	innerName, innerText := inner.text(key)
@@ -81,10 +79,9 @@ func (l *Listener) hasPasswordsOf(other *Listener) bool {
 	return true
 }
 
-func (s settings) modulesOrigin() config.Origin {
-	origin := s.v.Origin(s.prefix() + "sasl.jaas.config")
-	if _, _, err := loginconfig.Section(s.v.Static(), strings.ToLower(s.listener)+"."+sasl.ServerSection); err == nil {
-		return max(origin, config.ForListener)
+func (j jaas) origin(v *config.Values) config.Origin {
+	if strings.HasSuffix(j.where, "."+sasl.ServerSection) {
+		return config.ForListener
 	}
-	return origin
+	return v.Origin(j.where)
 }

@@ -32,7 +32,7 @@ type Shared struct {
 	inForce atomic.Pointer[map[string]*oauth.Checker]
 
 	mu         sync.Mutex
-	values     *config.Values // the settings from which byListener was built
+	reading    Reading // the source of byListener
 	byListener map[string]*oauth.Checker
 	// signed contains the listeners that have required signed OAuth tokens at any time since the
 	// node started.
@@ -42,8 +42,8 @@ type Shared struct {
 
 // NewShared reads the settings and any JWKS files. It does not contact an identity provider.
 func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
-	s := &Shared{live: live, log: log, values: live.Load(), signed: map[string]bool{}}
-	checkers, err := s.read(s.values, log)
+	s := &Shared{live: live, log: log, reading: NewReading(live.Load(), nil), signed: map[string]bool{}}
+	checkers, err := s.read(s.reading.Values, log)
 	if err != nil {
 		return nil, err
 	}
@@ -125,18 +125,18 @@ func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user st
 	return checker.Check(token)
 }
 
-// current returns the OAuth token checker of each listener. It first rebuilds the checkers if the
-// settings have changed. The caller must not modify the map.
+// current returns the OAuth token checker of each listener. It first rebuilds the checkers if they
+// are out of date. The caller must not modify the map.
 func (s *Shared) current() map[string]*oauth.Checker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if v := s.live.Load(); v != s.values {
-		s.values = v
+	if v := s.live.Load(); !s.reading.IsCurrent(v) {
 		checkers, err := s.read(v, s.log)
 		s.faults.Track(health.SettingNotApplied, sasl.OAuthBearer, err)
-		if err != nil {
+		if s.reading.isNews(v, err) {
 			s.log.Warn("changed settings of OAUTHBEARER are wrong, so the previous ones stay in force", "error", err.Error())
 		}
+		s.reading = NewReading(v, err)
 		s.use(checkers)
 	}
 	return s.byListener
@@ -171,7 +171,8 @@ func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Che
 
 // open creates the token checker of one listener.
 func (s *Shared) open(v *config.Values, listener string, log *slog.Logger) (*oauth.Checker, error) {
-	checker, err := settings{v, listener, sasl.OAuthBearer}.tokenChecker()
+	own := settings{v, listener, sasl.OAuthBearer}
+	checker, err := own.tokenChecker(own.modules())
 	if err != nil {
 		return nil, err
 	}
@@ -207,9 +208,9 @@ func (s *Shared) use(checkers map[string]*oauth.Checker) {
 	s.inForce.Store(&checkers)
 }
 
-// NoteSettings records the result of reloading the listeners' SASL settings. An error raises a
+// noteSettings records the result of reloading the listeners' SASL settings. An error raises a
 // health problem, and nil clears the problem. s may be nil.
-func (s *Shared) NoteSettings(err error) {
+func (s *Shared) noteSettings(err error) {
 	if s != nil {
 		s.faults.Track(health.SettingNotApplied, "SASL settings", err)
 	}

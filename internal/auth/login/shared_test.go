@@ -135,7 +135,8 @@ func TestHandlerOfOneListenerGoesBeforeTheKeysOfAll(t *testing.T) {
 		delete(props, keysKey)
 		props[test.handler] = unsigned
 		props[test.keys] = keysFile(t)
-		checker, err := settings{parse(t, props), "CLIENTS", sasl.OAuthBearer}.tokenChecker()
+		s := settings{parse(t, props), "CLIENTS", sasl.OAuthBearer}
+		checker, err := s.tokenChecker(s.modules())
 		if (err == nil) != test.starts || err == nil && !checker.Unsecured() {
 			t.Errorf("%s with %s: got %v", test.handler, test.keys, err)
 		}

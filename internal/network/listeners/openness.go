@@ -1,7 +1,6 @@
 package listeners
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,22 +20,24 @@ var (
 
 // checkNoMoreOpen returns an error if outer may admit a client that inner refuses, unless the
 // operator has chosen that with another kind of login, or with a setting for outer itself.
-func checkNoMoreOpen(v *config.Values, outer, inner config.Listener) error {
+func checkNoMoreOpen(logins *login.Snapshot, outer, inner config.Listener) error {
+	v := logins.Values
 	if UsesTLS(inner) && !UsesTLS(outer) {
-		return errors.New("it has no TLS; give it the protocol SSL or SASL_SSL")
+		return fmt.Errorf("%s has no TLS; use the protocol SSL or SASL_SSL", outer.Name)
 	}
 	if countLogins(v, outer) < countLogins(v, inner) {
-		return fmt.Errorf("it asks for fewer logins; give it the same protocol, and for certificates set %sssl.client.auth=required",
-			config.ListenerPrefix(outer.Name))
+		return fmt.Errorf("%s asks for fewer logins; use the same protocol for both listeners, "+
+			"and for certificates set %sssl.client.auth=required",
+			outer.Name, config.ListenerPrefix(outer.Name))
 	}
-	name, err := missedSetting(v, outer, inner)
+	name, err := missedSetting(logins, outer, inner)
 	switch {
 	case name == "":
 		return err
 	case v.Origin(name) == config.StoredForListener:
-		return fmt.Errorf("the stored %s does not apply to it; store a value for %s too, with kafka-configs", name, outer.Name)
+		return fmt.Errorf("the stored %s does not apply to %s; store a value for %[2]s too, with kafka-configs", name, outer.Name)
 	}
-	return fmt.Errorf("%s does not apply to it; give %s its own, and restart the node", name, outer.Name)
+	return fmt.Errorf("%s does not apply to %s; configure a value for %[2]s too, and restart the node", name, outer.Name)
 }
 
 // countLogins returns how many of SASL and a certificate a listener requires.
@@ -64,8 +65,9 @@ func tlsText(v *config.Values, l config.Listener, key string) string {
 	return strings.TrimSpace(text)
 }
 
-// missedSetting is like [login.MissedSetting], but also covers TLS.
-func missedSetting(v *config.Values, outer, inner config.Listener) (string, error) {
+// missedSetting is like [login.Snapshot.MissedSetting], but also covers TLS.
+func missedSetting(logins *login.Snapshot, outer, inner config.Listener) (string, error) {
+	v := logins.Values
 	// Without this, a setting whose provider has no value would look as if it were not set.
 	if err := v.Blocked(inner); err != nil {
 		return "", err
@@ -90,7 +92,7 @@ func missedSetting(v *config.Values, outer, inner config.Listener) (string, erro
 		}
 	}
 	if UsesSASL(outer) && UsesSASL(inner) {
-		return login.MissedSetting(v, outer.Name, inner.Name)
+		return logins.MissedSetting(outer.Name, inner.Name)
 	}
 	return "", nil
 }

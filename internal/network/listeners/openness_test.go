@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/auth/login"
 	"gregor/internal/base/properties"
 	"gregor/internal/config"
 	"gregor/test/kit"
@@ -22,9 +23,6 @@ func TestOuterListenerIsMoreOpenOnlyByChoice(t *testing.T) {
 			"sasl.oauthbearer.expected.issuer=a\nsasl.oauthbearer.expected.audience=a"
 		accepted = "<nil>"
 	)
-	section := func(prefix, users string) string {
-		return prefix + "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required " + users + "; };\n"
-	}
 	for _, c := range []struct{ inner, outer, file, stored, jaas, want string }{
 		{"PLAINTEXT", "PLAINTEXT", "", "", "", accepted},
 		{"SSL", "PLAINTEXT", "", "", "", "no TLS"},
@@ -39,17 +37,17 @@ func TestOuterListenerIsMoreOpenOnlyByChoice(t *testing.T) {
 		{"SSL", "SSL", required + in + "ssl.crl.location=a", "", "", "in.ssl.crl.location"},
 		{"SASL_SSL", "SASL_SSL", "", in + scram, "", "in.sasl.enabled.mechanisms"},
 		{"SASL_SSL", "SASL_SSL", out + scram, "", "", accepted},
-		{"SASL_SSL", "SASL_SSL", "", "", section("in.", `user_b="p"`), "section in.KafkaServer"},
-		{"SASL_SSL", "SASL_SSL", "", "", section("in.", `user_a="p" user_b="p"`), accepted},
-		{"SASL_SSL", "SASL_SSL", "", "", section("in.", `user_b="p"`) + section("out.", `user_c="p"`), accepted},
-		{"SASL_SSL", "SASL_SSL", "", "", "damaged {", "cannot be compared"},
+		{"SASL_SSL", "SASL_SSL", "", "", jaasSection("in.", `user_b="p"`), "section in.KafkaServer"},
+		{"SASL_SSL", "SASL_SSL", "", "", jaasSection("in.", `user_a="p" user_b="p"`), accepted},
+		{"SASL_SSL", "SASL_SSL", "", "", jaasSection("in.", `user_b="p"`) + jaasSection("out.", `user_c="p"`), accepted},
+		{"SASL_SSL", "SASL_SSL", "", "", "damaged {", "IN refuses every login"},
 		{"SASL_SSL", "SASL_SSL", in + "connections.max.reauth.ms=9000", "", "", "in.connections.max.reauth.ms"},
 		{"SSL", "PLAINTEXT", "", "listeners=NODES://localhost:1,IN://localhost:2", "", accepted},
 		{"SASL_SSL", "SASL_SSL", oauth, "", "", accepted},
 		{"SASL_SSL", "SASL_SSL", oauth + in + "oauthbearer.sasl.oauthbearer.expected.issuer=b", "", "", "expected.issuer does not"},
 	} {
 		jaas := filepath.Join(t.TempDir(), "jaas.conf")
-		kit.Must(t, os.WriteFile(jaas, []byte(section("", `user_a="p"`)+c.jaas), 0o600))
+		kit.Must(t, os.WriteFile(jaas, []byte(jaasSection("", `user_a="p"`)+c.jaas), 0o600))
 		props := kit.MustGet(properties.Parse([]byte("sasl.enabled.mechanisms=PLAIN\n" + c.file)))
 		props["listeners"] = "NODES://localhost:1,IN://localhost:2,OUT://localhost:3"
 		props["inter.broker.listener.name"] = "NODES"
@@ -58,7 +56,7 @@ func TestOuterListenerIsMoreOpenOnlyByChoice(t *testing.T) {
 		static, _, err := config.ParseBroker(props)
 		kit.Must(t, err)
 		v := kit.MustGet(config.NewLive(static).Preview(nil, kit.MustGet(properties.Parse([]byte(c.stored)))))
-		if got := fmt.Sprint(listenerPair{"OUT", "IN"}.check(v)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(listenerPair{"OUT", "IN"}.check(login.Preview(v))); !strings.Contains(got, c.want) {
 			t.Errorf("%q: got %s", c, got)
 		}
 	}

@@ -17,7 +17,7 @@ func (s *Set) ReportProblems(report health.Report) {
 			Detail:  "one of its security settings cannot be resolved",
 		})
 	}
-	for name, err := range s.Protection.current() {
+	for name, err := range s.Protection.latest() {
 		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: err.Error()})
 	}
 	if problems := s.lastChange.Load(); problems != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"gregor/internal/auth/login"
 	"gregor/internal/config"
 )
 
@@ -17,26 +18,29 @@ const protectionKey = "listener.protection.map"
 
 // Protection blocks the listeners that are more open than listener.protection.map allows. Only the
 // node can tell that, because only the node sees the stored settings and the JAAS files.
+// The comparison uses the logins that are in force, which may be older than the files.
 //
 // The node starts anyway, because a stored setting can only be corrected while its broker runs. No
 // client gets in before the stored settings are known: the broker serves only afterwards, and
 // closes the early connections of a blocked listener.
 type Protection struct {
-	live  *config.Live
-	log   *slog.Logger
-	pairs []listenerPair
+	live   *config.Live
+	logins *login.Table
+	log    *slog.Logger
+	pairs  []listenerPair
 
-	mu     sync.Mutex
-	values *config.Values   // the configuration from which gaps was computed
-	gaps   map[string]error // by the name of the outer listener; replaced, and never changed
+	mu       sync.Mutex       // not held while files are read
+	applied  *config.Values   // the latest configuration whose TLS settings are in force
+	compared *login.Snapshot  // the source of gaps
+	gaps     map[string]error // by the name of the outer listener; replaced, and never changed
 }
 
 type listenerPair struct{ outer, inner string }
 
 // newProtection must be called after newSecurity. Subscribers are called in order, so a listener
 // then has its corrected TLS settings before it opens again.
-func newProtection(live *config.Live, configured *config.Listeners, log *slog.Logger) (*Protection, error) {
-	p := &Protection{live: live, log: log}
+func newProtection(live *config.Live, logins *login.Table, configured *config.Listeners, log *slog.Logger) (*Protection, error) {
+	p := &Protection{live: live, logins: logins, log: log, applied: live.Load(), compared: logins.Latest()}
 	if !live.Load().Roles().Broker {
 		return p, nil
 	}
@@ -49,8 +53,9 @@ func newProtection(live *config.Live, configured *config.Listeners, log *slog.Lo
 	}
 	live.Subscribe(func(_, next *config.Values) {
 		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.update(next)
+		p.applied = next
+		p.mu.Unlock()
+		p.current()
 	})
 	live.AlsoBlock(func(name string) bool {
 		isOuter := slices.ContainsFunc(p.pairs, func(pair listenerPair) bool { return pair.outer == name })
@@ -72,7 +77,10 @@ func (p *Protection) Err() error { return errors.Join(slices.Collect(maps.Values
 // check refuses altered settings that would block a listener which is open now, or that would
 // leave its copy of a setting behind.
 func (p *Protection) check(next *config.Values) error {
-	for name, err := range p.gapsIn(next) {
+	if len(p.pairs) == 0 {
+		return nil
+	}
+	for name, err := range p.gapsIn(login.Preview(next)) {
 		if p.current()[name] == nil {
 			return err
 		}
@@ -86,40 +94,51 @@ func (p *Protection) check(next *config.Values) error {
 	return nil
 }
 
-// current returns the gaps. The broker reads the JAAS files again for each new Values, also if no
-// subscriber is called, so this does the same. Only the subscriber opens a listener again: after
-// a JAAS file alone has been corrected, the broker still has the logins of the old file.
+// current returns the gaps for a client that connects now. It may read JAAS files.
 func (p *Protection) current() map[string]error {
+	if len(p.pairs) > 0 {
+		p.logins.Refresh()
+	}
+	return p.latest()
+}
+
+// latest returns the gaps for the logins that were read last. It waits for no file.
+func (p *Protection) latest() map[string]error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if v := p.live.Load(); v != p.values && len(p.gaps) == 0 {
-		p.update(v)
+	logins := p.logins.Latest()
+	if logins == p.compared {
+		return p.gaps
 	}
-	return p.gaps
+	gaps := p.gapsIn(logins)
+	if logins.Values.SameAtRunTime(p.applied) {
+		p.compared = logins
+	} else {
+		// A change is on its way through the subscribers, and TLS may still have the old settings.
+		maps.Copy(gaps, p.gaps)
+	}
+	for name, err := range gaps {
+		if err.Error() != fmt.Sprint(p.gaps[name]) {
+			p.log.Error("a listener refuses all clients, because it lacks the protection of another", "error", err.Error())
+		}
+	}
+	p.gaps = gaps
+	return gaps
 }
 
-// update computes the gaps. The caller holds mu.
-func (p *Protection) update(v *config.Values) {
-	p.values = v
-	p.gaps = p.gapsIn(v)
-	for _, err := range p.gaps {
-		p.log.Error("a listener refuses all clients, because it lacks the protection of another", "error", err.Error())
-	}
-}
-
-func (p *Protection) gapsIn(v *config.Values) map[string]error {
+func (p *Protection) gapsIn(logins *login.Snapshot) map[string]error {
 	gaps := map[string]error{}
 	for _, pair := range p.pairs {
-		if err := pair.check(v); err != nil {
+		if err := pair.check(logins); err != nil {
 			gaps[pair.outer] = fmt.Errorf("listener %s would be more open than %s (%s): %s",
-				pair.outer, pair.inner, protectionKey, v.Redact(err.Error()))
+				pair.outer, pair.inner, protectionKey, logins.Values.Redact(err.Error()))
 		}
 	}
 	return gaps
 }
 
-func (pair listenerPair) check(v *config.Values) error {
-	all, err := v.Listeners()
+func (pair listenerPair) check(logins *login.Snapshot) error {
+	all, err := logins.Values.Listeners()
 	if err != nil {
 		return err
 	}
@@ -130,5 +149,5 @@ func (pair listenerPair) check(v *config.Values) error {
 	case inner == nil:
 		return fmt.Errorf("the stored setting listeners lacks %s; add it with kafka-configs", pair.inner)
 	}
-	return checkNoMoreOpen(v, *outer, *inner)
+	return checkNoMoreOpen(logins, *outer, *inner)
 }

@@ -43,8 +43,9 @@ type Set struct {
 	Protection *Protection
 	// Logins is the SASL state that all listeners share. The caller starts and closes it.
 	Logins          *login.Shared
-	DialBrokers     peer.Dialer // dials the inter-broker listener of other brokers
-	DialControllers peer.Dialer // dials the active controller and the other voters
+	BrokerLogins    *login.Table // for the broker's server
+	DialBrokers     peer.Dialer  // dials the inter-broker listener of other brokers
+	DialControllers peer.Dialer  // dials the active controller and the other voters
 
 	o               Options
 	controller      []*Bound
@@ -71,9 +72,6 @@ func New(o Options) (*Set, error) {
 		return nil, err
 	}
 	s := &Set{o: o, Configured: configured, Security: newSecurity(o.Live, o.Logger)}
-	if s.Protection, err = newProtection(o.Live, configured, o.Logger); err != nil {
-		return nil, err
-	}
 	if err := s.Security.prepareNodes(v.ControllerListener()); err != nil {
 		return nil, err
 	}
@@ -92,6 +90,10 @@ func New(o Options) (*Set, error) {
 		}
 	}
 	if err := s.prepareLogins(); err != nil {
+		return nil, err
+	}
+	s.BrokerLogins = login.NewTable(o.Live, s.Logins, o.Logger)
+	if s.Protection, err = newProtection(o.Live, s.BrokerLogins, configured, o.Logger); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -173,6 +175,7 @@ func (s *Set) Addr(name string) string {
 // ServeBroker starts srv on all broker listeners. srv also takes over the connections in early,
 // which were accepted while the node was starting.
 func (s *Set) ServeBroker(srv Server, early Early) {
+	s.Protection.current() // reports a blocked listener before its first client comes
 	for _, b := range s.Broker() {
 		s.serve(srv, b, s.withEarly(b, early[b.Name]))
 	}

@@ -71,13 +71,13 @@ func (g *Guard) Close() {
 // changed. It compares the settings on every request, instead of waiting for a change notification.
 // A late notification would let the registry admit clients that the broker already refuses.
 func (g *Guard) current() *policy {
-	if p := g.policy.Load(); p.values == g.o.Live.Load() {
+	if p := g.policy.Load(); p.reading.IsCurrent(g.o.Live.Load()) {
 		return p
 	}
 	g.rebuilding.Lock()
 	defer g.rebuilding.Unlock()
 	old, v := g.policy.Load(), g.o.Live.Load()
-	if old.values == v {
+	if old.reading.IsCurrent(v) {
 		return old
 	}
 	// Once a running registry requires authentication, it keeps requiring it. Otherwise removing
@@ -86,6 +86,7 @@ func (g *Guard) current() *policy {
 	if next.err == nil && next.sasl != nil {
 		next.logins, next.err = login.NewListener(v, next.sasl.Name, g.o.Image)
 	}
+	next.reading = login.NewReading(v, next.err)
 	g.reportPolicy(old, next)
 	g.policy.Store(next)
 	return next

@@ -32,6 +32,8 @@ type policy struct {
 	sasl *config.Listener
 	// logins contains the SASL mechanisms that verify passwords and tokens. [Guard] fills it in.
 	logins *login.Listener
+	// reading tells [Guard] when to rebuild the policy.
+	reading login.Reading
 	// needsCertificate is true if the sasl listener also requires a client certificate.
 	needsCertificate bool
 	// unsignedTokens allows unsigned bearer tokens, provided that the sasl listener accepts them.

@@ -1,0 +1,32 @@
+package login
+
+import (
+	"fmt"
+	"time"
+
+	"gregor/internal/config"
+)
+
+// retryInterval is how long a failed Reading counts. The cause may pass without a change of the
+// settings, for example when a JAAS file is back after its replacement.
+const retryInterval = time.Second
+
+// Reading records one attempt to read SASL settings and the files that they name.
+type Reading struct {
+	Values *config.Values // nil before the first attempt
+	err    error
+	at     time.Time
+}
+
+// NewReading records an attempt that has just ended with err, which may be nil.
+func NewReading(v *config.Values, err error) Reading { return Reading{v, err, time.Now()} }
+
+// IsCurrent reports whether the configuration v needs no new attempt.
+func (r Reading) IsCurrent(v *config.Values) bool {
+	return v == r.Values && (r.err == nil || time.Since(r.at) < retryInterval)
+}
+
+// isNews reports whether the next attempt has a failure that is not a mere repetition.
+func (r Reading) isNews(v *config.Values, err error) bool {
+	return err != nil && (v != r.Values || err.Error() != fmt.Sprint(r.err))
+}

@@ -1,0 +1,65 @@
+package login
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/base/health"
+	"gregor/internal/config"
+	"gregor/test/kit"
+)
+
+const moduleOfAnn = "org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="
+
+func TestLoginsOutlastAMissingFileAndThenFollowIt(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "jaas.conf")
+		write := func(password string) {
+			kit.Must(t, os.WriteFile(path, []byte("KafkaServer {"+moduleOfAnn+password+"; "+sasl.OAuthModule+" required; };"), 0o600))
+		}
+		write("old")
+		var log kit.Buffer
+		live := config.NewLive(parse(t, map[string]string{"sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER", sasl.LoginConfigKey: path}))
+		shared := sharedOf(t, live, &log)
+		table := NewTable(live, shared, shared.log)
+		admits := func(password string) {
+			t.Helper()
+			time.Sleep(retryInterval)
+			kit.Must(t, shared.Ready())
+			if !plainLogin(table.Of("CLIENTS"), "ann", password) {
+				t.Errorf("the %s password is refused", password)
+			}
+		}
+		admits("old")
+		kit.Must(t, os.Remove(path))
+		kit.Must(t, live.Update(nil, map[string]string{"log.retention.ms": "5000"}))
+		admits("old")
+		admits("old")
+		write("new")
+		admits("new")
+		shared.ReportProblems(func(p health.Problem) {
+			if p.Kind == health.SettingNotApplied {
+				t.Errorf("the file is back, but this is still reported: %v", p)
+			}
+		})
+		if strings.Count(log.String(), "stay in force") != 2 {
+			t.Errorf("want one warning for the logins and one for the tokens, got:\n%s", log.String())
+		}
+	})
+}
+
+func TestPasswordOfThePropertiesDoesNotStandInForStoredSettings(t *testing.T) {
+	const key = "listener.name.clients.plain.sasl.jaas.config"
+	live := config.NewLive(parse(t, map[string]string{"sasl.enabled.mechanisms": "PLAIN", key: moduleOfAnn + "revoked;"}))
+	table := NewTable(live, nil, slog.New(slog.DiscardHandler))
+	table.Refresh()
+	kit.Must(t, live.Update(nil, map[string]string{key: "damaged"}))
+	if logins := table.Of("CLIENTS"); logins.Has(sasl.Plain) {
+		t.Errorf("the first client may log in with %v", logins.passwords)
+	}
+}
