@@ -113,6 +113,8 @@ func (l *Listener) Mechanisms() []string { return l.mechanisms }
 // Has reports whether clients may use a mechanism.
 func (l *Listener) Has(mechanism string) bool { return slices.Contains(l.mechanisms, mechanism) }
 
+func (l *Listener) refusesAll() bool { return len(l.mechanisms) == 0 }
+
 // Keep takes over the Kerberos replay cache of the Listener that l replaces after a change of
 // settings. old may be nil.
 func (l *Listener) Keep(old *Listener) {

@@ -2,7 +2,9 @@ package login
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"gregor/internal/auth/sasl"
@@ -29,8 +31,16 @@ var admissionKeys = map[string][]string{
 // outer has a lower [config.Origin] than that of inner.
 func (s *Snapshot) MissedSetting(outer, inner string) (string, error) {
 	outside, inside := s.byListener[outer], s.byListener[inner]
-	if len(inside.mechanisms) == 0 {
-		return "", fmt.Errorf("%s refuses every login until its settings are corrected: %w", inner, s.err)
+	for _, e := range []entry{inside, outside} {
+		if e.refusesAll() {
+			return "", fmt.Errorf("%s refuses every login until its settings are corrected: %w", e.settings.listener, e.err)
+		}
+	}
+	// Logins that were kept after a failure are no choice of the operator. They may have a password
+	// that the same change has revoked for inner.
+	if outside.readIn < inside.changedIn {
+		return "", fmt.Errorf("the logins of %s have changed, and %s cannot follow until its settings are corrected: %w",
+			inner, outer, outside.err)
 	}
 	for _, mechanism := range outside.mechanisms {
 		if !inside.Has(mechanism) {
@@ -39,12 +49,12 @@ func (s *Snapshot) MissedSetting(outer, inner string) (string, error) {
 			}
 			continue
 		}
-		out, in := settings{outside.settings.v, outer, mechanism}, settings{inside.settings.v, inner, mechanism}
+		out, in := outside.settingsOf(mechanism), inside.settingsOf(mechanism)
 		if name := missed(out, in, "connections.max.reauth.ms"); name != "" && inside.Session(mechanism) > 0 {
 			return name, nil
 		}
 		// All listeners have the same users of SCRAM, which are in the metadata.
-		if sasl.IsScram(mechanism) || mechanism == sasl.Plain && inside.hasPasswordsOf(outside) {
+		if sasl.IsScram(mechanism) || mechanism == sasl.Plain && inside.hasPasswordsOf(outside.Listener) {
 			continue
 		}
 		for _, key := range admissionKeys[mechanism] {
@@ -68,6 +78,22 @@ func missed(outer, inner settings, key string) string {
 		return innerName
 	}
 	return ""
+}
+
+// admitsSameAs reports whether two versions of a listener agree in all that MissedSetting compares.
+func (l *Listener) admitsSameAs(other *Listener) bool {
+	for _, mechanism := range l.mechanisms {
+		for _, key := range admissionKeys[mechanism] {
+			if l.settingsOf(mechanism).value(key) != other.settingsOf(mechanism).value(key) {
+				return false
+			}
+		}
+	}
+	return slices.Equal(l.mechanisms, other.mechanisms) && maps.Equal(l.sessions, other.sessions) && reflect.DeepEqual(l.jaas, other.jaas)
+}
+
+func (l *Listener) settingsOf(mechanism string) settings {
+	return settings{l.settings.v, l.settings.listener, mechanism}
 }
 
 func (l *Listener) hasPasswordsOf(other *Listener) bool {

@@ -1,10 +1,8 @@
 package login
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -27,12 +25,22 @@ type Table struct {
 	// isServing is set by the first connection. An earlier Snapshot may lack the stored settings,
 	// and so have a revoked password. Such a Snapshot must not stand in for invalid settings.
 	isServing bool
+	readings  int // counts the calls of read
 }
 
 // Snapshot is the content of a Table at one time. It does not change.
 type Snapshot struct {
 	Reading
-	byListener map[string]*Listener
+	byListener map[string]entry
+}
+
+// entry is the state of one listener.
+type entry struct {
+	*Listener       // nil if the listener does not use SASL
+	err       error // why the latest reading of its settings has failed
+	// readIn is the number of the reading that built the Listener. changedIn is that of the last
+	// reading that changed who may log in.
+	readIn, changedIn int
 }
 
 // NewTable returns a Table that has not read anything yet. If shared is nil, each listener loads
@@ -52,7 +60,12 @@ func (t *Table) Of(listener string) *Listener {
 	defer t.mu.Unlock()
 	t.refresh()
 	t.isServing = true
-	return t.Latest().byListener[listener]
+	if e, ok := t.Latest().byListener[listener]; ok {
+		return e.Listener
+	}
+	// A stored setting has removed the listener. The port was opened from the properties file and
+	// is not closed yet, so its clients must not get in without a login.
+	return new(Listener)
 }
 
 // Latest returns what the last call of Of or Refresh has put in force. It does not block.
@@ -70,49 +83,70 @@ func (t *Table) refresh() {
 	if old.IsCurrent(v) {
 		return
 	}
-	byListener, err := t.read(v)
-	if old.isNews(v, err) {
-		t.log.Warn("the SASL settings of a listener are wrong, so the previous ones stay in force", "error", err.Error())
+	next := t.read(v)
+	for name, e := range next.byListener {
+		switch {
+		case e.err == nil || !old.isNews(v, next.err):
+		case e.refusesAll():
+			t.log.Warn("the SASL settings of a listener are wrong, so nobody can log in", "listener", name, "error", e.err.Error())
+		default:
+			t.log.Warn("the SASL settings of a listener are wrong, so the previous ones stay in force",
+				"listener", name, "error", e.err.Error())
+		}
 	}
-	t.shared.noteSettings(err)
-	t.latest.Store(&Snapshot{NewReading(v, err), byListener})
+	t.shared.noteSettings(next.err)
+	t.latest.Store(next)
 }
 
-// read builds the logins of all listeners. A listener whose settings are invalid keeps its previous
-// logins, or refuses every login if it has none.
-func (t *Table) read(v *config.Values) (map[string]*Listener, error) {
-	next := map[string]*Listener{}
-	// This also keeps the logins of removed listeners. Such a listener accepts connections until it
-	// is closed, and would otherwise admit clients without a login.
+// read builds the logins of all listeners. A retry includes the healthy listeners too, so that all
+// have the same version of a JAAS file.
+func (t *Table) read(v *config.Values) *Snapshot {
+	t.readings++
+	next := map[string]entry{}
+	// This also keeps the logins of a removed listener, which serves until it is closed.
 	if t.isServing {
-		maps.Copy(next, t.Latest().byListener)
+		for name, e := range t.Latest().byListener {
+			e.err = nil
+			next[name] = e
+		}
 	}
 	all, err := v.Listeners()
 	if err != nil {
-		return next, err
+		return &Snapshot{NewReading(v, err), next}
 	}
-	var errs []error
 	for _, l := range slices.Concat(all.Broker, all.Controller) {
-		if !strings.HasPrefix(l.Protocol, "SASL_") {
-			delete(next, l.Name)
-			continue
-		}
-		old := next[l.Name]
-		logins, err := NewListener(v, l.Name, func() *metadata.Image { return t.image() })
-		if err != nil {
-			errs = append(errs, fmt.Errorf("the logins of %s were not changed: %w", l.Name, err))
-		}
-		if err == nil || old == nil {
-			t.shared.Attach(l.Name, logins)
-			logins.Keep(old)
-			next[l.Name] = logins
+		e := t.readEntry(v, l, next[l.Name])
+		next[l.Name] = e
+		switch {
+		case e.err == nil:
+		case e.refusesAll():
+			err = fmt.Errorf("nobody can log in to %s: %w", l.Name, e.err)
+		default:
+			err = fmt.Errorf("the previous settings stay in force: %w", e.err)
 		}
 	}
-	return next, errors.Join(errs...)
+	return &Snapshot{NewReading(v, err), next}
+}
+
+// readEntry returns the successor of old. A listener whose settings are invalid keeps its previous
+// logins, or refuses every login if it has none.
+func (t *Table) readEntry(v *config.Values, l config.Listener, old entry) entry {
+	if !strings.HasPrefix(l.Protocol, "SASL_") {
+		return entry{}
+	}
+	logins, err := NewListener(v, l.Name, func() *metadata.Image { return t.image() })
+	if err != nil && old.Listener != nil {
+		old.err = err
+		return old
+	}
+	t.shared.Attach(l.Name, logins)
+	logins.Keep(old.Listener)
+	next := entry{Listener: logins, err: err, readIn: t.readings, changedIn: t.readings}
+	if old.Listener != nil && logins.admitsSameAs(old.Listener) {
+		next.changedIn = old.changedIn
+	}
+	return next
 }
 
 // Preview returns the logins that v describes. They are only for comparison, and serve no client.
-func Preview(v *config.Values) *Snapshot {
-	byListener, err := new(Table).read(v)
-	return &Snapshot{NewReading(v, err), byListener}
-}
+func Preview(v *config.Values) *Snapshot { return new(Table).read(v) }

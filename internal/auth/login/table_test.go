@@ -63,3 +63,10 @@ func TestPasswordOfThePropertiesDoesNotStandInForStoredSettings(t *testing.T) {
 		t.Errorf("the first client may log in with %v", logins.passwords)
 	}
 }
+
+func TestListenerThatTheSettingsLackRefusesEveryLogin(t *testing.T) {
+	table := NewTable(config.NewLive(parse(t, nil)), nil, slog.New(slog.DiscardHandler))
+	if logins := table.Of("REMOVED"); logins == nil || !logins.refusesAll() {
+		t.Errorf("got the logins %v", logins)
+	}
+}

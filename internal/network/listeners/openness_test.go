@@ -41,6 +41,7 @@ func TestOuterListenerIsMoreOpenOnlyByChoice(t *testing.T) {
 		{"SASL_SSL", "SASL_SSL", "", "", jaasSection("in.", `user_a="p" user_b="p"`), accepted},
 		{"SASL_SSL", "SASL_SSL", "", "", jaasSection("in.", `user_b="p"`) + jaasSection("out.", `user_c="p"`), accepted},
 		{"SASL_SSL", "SASL_SSL", "", "", "damaged {", "IN refuses every login"},
+		{"SASL_SSL", "SASL_SSL", "", out + "plain.sasl.jaas.config=damaged", "", "OUT refuses every login"},
 		{"SASL_SSL", "SASL_SSL", in + "connections.max.reauth.ms=9000", "", "", "in.connections.max.reauth.ms"},
 		{"SSL", "PLAINTEXT", "", "listeners=NODES://localhost:1,IN://localhost:2", "", accepted},
 		{"SASL_SSL", "SASL_SSL", oauth, "", "", accepted},

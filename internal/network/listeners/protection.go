@@ -144,8 +144,8 @@ func (pair listenerPair) check(logins *login.Snapshot) error {
 	}
 	outer, inner := brokerListener(all, pair.outer), brokerListener(all, pair.inner)
 	switch {
-	case outer == nil:
-		return nil // A listener that was removed admits nobody.
+	case outer == nil || logins.Values.Blocked(*outer) != nil:
+		return nil // A listener that was removed, or has an unresolved setting, admits nobody.
 	case inner == nil:
 		return fmt.Errorf("the stored setting listeners lacks %s; add it with kafka-configs", pair.inner)
 	}

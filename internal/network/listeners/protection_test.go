@@ -88,3 +88,25 @@ func TestOuterListenerOpensOnlyWhenItsCorrectionIsInForce(t *testing.T) {
 	p.changeRetention()
 	p.wantBlocked("with the logins of the new file", false)
 }
+
+// A controller stores these settings without asking the broker.
+func TestOuterListenerWithInvalidLoginsClosesWhenTheInnerOnesChange(t *testing.T) {
+	const module = "org.apache.kafka.common.security.plain.PlainLoginModule "
+	p := newProtectedPair(t, jaasFiles.equal, func(*protectedPair) {})
+	for _, step := range []struct {
+		inner, outer string
+		blocked      bool
+	}{
+		{"required user_a=old;", "required user_a=old;", false},
+		{"required user_a=old;", "mistyped user_a=old;", false},
+		{"required user_a=new;", "mistyped user_a=new;", true},
+		{"required user_a=new;", "mistyped again;", true},
+		{"required user_a=new;", "required user_a=new;", false},
+	} {
+		kit.Must(t, p.live.Update(nil, map[string]string{
+			"listener.name.in.plain.sasl.jaas.config":  module + step.inner,
+			"listener.name.out.plain.sasl.jaas.config": module + step.outer,
+		}))
+		p.wantBlocked(step.outer, step.blocked)
+	}
+}
