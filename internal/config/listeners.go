@@ -124,6 +124,23 @@ func (v *Values) protocolMap() (map[string]string, error) {
 	return m, nil
 }
 
+// ProtocolOf returns the security protocol of a listener, or "" if the setting listeners lacks it.
+func (v *Values) ProtocolOf(listener string) string {
+	// Invalid values were refused when v was parsed.
+	protocols, _ := v.protocolMap()
+	all, _ := v.parseListeners("listeners", protocols)
+	if !slices.ContainsFunc(all, func(l Listener) bool { return l.Name == listener }) {
+		return ""
+	}
+	return protocols[listener]
+}
+
+// BetweenNodes returns the listeners to which other nodes connect.
+func (ls *Listeners) BetweenNodes() []Listener {
+	isForClients := func(l Listener) bool { return l.Name != ls.InterBroker && l.Name != ls.ControlPlane }
+	return append(slices.DeleteFunc(slices.Clone(ls.Broker), isForClients), ls.Controller...)
+}
+
 // ControllerListener is the name and protocol of the listener by which this node reaches the active
 // controller. On ZooKeeper that is one of the brokers' listeners.
 func (v *Values) ControllerListener() Listener {

@@ -22,9 +22,10 @@ import (
 //     fetches the signing keys before the first client connects.
 //   - The Kerberos replay cache, so that a login on one listener cannot be replayed on another.
 type Shared struct {
-	live    *config.Live
-	log     *slog.Logger
-	replays kerberos.Replays
+	live         *config.Live
+	betweenNodes []config.Listener // as in the properties file
+	log          *slog.Logger
+	replays      kerberos.Replays
 
 	// These two fields need no lock, so ReportProblems does not block while mu is held for a file
 	// read.
@@ -42,7 +43,12 @@ type Shared struct {
 
 // NewShared reads the settings and any JWKS files. It does not contact an identity provider.
 func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
-	s := &Shared{live: live, log: log, reading: NewReading(live.Load(), nil), signed: map[string]bool{}}
+	atStart, err := live.Load().Listeners()
+	if err != nil {
+		return nil, err
+	}
+	s := &Shared{live: live, betweenNodes: atStart.BetweenNodes(), log: log, signed: map[string]bool{}}
+	s.reading = NewReading(live.Load(), nil)
 	checkers, err := s.read(s.reading.Values, log)
 	if err != nil {
 		return nil, err
@@ -111,6 +117,26 @@ func (s *Shared) Attach(name string, l *Listener) {
 	l.checkToken = func(token string) (string, int64, error) { return s.CheckToken(name, token, true) }
 }
 
+// usesSASL returns, by name, whether each listener asks for a login. s may be nil.
+//
+// The ports and connections between nodes always follow the properties file. So a stored setting
+// can neither remove such a listener nor take its login away.
+func (s *Shared) usesSASL(v *config.Values) (map[string]bool, error) {
+	configured, err := v.Listeners()
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(configured.Broker, configured.Controller)
+	if s != nil {
+		all = append(all, s.betweenNodes...)
+	}
+	uses := map[string]bool{}
+	for _, l := range all {
+		uses[l.Name] = uses[l.Name] || strings.HasPrefix(l.Protocol, "SASL_")
+	}
+	return uses, nil
+}
+
 // CheckToken validates an OAuth token with the listener's current checker. If the listener accepts
 // unsigned tokens and allowUnsigned is false, it refuses every token.
 func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user string, expiresMs int64, err error) {
@@ -145,25 +171,25 @@ func (s *Shared) current() map[string]*oauth.Checker {
 // read creates an OAuth token checker for each listener on which v enables OAUTHBEARER. A listener
 // whose new settings are invalid keeps its current checker.
 func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Checker, error) {
-	ls, err := v.Listeners()
+	usesSASL, err := s.usesSASL(v)
 	if err != nil {
 		return s.byListener, err
 	}
 	checkers := map[string]*oauth.Checker{}
 	var errs []error
-	for _, l := range slices.Concat(ls.Broker, ls.Controller) {
-		mechanisms, _ := settings{v, l.Name, ""}.parse("sasl.enabled.mechanisms") // NewListener reports parse errors
+	for _, name := range slices.Sorted(maps.Keys(usesSASL)) {
+		mechanisms, _ := settings{v, name, ""}.parse("sasl.enabled.mechanisms") // NewListener reports parse errors
 		enabled, _ := mechanisms.([]string)
-		if !strings.HasPrefix(l.Protocol, "SASL_") || !slices.Contains(enabled, sasl.OAuthBearer) {
+		if !usesSASL[name] || !slices.Contains(enabled, sasl.OAuthBearer) {
 			continue
 		}
-		checker, err := s.open(v, l.Name, log)
+		checker, err := s.open(v, name, log)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("listener %s: %w", l.Name, err))
-			checker = s.byListener[l.Name]
+			errs = append(errs, fmt.Errorf("listener %s: %w", name, err))
+			checker = s.byListener[name]
 		}
 		if checker != nil {
-			checkers[l.Name] = checker
+			checkers[name] = checker
 		}
 	}
 	return checkers, errors.Join(errs...)

@@ -3,8 +3,8 @@ package login
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -63,8 +63,7 @@ func (t *Table) Of(listener string) *Listener {
 	if e, ok := t.Latest().byListener[listener]; ok {
 		return e.Listener
 	}
-	// A stored setting has removed the listener. The port was opened from the properties file and
-	// is not closed yet, so its clients must not get in without a login.
+	// The listener has been removed, and its port is not closed yet. nil would admit everybody.
 	return new(Listener)
 }
 
@@ -110,17 +109,21 @@ func (t *Table) read(v *config.Values) *Snapshot {
 			next[name] = e
 		}
 	}
-	all, err := v.Listeners()
+	usesSASL, err := t.shared.usesSASL(v)
 	if err != nil {
 		return &Snapshot{NewReading(v, err), next}
 	}
-	for _, l := range slices.Concat(all.Broker, all.Controller) {
-		e := t.readEntry(v, l, next[l.Name])
-		next[l.Name] = e
+	for _, name := range slices.Sorted(maps.Keys(usesSASL)) {
+		if !usesSASL[name] {
+			next[name] = entry{}
+			continue
+		}
+		e := t.readEntry(v, name, next[name])
+		next[name] = e
 		switch {
 		case e.err == nil:
 		case e.refusesAll():
-			err = fmt.Errorf("nobody can log in to %s: %w", l.Name, e.err)
+			err = fmt.Errorf("nobody can log in to %s: %w", name, e.err)
 		default:
 			err = fmt.Errorf("the previous settings stay in force: %w", e.err)
 		}
@@ -130,16 +133,13 @@ func (t *Table) read(v *config.Values) *Snapshot {
 
 // readEntry returns the successor of old. A listener whose settings are invalid keeps its previous
 // logins, or refuses every login if it has none.
-func (t *Table) readEntry(v *config.Values, l config.Listener, old entry) entry {
-	if !strings.HasPrefix(l.Protocol, "SASL_") {
-		return entry{}
-	}
-	logins, err := NewListener(v, l.Name, func() *metadata.Image { return t.image() })
+func (t *Table) readEntry(v *config.Values, name string, old entry) entry {
+	logins, err := NewListener(v, name, func() *metadata.Image { return t.image() })
 	if err != nil && old.Listener != nil {
 		old.err = err
 		return old
 	}
-	t.shared.Attach(l.Name, logins)
+	t.shared.Attach(name, logins)
 	logins.Keep(old.Listener)
 	next := entry{Listener: logins, err: err, readIn: t.readings, changedIn: t.readings}
 	if old.Listener != nil && logins.admitsSameAs(old.Listener) {

@@ -70,3 +70,21 @@ func TestListenerThatTheSettingsLackRefusesEveryLogin(t *testing.T) {
 		t.Errorf("got the logins %v", logins)
 	}
 }
+
+func TestListenersBetweenNodesFollowThePropertiesFile(t *testing.T) {
+	const first, protocols = "CLIENTS://localhost:1,FIRST://localhost:2", "FIRST:PLAINTEXT,SECOND:PLAINTEXT,CLIENTS:"
+	live := config.NewLive(parse(t, map[string]string{
+		"node.id": "1", "process.roles": "broker,controller", "controller.quorum.voters": "1@localhost:2",
+		"listeners": first + ",SECOND://localhost:3", "controller.listener.names": "FIRST,SECOND",
+		"listener.security.protocol.map": protocols + "SASL_PLAINTEXT", "sasl.enabled.mechanisms": sasl.ScramSHA256,
+	}))
+	shared := sharedOf(t, live, new(kit.Buffer))
+	kit.Must(t, live.Update(nil, map[string]string{"listeners": first, "listener.security.protocol.map": protocols + "SSL"}))
+	table := NewTable(live, shared, shared.log)
+	if table.Of("CLIENTS") == nil {
+		t.Error("the listener between brokers has lost its login")
+	}
+	if table.Of("SECOND") != nil {
+		t.Error("the second listener of the controller refuses the other nodes")
+	}
+}

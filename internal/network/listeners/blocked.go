@@ -2,24 +2,50 @@ package listeners
 
 import (
 	"net"
+	"slices"
 
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 )
 
-// blockable is a listener that closes every new connection while [config.Live.Blocked] says so.
+// blockable is a listener that closes every new connection while isBlocked says so.
 type blockable struct {
 	wire.DeadlineListener
-	name string
-	live *config.Live
+	isBlocked func() bool
 }
 
 func (b *blockable) Accept() (net.Conn, error) {
 	for {
 		conn, err := b.Listener.Accept()
-		if err != nil || !b.live.Blocked(b.name) {
+		if err != nil || !b.isBlocked() {
 			return conn, err
 		}
 		_ = conn.Close()
 	}
+}
+
+// isBlocked reports whether the port that was opened for l must refuse a client now.
+func (s *Set) isBlocked(l config.Listener) bool {
+	return s.o.Live.Blocked(l.Name) || s.mustClose(s.o.Live.Load(), l)
+}
+
+// mustClose reports whether the port of l would admit clients that v refuses. Each start opens the
+// ports of the properties file, but a stored setting may have removed a listener, or added it again
+// with another protocol. Only SASL follows that protocol without a new port.
+//
+// A port that asks for more than v stays open, because the file may be newer than the stored
+// setting. The listeners between nodes are never closed.
+func (s *Set) mustClose(v *config.Values, l config.Listener) bool {
+	if slices.Contains(s.Configured.BetweenNodes(), l) {
+		return false
+	}
+	switch v.ProtocolOf(l.Name) {
+	case "":
+		return true
+	case "SSL":
+		return l.Protocol != "SSL" // A port for SASL_SSL ignores the general ssl.client.auth.
+	case "SASL_SSL":
+		return !UsesTLS(l)
+	}
+	return false
 }

@@ -30,7 +30,7 @@ func (s *Set) withEarly(b *Bound, conns []*wire.EarlyConn) net.Listener {
 		// The connection was accepted before the dynamic settings in the metadata were known, and
 		// these may be stricter: for example, a trust store from which a CA was removed. Make the
 		// client reconnect, so that it is checked against the current settings.
-		if s.o.Live.Blocked(b.Name) || hasOutdatedTLS(c.Conn) {
+		if s.isBlocked(b.Listener) || hasOutdatedTLS(c.Conn) {
 			_ = c.Close()
 		} else {
 			l.conns = append(l.conns, c)

@@ -15,7 +15,7 @@ import (
 // Listeners can be opened and closed while the broker runs. The settings `listeners` and
 // `listener.security.protocol.map` are altered like any other setting: package broker refuses
 // invalid values, and this file applies valid values. A listener whose name remains in the list
-// keeps its address.
+// keeps its address, unless it is opened again for TLS; see mustClose.
 
 // listenerDrain is how long a closing listener may still send replies.
 const listenerDrain = 5 * time.Second
@@ -67,13 +67,10 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		return
 	}
 	open := s.Broker()
-	named := func(name string) func(config.Listener) bool {
-		return func(l config.Listener) bool { return l.Name == name }
-	}
 	var kept []*Bound
 	var closed []string
 	for _, b := range open {
-		if slices.ContainsFunc(want.Broker, named(b.Name)) || b.Name == s.Configured.InterBroker {
+		if !s.mustClose(values, b.Listener) {
 			kept = append(kept, b)
 			continue
 		}
@@ -82,7 +79,9 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		closing, cancel := context.WithTimeout(ctx, listenerDrain)
 		broker.StopListener(closing, b.Name)
 		cancel()
+		_ = b.Socket.Close() // Just after the start, the server may not know the socket yet.
 	}
+	open = slices.Clone(kept)
 	var opened []string
 	var problems []health.Problem
 	for _, l := range want.Broker {

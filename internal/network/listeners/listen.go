@@ -50,7 +50,7 @@ func (s *Set) listen(ctx context.Context, listeners []config.Listener) (list []*
 		if err != nil {
 			return list, explainListen(l, s.o.Disk, s.o.Live.Load().Directories(), err)
 		}
-		port := &blockable{wire.DeadlineListener{Listener: opened}, l.Name, s.o.Live}
+		port := &blockable{wire.DeadlineListener{Listener: opened}, func() bool { return s.isBlocked(l) }}
 		list = append(list, &Bound{Listener: l, Socket: s.o.Intercept(l.Name, s.Security.listener(l, port))})
 	}
 	return list, nil

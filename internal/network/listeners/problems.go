@@ -1,6 +1,11 @@
 package listeners
 
-import "gregor/internal/base/health"
+import (
+	"fmt"
+	"slices"
+
+	"gregor/internal/base/health"
+)
 
 // subjectOf returns the health.Problem subject for a listener.
 func subjectOf(listener string) string { return "listener " + listener }
@@ -19,6 +24,16 @@ func (s *Set) ReportProblems(report health.Report) {
 	}
 	for name, err := range s.Protection.latest() {
 		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: err.Error()})
+	}
+	for _, l := range slices.Concat(s.Configured.Broker, s.Configured.Controller) {
+		if stored := s.o.Live.Load().ProtocolOf(l.Name); stored != "" && stored != l.Protocol {
+			report(health.Problem{
+				Kind:    health.SettingNotApplied,
+				Subject: "protocol of " + subjectOf(l.Name),
+				Detail: fmt.Sprintf("the properties file has %s, but the stored listener.security.protocol.map has %s; "+
+					"make them agree, and restart the node", l.Protocol, stored),
+			})
+		}
 	}
 	if problems := s.lastChange.Load(); problems != nil {
 		for _, p := range *problems {

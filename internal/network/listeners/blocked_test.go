@@ -1,0 +1,37 @@
+package listeners
+
+import (
+	"testing"
+
+	"gregor/internal/config"
+	"gregor/test/kit"
+)
+
+func TestOnlyAPortForClientsThatLacksStoredProtectionIsClosed(t *testing.T) {
+	protocols := func(p string) string { return "CLIENTS:" + p + ",BROKERS:" + p + ",CONTROL:" + p }
+	for _, c := range []struct {
+		file, stored string
+		closes       bool
+	}{
+		{"SSL", "SSL", false},
+		{"SSL", "PLAINTEXT", false},
+		{"SSL", "SASL_SSL", false},
+		{"SASL_SSL", "SSL", true},
+		{"PLAINTEXT", "SSL", true},
+		{"SASL_PLAINTEXT", "SASL_SSL", true},
+	} {
+		static, _, err := config.ParseBroker(map[string]string{
+			"zookeeper.connect": "localhost:4", "listeners": "CLIENTS://localhost:1,BROKERS://localhost:2,CONTROL://localhost:3",
+			"inter.broker.listener.name": "BROKERS", "control.plane.listener.name": "CONTROL",
+			"listener.security.protocol.map": protocols(c.file),
+		})
+		kit.Must(t, err)
+		v := kit.MustGet(config.NewLive(static).Preview(nil, map[string]string{"listener.security.protocol.map": protocols(c.stored)}))
+		s := &Set{Configured: kit.MustGet(static.Listeners())}
+		for _, l := range s.Configured.Broker {
+			if got := s.mustClose(v, l); got != (c.closes && l.Name == "CLIENTS") {
+				t.Errorf("%v: closing %s is %v", c, l.Name, got)
+			}
+		}
+	}
+}
