@@ -124,15 +124,13 @@ func (v *Values) protocolMap() (map[string]string, error) {
 	return m, nil
 }
 
-// ProtocolOf returns the security protocol of a listener, or "" if the setting listeners lacks it.
-func (v *Values) ProtocolOf(listener string) string {
+// ListenersNamed returns the entries of the setting listeners that have this name: none, one, or
+// one each for IPv4 and IPv6.
+func (v *Values) ListenersNamed(name string) []Listener {
 	// Invalid values were refused when v was parsed.
 	protocols, _ := v.protocolMap()
 	all, _ := v.parseListeners("listeners", protocols)
-	if !slices.ContainsFunc(all, func(l Listener) bool { return l.Name == listener }) {
-		return ""
-	}
-	return protocols[listener]
+	return slices.DeleteFunc(all, func(l Listener) bool { return l.Name != name })
 }
 
 // BetweenNodes returns the listeners to which other nodes connect.

@@ -39,9 +39,13 @@ func (s *Set) mustClose(v *config.Values, l config.Listener) bool {
 	if slices.Contains(s.Configured.BetweenNodes(), l) {
 		return false
 	}
-	switch v.ProtocolOf(l.Name) {
-	case "":
+	wanted := v.ListenersNamed(l.Name)
+	if len(wanted) == 0 {
 		return true
+	}
+	switch wanted[0].Protocol {
+	case "PLAINTEXT": // The operator may have dropped the login only for a private address.
+		return UsesSASL(l) && !slices.ContainsFunc(wanted, func(w config.Listener) bool { return w.Addr() == l.Addr() })
 	case "SSL":
 		return l.Protocol != "SSL" // A port for SASL_SSL ignores the general ssl.client.auth.
 	case "SASL_SSL":

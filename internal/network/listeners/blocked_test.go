@@ -14,6 +14,7 @@ func TestOnlyAPortForClientsThatLacksStoredProtectionIsClosed(t *testing.T) {
 		closes       bool
 	}{
 		{"SSL", "SSL", false},
+		{"SASL_SSL", "PLAINTEXT", false},
 		{"SSL", "PLAINTEXT", false},
 		{"SSL", "SASL_SSL", false},
 		{"SASL_SSL", "SSL", true},
@@ -33,5 +34,14 @@ func TestOnlyAPortForClientsThatLacksStoredProtectionIsClosed(t *testing.T) {
 				t.Errorf("%v: closing %s is %v", c, l.Name, got)
 			}
 		}
+	}
+}
+
+func TestPublicPortIsClosedIfOnlyAPrivateAddressNeedsNoLogin(t *testing.T) {
+	v, _, err := config.ParseBroker(map[string]string{"listeners": "PLAINTEXT://localhost:1"})
+	kit.Must(t, err)
+	s := &Set{Configured: new(config.Listeners)}
+	if !s.mustClose(v, config.Listener{Name: "PLAINTEXT", Port: 1, Protocol: "SASL_PLAINTEXT"}) {
+		t.Error("the port stays open on all addresses")
 	}
 }

@@ -15,7 +15,7 @@ import (
 // Listeners can be opened and closed while the broker runs. The settings `listeners` and
 // `listener.security.protocol.map` are altered like any other setting: package broker refuses
 // invalid values, and this file applies valid values. A listener whose name remains in the list
-// keeps its address, unless it is opened again for TLS; see mustClose.
+// keeps its address, unless its protocol needs a new port; see mustClose.
 
 // listenerDrain is how long a closing listener may still send replies.
 const listenerDrain = 5 * time.Second

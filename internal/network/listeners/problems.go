@@ -26,12 +26,12 @@ func (s *Set) ReportProblems(report health.Report) {
 		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: err.Error()})
 	}
 	for _, l := range slices.Concat(s.Configured.Broker, s.Configured.Controller) {
-		if stored := s.o.Live.Load().ProtocolOf(l.Name); stored != "" && stored != l.Protocol {
+		if stored := s.o.Live.Load().ListenersNamed(l.Name); len(stored) > 0 && stored[0].Protocol != l.Protocol {
 			report(health.Problem{
 				Kind:    health.SettingNotApplied,
 				Subject: "protocol of " + subjectOf(l.Name),
 				Detail: fmt.Sprintf("the properties file has %s, but the stored listener.security.protocol.map has %s; "+
-					"make them agree, and restart the node", l.Protocol, stored),
+					"make them agree, and restart the node", l.Protocol, stored[0].Protocol),
 			})
 		}
 	}
