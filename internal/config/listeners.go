@@ -133,10 +133,9 @@ func (v *Values) ListenersNamed(name string) []Listener {
 	return slices.DeleteFunc(all, func(l Listener) bool { return l.Name != name })
 }
 
-// BetweenNodes returns the listeners to which other nodes connect.
-func (ls *Listeners) BetweenNodes() []Listener {
-	isForClients := func(l Listener) bool { return l.Name != ls.InterBroker && l.Name != ls.ControlPlane }
-	return append(slices.DeleteFunc(slices.Clone(ls.Broker), isForClients), ls.Controller...)
+// IsBetweenNodes reports whether other nodes connect to a listener.
+func (ls *Listeners) IsBetweenNodes(l Listener) bool {
+	return l.Name == ls.InterBroker || l.Name == ls.ControlPlane || slices.Contains(ls.Controller, l)
 }
 
 // ControllerListener is the name and protocol of the listener by which this node reaches the active

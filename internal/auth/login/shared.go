@@ -47,7 +47,12 @@ func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Shared{live: live, betweenNodes: atStart.BetweenNodes(), log: log, signed: map[string]bool{}}
+	s := &Shared{live: live, log: log, signed: map[string]bool{}}
+	for _, l := range slices.Concat(atStart.Broker, atStart.Controller) {
+		if atStart.IsBetweenNodes(l) {
+			s.betweenNodes = append(s.betweenNodes, l)
+		}
+	}
 	s.reading = NewReading(live.Load(), nil)
 	checkers, err := s.read(s.reading.Values, log)
 	if err != nil {

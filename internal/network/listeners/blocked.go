@@ -36,7 +36,7 @@ func (s *Set) isBlocked(l config.Listener) bool {
 // A port that asks for more than v stays open, because the file may be newer than the stored
 // setting. The listeners between nodes are never closed.
 func (s *Set) mustClose(v *config.Values, l config.Listener) bool {
-	if slices.Contains(s.Configured.BetweenNodes(), l) {
+	if s.Configured.IsBetweenNodes(l) {
 		return false
 	}
 	wanted := v.ListenersNamed(l.Name)

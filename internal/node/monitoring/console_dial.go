@@ -39,8 +39,7 @@ func (h *Listener) advertisedListener(name string) (config.Listener, error) {
 		return h.o.Listeners.Addr(l.Name) == ""
 	})
 	for _, l := range all {
-		if strings.EqualFold(l.Name, name) ||
-			name == "" && l.Name != h.o.Listeners.Configured.InterBroker && l.Name != h.o.Listeners.Configured.ControlPlane {
+		if strings.EqualFold(l.Name, name) || name == "" && !h.o.Listeners.Configured.IsBetweenNodes(l) {
 			return l, nil
 		}
 		names = append(names, l.Name)

@@ -99,9 +99,7 @@ func (p *policy) useNamed(names []string, known []config.Listener) error {
 // Within each group it prefers passwords and tokens to certificates. If the first candidate is
 // unusable, it fails, because the next one would admit a different set of users.
 func (p *policy) useDefault(all *config.Listeners) error {
-	forClients := slices.DeleteFunc(slices.Clone(all.Broker), func(l config.Listener) bool {
-		return l.Name == all.InterBroker || l.Name == all.ControlPlane
-	})
+	forClients := slices.DeleteFunc(slices.Clone(all.Broker), all.IsBetweenNodes)
 	for _, group := range [][]config.Listener{forClients, all.Broker, {p.own}} {
 		i := slices.IndexFunc(group, p.hasSecrets)
 		if i < 0 {
