@@ -13,7 +13,6 @@ import (
 type Live struct {
 	current atomic.Pointer[Values]
 	blocked atomic.Pointer[[]string] // blocked holds the result of BlockedListeners.
-	reader  timedReader
 
 	alsoBlocks func(listener string) bool // see AlsoBlock; may be nil
 
@@ -95,7 +94,7 @@ func (l *Live) Update(defaults, own map[string]string) error {
 func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 	old := l.Load()
 	static := old.layers[len(old.layers)-1]
-	r := newResolver(static.props, &l.reader, defaults, own)
+	r := newResolver(static.props, defaults, own)
 	ownValues, ownReferences := r.resolve(own, old.references[SourceBroker])
 	defaultValues, defaultReferences := r.resolve(defaults, old.references[SourceClusterDefault])
 	next, err := newValues(ScopeBroker, nil, layer{SourceBroker, ownValues}, layer{SourceClusterDefault, defaultValues}, static)

@@ -4,10 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
+	"math"
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config/jvm"
 )
 
@@ -23,7 +24,7 @@ func ReadProperties(path string) (map[string]string, error) {
 // command line. A value with unescaped backslashes, such as C:\kafka, is normally an error. If the
 // server already has data, it only causes a warning.
 func ReadServerProperties(path string, pairs []string) (map[string]string, []Warning, error) {
-	data, err := os.ReadFile(path)
+	data, err := userfile.Read(path, math.MaxInt32)
 	if err != nil {
 		return nil, nil, err
 	}

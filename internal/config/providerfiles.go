@@ -2,10 +2,10 @@ package config
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 const (
@@ -15,12 +15,6 @@ const (
 	// maxRunTimeBytes limits the total size of the files that one update of the dynamic settings
 	// reads, and the total size of the resulting values.
 	maxRunTimeBytes = 16 << 20
-	// readTimeout limits the total time that config providers spend reading files during one update
-	// of the dynamic settings. These reads block the metadata loader.
-	readTimeout = 3 * time.Second
-	// maxPendingReads limits the reads that have timed out but not returned. Each of them occupies
-	// a goroutine.
-	maxPendingReads = 8
 )
 
 // readFunc reads a file for a config provider. If regularOnly is set, it refuses pipes and devices.
@@ -30,9 +24,9 @@ type readFunc func(path string, regularOnly bool) ([]byte, error)
 // a pipe, for example from a shell's process substitution.
 func readOwnFile(path string, regularOnly bool) ([]byte, error) {
 	if regularOnly {
-		return properties.ReadRegularFile(path, maxProvidedBytes)
+		return userfile.ReadRegular(path, maxProvidedBytes)
 	}
-	return properties.ReadFile(path, maxProvidedBytes)
+	return userfile.Read(path, maxProvidedBytes)
 }
 
 // providerFiles reads files for the config providers while the ${...} references of one
@@ -62,67 +56,21 @@ func (f *providerFiles) properties(path string) (map[string]string, error) {
 	return props, nil
 }
 
-// timedReader reads, with a timeout, files whose paths clients have chosen. Even a regular file can
-// block for ever, on a network file system or in /proc. Such a read cannot be interrupted, so it is
-// abandoned, and further reads of that path fail immediately until it returns.
-type timedReader struct {
-	read readFunc // read defaults to readOwnFile.
-
-	mu      sync.Mutex
-	pending map[string]bool // pending contains the paths of abandoned reads that are still running.
-}
-
-// begin returns a function whose reads together take at most readTimeout and about maxRunTimeBytes.
-func (r *timedReader) begin() readFunc {
-	deadline := time.Now().Add(readTimeout)
+// newRunTimeReader returns the function that reads the files for one update of the dynamic
+// settings. These reads block the metadata loader, so their total time and size are limited. The
+// limits also hold during a start, because only a running node can delete a bad reference.
+func newRunTimeReader() readFunc {
+	began := time.Now()
 	total := 0
 	return func(path string, _ bool) ([]byte, error) {
 		if total > maxRunTimeBytes {
 			return nil, fmt.Errorf("the files of all references are larger than %d bytes", maxRunTimeBytes)
 		}
-		data, err := r.readUntil(path, deadline)
+		if time.Since(began) >= userfile.Timeout {
+			return nil, fmt.Errorf("%s is not read, because the files of other references have taken %v", path, userfile.Timeout)
+		}
+		data, err := userfile.ReadRegularInTime(path, maxProvidedBytes)
 		total += len(data)
 		return data, err
 	}
-}
-
-func (r *timedReader) readUntil(path string, deadline time.Time) ([]byte, error) {
-	late := fmt.Errorf("%s is not read within %v", path, readTimeout)
-	r.mu.Lock()
-	hangs := r.pending[path] || len(r.pending) >= maxPendingReads
-	r.mu.Unlock()
-	if hangs || !time.Now().Before(deadline) {
-		return nil, late
-	}
-	read := r.read
-	if read == nil {
-		read = readOwnFile
-	}
-	var data []byte
-	var err error
-	done := make(chan struct{})
-	go func() {
-		data, err = read(path, true)
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.pending, path)
-		close(done)
-	}()
-	select {
-	case <-done:
-		return data, err
-	case <-time.After(time.Until(deadline)):
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	select {
-	case <-done:
-		return data, err
-	default:
-	}
-	if r.pending == nil {
-		r.pending = map[string]bool{}
-	}
-	r.pending[path] = true
-	return nil, late
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 // A setting may refer to a value that is stored elsewhere (KIP-297): ${env:NAME}, ${file:PATH:KEY}
@@ -237,7 +237,7 @@ func directoryProvider(params map[string]string, files *providerFiles) (provider
 			return "", false, nil
 		}
 		data, err := files.bytes(path, true)
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, properties.ErrNotRegular) {
+		if errors.Is(err, os.ErrNotExist) || errors.Is(err, userfile.ErrNotRegular) {
 			return "", false, nil
 		}
 		return string(data), err == nil, err
@@ -256,7 +256,7 @@ func allowedPaths(params map[string]string) (func(path string) bool, error) {
 		if !filepath.IsAbs(root) {
 			return nil, fmt.Errorf("%s: %s is not an absolute path", allowedPathsKey, root)
 		}
-		if _, err := os.Stat(root); err != nil {
+		if _, err := userfile.Stat(root); err != nil && !errors.Is(err, userfile.ErrNoAnswer) {
 			return nil, fmt.Errorf("%s: %w", allowedPathsKey, err)
 		}
 		roots = append(roots, root)

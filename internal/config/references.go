@@ -36,9 +36,9 @@ type resolver struct {
 	total     int   // total is the size of all resolved values so far, in bytes.
 }
 
-func newResolver(static map[string]string, reader *timedReader, layers ...map[string]string) *resolver {
+func newResolver(static map[string]string, layers ...map[string]string) *resolver {
 	r := &resolver{static: static}
-	r.providers, r.err = providersOf(static, newProviderFiles(reader.begin()))
+	r.providers, r.err = providersOf(static, newProviderFiles(newRunTimeReader()))
 	for _, props := range layers {
 		for name, text := range props {
 			// gregor configures config providers only from the properties file, but Apache Kafka

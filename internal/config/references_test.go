@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -211,21 +212,18 @@ func TestOtherNodeGetsReferencesButNoTemplates(t *testing.T) {
 	}
 }
 
-func TestFileThatHangsDelaysOneUpdate(t *testing.T) {
+func TestSilentFileBlocksItsListenerAndDelaysNoUpdate(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		release := make(chan struct{})
-		defer close(release)
+		path := filepath.Join(t.TempDir(), "secrets")
+		kit.Must(t, os.WriteFile(path, []byte("admin=secret"), 0o600))
 		l := securedLive(t)
-		l.reader.read = func(string, bool) ([]byte, error) {
-			<-release
-			return nil, nil
-		}
+		kit.Silence(t, path)
 		began := time.Now()
 		for range 3 {
-			update(t, l, map[string]string{clientsLogin: users("${file:/nfs/secrets:admin}")})
+			update(t, l, map[string]string{clientsLogin: users("${file:" + path + ":admin}")})
 		}
-		if took := time.Since(began); took != readTimeout || !l.Blocked("CLIENTS") {
-			t.Errorf("three updates took %v, want %v; blocked: %v", took, readTimeout, l.Blocked("CLIENTS"))
+		if took := time.Since(began); took != 0 || !l.Blocked("CLIENTS") {
+			t.Errorf("three updates took %v; blocked: %v", took, l.Blocked("CLIENTS"))
 		}
 	})
 }

@@ -73,6 +73,8 @@ type Node struct {
 	broker     brokerParts // empty if this node is not a broker
 	tiering    *tiering    // nil if tiered storage is off
 
+	endLimitedWaits func() // nil during the start; see [userfile.LimitWaits]
+
 	failure  failure
 	closed   sync.Once
 	closeErr error

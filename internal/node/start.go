@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/buildinfo"
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 	"gregor/internal/network/listeners"
 	"gregor/internal/node/controlplane"
@@ -61,6 +62,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		_ = n.Close(context.Background())
 		return nil, err
 	}
+	n.endLimitedWaits = userfile.LimitWaits()
 	n.log.Info("started", "node_id", n.NodeID(), "roles", n.live.Load().Roles().String(),
 		"cluster_id", n.ClusterID(), "listening", fmt.Sprint(n.listeners.Listening()),
 		"advertised", fmt.Sprint(n.listeners.Advertised()), "took", time.Since(began).Round(time.Millisecond),

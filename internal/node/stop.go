@@ -11,6 +11,9 @@ import (
 // answers the pending ones, and closes its directories cleanly. It may take a little longer than
 // ctx allows, and with a hung disk up to log.dir.hang.timeout.ms longer.
 func (n *Node) Close(ctx context.Context) error {
+	if n.endLimitedWaits != nil {
+		defer n.endLimitedWaits()
+	}
 	n.closed.Do(func() {
 		began := time.Now()
 		n.closeErr = n.close(ctx)

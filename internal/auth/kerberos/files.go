@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/userfile"
 )
 
 // keytabPath returns the path of the keytab, from the first of these sources that is set:
@@ -31,8 +31,7 @@ func (id identity) keytabPath() string {
 		home, _ := os.UserHomeDir()
 		paths = []string{"/etc/krb5.keytab", filepath.Join(home, "krb5.keytab")}
 	}
-	exists := func(path string) bool { return vfs.Exists(vfs.OS{}, path) }
-	return paths[max(slices.IndexFunc(paths, exists), 0)]
+	return paths[max(slices.IndexFunc(paths, userfile.MayExist), 0)]
 }
 
 // cachePath returns the path of the ticket cache that kinit writes. Like Java, this package
@@ -42,7 +41,7 @@ func (id identity) cachePath() (string, error) {
 	if name == "" {
 		usual := fmt.Sprintf("/tmp/krb5cc_%d", os.Getuid())
 		name = cmp.Or(expand(id.config.profile.sub("libdefaults").value("default_ccache_name")), usual)
-		if !vfs.Exists(vfs.OS{}, filePath(name)) && vfs.Exists(vfs.OS{}, usual) {
+		if !userfile.MayExist(filePath(name)) && userfile.MayExist(usual) {
 			name = usual
 		}
 	}
@@ -69,7 +68,7 @@ func filePath(name string) string {
 		if rest := strings.TrimLeft(path, "/"); filepath.VolumeName(rest) != "" {
 			path = rest // Drop the slashes before the Windows drive in file:///C:/kafka.keytab.
 		}
-		if decoded, err := url.PathUnescape(path); err == nil && !vfs.Exists(vfs.OS{}, path) {
+		if decoded, err := url.PathUnescape(path); err == nil && !userfile.MayExist(path) {
 			return decoded
 		}
 		return path

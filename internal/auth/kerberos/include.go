@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 // ConfigKey is the Java system property, and gregor setting, that contains the path of krb5.conf.
@@ -51,7 +52,7 @@ func readProfile(s Settings) (*section, error) {
 	}
 	var missing []error
 	for _, path := range paths {
-		info, err := os.Stat(path)
+		info, err := userfile.Stat(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, err)
 			continue
@@ -73,7 +74,7 @@ func (r *profileReader) include(path string, isDirectory bool) error {
 	if !isDirectory {
 		return r.readFile(path)
 	}
-	entries, err := os.ReadDir(path) // sorted by name
+	entries, err := userfile.ReadDir(path) // sorted by name
 	if err != nil {
 		return err
 	}
@@ -82,7 +83,7 @@ func (r *profileReader) include(path string, isDirectory bool) error {
 			continue
 		}
 		file := filepath.Join(path, entry.Name())
-		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		if info, err := userfile.Stat(file); err == nil && !info.Mode().IsRegular() {
 			continue
 		}
 		if err := r.readFile(file); err != nil {
@@ -93,14 +94,14 @@ func (r *profileReader) include(path string, isDirectory bool) error {
 }
 
 func (r *profileReader) readFile(path string) error {
-	info, err := os.Stat(path)
+	info, err := userfile.Stat(path)
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(r.reading, func(outer os.FileInfo) bool { return os.SameFile(outer, info) }) {
 		return fmt.Errorf("%s includes itself", path)
 	}
-	data, err := properties.ReadFile(path, maxProfileBytes)
+	data, err := userfile.Read(path, maxProfileBytes)
 	if err != nil {
 		return err
 	}

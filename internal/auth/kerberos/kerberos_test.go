@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
+	"gregor/test/kit"
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
@@ -153,6 +154,29 @@ func FuzzAcceptor(f *testing.F) {
 			if _, user, _ := s.Next(message); user != "" {
 				t.Fatalf("%s has logged in without the session key", user)
 			}
+		}
+	})
+}
+
+func TestLastKeysOutlastASilentKeytabButNotADeletedOne(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		a := kit.MustGet(newAcceptor(t, "*", 0))
+		logIn := func(service string) error {
+			_, err := play(annWith(t, "right", service, realm, time.Hour), a.Begin(), func([]byte) {})
+			return err
+		}
+		kit.Must(t, logIn("kafka/host"))
+		answerAgain := kit.Silence(t, a.id.keytabPath())
+		kit.Must(t, logIn("http/host"))
+		kit.Must(t, logIn("kafka/host"))
+		answerAgain()
+		kit.Must(t, os.Remove(a.id.keytabPath()))
+		if logIn("kafka/host") == nil {
+			t.Error("the keys of a deleted keytab are accepted")
+		}
+		kit.Silence(t, a.id.keytabPath())
+		if logIn("kafka/host") == nil {
+			t.Error("the silence has brought deleted keys back")
 		}
 	})
 }

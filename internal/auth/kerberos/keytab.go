@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
@@ -21,7 +21,7 @@ func (id identity) keys() (*keytab.Keytab, error) {
 		return nil, errors.New(`Krb5LoginModule needs the options useKeyTab=true, keyTab="FILE" and principal="NAME"`)
 	}
 	path := id.keytabPath()
-	data, err := properties.ReadRegularFile(path, maxKeytabBytes)
+	data, err := userfile.ReadRegular(path, maxKeytabBytes)
 	if err != nil {
 		return nil, fmt.Errorf("the keytab cannot be read: %w", err)
 	}
@@ -38,7 +38,30 @@ func (id identity) keys() (*keytab.Keytab, error) {
 	if len(own.Entries) == 0 {
 		return nil, fmt.Errorf("%s has no key of %s; klist -k shows its principals", path, id)
 	}
+	id.lastKeys.Store(cloneKeys(own))
 	return own, nil
+}
+
+// keysForLogin is like keys, but returns the last keys while the keytab does not answer. Java's
+// clients do not repeat a refused login, so a short stall of a disk would end them.
+func (id identity) keysForLogin() (*keytab.Keytab, error) {
+	keys, err := id.keys()
+	if id.keytabRead != nil {
+		id.keytabRead(err)
+	}
+	if err != nil && !errors.Is(err, userfile.ErrNoAnswer) {
+		id.lastKeys.Store(nil) // The operator may have withdrawn them.
+	} else if last := id.lastKeys.Load(); err != nil && last != nil {
+		return cloneKeys(last), nil
+	}
+	return keys, err
+}
+
+// cloneKeys is needed because a login removes and relabels entries.
+func cloneKeys(keys *keytab.Keytab) *keytab.Keytab {
+	clone := *keys
+	clone.Entries = slices.Clone(keys.Entries)
+	return &clone
 }
 
 // ownKeys returns the keytab entries of the configured principal, comparing names with the given
@@ -68,10 +91,7 @@ func (id identity) ownKeys(all *keytab.Keytab, same func(a, b string) bool) *key
 // the version, the newest key is used, as in Java: keytabs for Active Directory often have a
 // different version number than the KDC.
 func (id identity) keyFor(t *messages.Ticket) (*keytab.Keytab, error) {
-	keys, err := id.keys()
-	if id.keytabRead != nil {
-		id.keytabRead(err)
-	}
+	keys, err := id.keysForLogin()
 	if err != nil {
 		return nil, err
 	}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"gregor/internal/auth/sasl"
 
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
@@ -30,6 +32,7 @@ type identity struct {
 
 	// keytabRead receives the result of each keytab read during a login. It may be nil.
 	keytabRead func(error)
+	lastKeys   *atomic.Pointer[keytab.Keytab] // shared by the copies of this identity
 }
 
 func readIdentity(s Settings, modules []sasl.LoginModule) (id identity, err error) {
@@ -38,6 +41,7 @@ func readIdentity(s Settings, modules []sasl.LoginModule) (id identity, err erro
 		return id, errors.New("the login configuration has no com.sun.security.auth.module.Krb5LoginModule")
 	}
 	id.options = modules[at].Options
+	id.lastKeys = new(atomic.Pointer[keytab.Keytab])
 	if id.config, err = readConfiguration(s); err != nil {
 		return id, err
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/userfile"
 	"gregor/internal/base/words"
 
 	"github.com/jcmturner/gokrb5/v8/client"
@@ -109,7 +110,7 @@ func (id identity) login() (*client.Client, ticket, error) {
 			return kdc, t, err
 		}
 	}
-	keys, err := id.keys()
+	keys, err := id.keysForLogin()
 	if err != nil {
 		return nil, ticket{}, err
 	}
@@ -164,12 +165,18 @@ func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
 	return req, nil
 }
 
+const maxCacheBytes = 256 << 20
+
 func (id identity) fromCache() (*client.Client, ticket, error) {
 	path, err := id.cachePath()
 	if err != nil {
 		return nil, ticket{}, err
 	}
-	cache, err := credentials.LoadCCache(path)
+	cache := new(credentials.CCache)
+	data, err := userfile.Read(path, maxCacheBytes)
+	if err == nil {
+		err = cache.Unmarshal(data)
+	}
 	if err != nil {
 		return nil, ticket{}, fmt.Errorf("the ticket cache cannot be read; run kinit: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 // MaxBytes limits the size of a store. For comparison, all public CAs together take less than half
@@ -106,7 +107,7 @@ func (r *reader) read() (*entries, error) {
 		r.form = formPEM
 		return r.pemEntries(parsePEM(r.Certificates), parsePEM(r.PrivateKey))
 	}
-	data, err := properties.ReadRegularFile(r.Path, MaxBytes)
+	data, err := userfile.ReadRegular(r.Path, MaxBytes)
 	if err != nil {
 		return nil, err
 	}

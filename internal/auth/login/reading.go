@@ -2,8 +2,10 @@ package login
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 )
 
@@ -24,6 +26,19 @@ func NewReading(v *config.Values, err error) Reading { return Reading{v, err, ti
 // IsCurrent reports whether the configuration v needs no new attempt.
 func (r Reading) IsCurrent(v *config.Values) bool {
 	return v == r.Values && (r.err == nil || time.Since(r.at) < retryInterval)
+}
+
+// Renew calls read with mu held, if v needs a new attempt. read must check that again. Changed
+// settings may revoke a login, so Renew waits for their first attempt, but not for a slow retry.
+func (r Reading) Renew(v *config.Values, mu *sync.Mutex, read func()) {
+	switch {
+	case v != r.Values:
+		mu.Lock()
+		defer mu.Unlock()
+		read()
+	case !r.IsCurrent(v):
+		userfile.TryReload(mu, read)
+	}
 }
 
 // isNews reports whether the next attempt has a failure that is not a mere repetition.

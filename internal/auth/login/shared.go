@@ -14,6 +14,7 @@ import (
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 )
 
@@ -27,18 +28,21 @@ type Shared struct {
 	log          *slog.Logger
 	replays      kerberos.Replays
 
-	// These two fields need no lock, so ReportProblems does not block while mu is held for a file
-	// read.
+	// These two fields need no lock, so that nobody has to wait while mu is held for a file read.
 	faults  health.Board
-	inForce atomic.Pointer[map[string]*oauth.Checker]
+	inForce atomic.Pointer[tokenCheckers]
 
-	mu         sync.Mutex
-	reading    Reading // the source of byListener
-	byListener map[string]*oauth.Checker
+	mu sync.Mutex
 	// signed contains the listeners that have required signed OAuth tokens at any time since the
 	// node started.
 	signed      map[string]bool
 	unsubscribe func() // nil unless keys are being fetched
+}
+
+// tokenCheckers is the result of one reading. It does not change.
+type tokenCheckers struct {
+	Reading
+	byListener map[string]*oauth.Checker
 }
 
 // NewShared reads the settings and any JWKS files. It does not contact an identity provider.
@@ -53,22 +57,23 @@ func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
 			s.betweenNodes = append(s.betweenNodes, l)
 		}
 	}
-	s.reading = NewReading(live.Load(), nil)
-	checkers, err := s.read(s.reading.Values, log)
+	s.inForce.Store(&tokenCheckers{})
+	v := live.Load()
+	checkers, err := s.read(v, log)
 	if err != nil {
 		return nil, err
 	}
-	s.use(checkers)
+	s.use(NewReading(v, nil), checkers)
 	return s, nil
 }
 
 // Start fetches the signing keys of the OAuth identity providers in the background, until Close.
 func (s *Shared) Start() {
-	unsubscribe := s.live.Subscribe(func(_, _ *config.Values) { s.current() })
+	unsubscribe := s.live.Subscribe(func(_, _ *config.Values) { userfile.Reload(func() { s.current() }) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsubscribe = unsubscribe
-	for _, checker := range s.byListener {
+	for _, checker := range s.latest() {
 		checker.Start()
 	}
 }
@@ -78,7 +83,7 @@ func (s *Shared) Close() {
 	s.mu.Lock()
 	unsubscribe := s.unsubscribe
 	s.unsubscribe = nil
-	for _, checker := range s.byListener {
+	for _, checker := range s.latest() {
 		checker.Close(nil)
 	}
 	s.mu.Unlock()
@@ -116,8 +121,8 @@ func (s *Shared) Attach(name string, l *Listener) {
 		l.kerberos.Share(&s.replays)
 		subject := "GSSAPI at listener " + name
 		// Clear any earlier keytab problem, because the new listener has just read its keytab.
-		s.faults.Clear(health.LoginUnavailable, subject)
-		l.kerberos.OnKeytab(func(err error) { s.faults.Track(health.LoginUnavailable, subject, err) })
+		s.noteKeytab(subject, nil)
+		l.kerberos.OnKeytab(func(err error) { s.noteKeytab(subject, err) })
 	}
 	l.checkToken = func(token string) (string, int64, error) { return s.CheckToken(name, token, true) }
 }
@@ -159,18 +164,23 @@ func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user st
 // current returns the OAuth token checker of each listener. It first rebuilds the checkers if they
 // are out of date. The caller must not modify the map.
 func (s *Shared) current() map[string]*oauth.Checker {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if v := s.live.Load(); !s.reading.IsCurrent(v) {
-		checkers, err := s.read(v, s.log)
-		s.faults.Track(health.SettingNotApplied, sasl.OAuthBearer, err)
-		if s.reading.isNews(v, err) {
-			s.log.Warn("changed settings of OAUTHBEARER are wrong, so the previous ones stay in force", "error", err.Error())
-		}
-		s.reading = NewReading(v, err)
-		s.use(checkers)
+	s.inForce.Load().Renew(s.live.Load(), &s.mu, s.refresh)
+	return s.latest()
+}
+
+func (s *Shared) latest() map[string]*oauth.Checker { return s.inForce.Load().byListener }
+
+func (s *Shared) refresh() {
+	old, v := s.inForce.Load(), s.live.Load()
+	if old.IsCurrent(v) {
+		return
 	}
-	return s.byListener
+	checkers, err := s.read(v, s.log)
+	s.faults.Track(health.SettingNotApplied, sasl.OAuthBearer, err)
+	if old.isNews(v, err) {
+		s.log.Warn("changed settings of OAUTHBEARER are wrong, so the previous ones stay in force", "error", err.Error())
+	}
+	s.use(NewReading(v, err), checkers)
 }
 
 // read creates an OAuth token checker for each listener on which v enables OAUTHBEARER. A listener
@@ -178,7 +188,7 @@ func (s *Shared) current() map[string]*oauth.Checker {
 func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Checker, error) {
 	usesSASL, err := s.usesSASL(v)
 	if err != nil {
-		return s.byListener, err
+		return s.latest(), err
 	}
 	checkers := map[string]*oauth.Checker{}
 	var errs []error
@@ -191,7 +201,7 @@ func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Che
 		checker, err := s.open(v, name, log)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("listener %s: %w", name, err))
-			checker = s.byListener[name]
+			checker = s.latest()[name]
 		}
 		if checker != nil {
 			checkers[name] = checker
@@ -215,16 +225,16 @@ func (s *Shared) open(v *config.Values, listener string, log *slog.Logger) (*oau
 		return nil, errors.New("it checks the signatures of tokens, and a change at run time cannot turn that off; " +
 			"for tokens that everybody can make, open a listener with another name")
 	}
-	return checker, checker.Open(s.byListener[listener], log.With("listener", listener))
+	return checker, checker.Open(s.latest()[listener], log.With("listener", listener))
 }
 
 // use installs new checkers, starts them if s is running, and closes the checkers that they
 // replace.
-func (s *Shared) use(checkers map[string]*oauth.Checker) {
+func (s *Shared) use(reading Reading, checkers map[string]*oauth.Checker) {
 	for name, checker := range checkers {
 		if !checker.Unsecured() {
 			s.signed[name] = true
-		} else if s.byListener[name] == nil {
+		} else if s.latest()[name] == nil {
 			s.log.Warn("clients of this listener can log in as anybody, with tokens that they make themselves; "+
 				"set sasl.oauthbearer.jwks.endpoint.url to check signatures", "listener", name)
 		}
@@ -232,11 +242,20 @@ func (s *Shared) use(checkers map[string]*oauth.Checker) {
 			checker.Start()
 		}
 	}
-	for name, old := range s.byListener {
+	replaced := s.inForce.Swap(&tokenCheckers{reading, checkers})
+	for name, old := range replaced.byListener {
 		old.Close(checkers[name])
 	}
-	s.byListener = checkers
-	s.inForce.Store(&checkers)
+}
+
+// noteKeytab records the result of reading a keytab. One that does not answer keeps its last keys.
+func (s *Shared) noteKeytab(subject string, err error) {
+	kind, other := health.LoginUnavailable, health.LoginKeysStale
+	if errors.Is(err, userfile.ErrNoAnswer) {
+		kind, other = other, kind
+	}
+	s.faults.Clear(other, subject)
+	s.faults.Track(kind, subject, err)
 }
 
 // noteSettings records the result of reloading the listeners' SASL settings. An error raises a
@@ -251,7 +270,7 @@ func (s *Shared) noteSettings(err error) {
 // [health.Board.Watch].
 func (s *Shared) ReportProblems(report health.Report) {
 	s.faults.ReportTo(report)
-	for name, checker := range *s.inForce.Load() {
+	for name, checker := range s.latest() {
 		if p, found := checker.Problem(); found {
 			p.Subject = sasl.OAuthBearer + " at listener " + name
 			report(p)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
@@ -20,12 +21,12 @@ type Table struct {
 	log    *slog.Logger
 	image  func() *metadata.Image
 	latest atomic.Pointer[Snapshot]
+	// isServing is set by Serve. An earlier Snapshot may lack the stored settings, and so have a
+	// revoked password. Such a Snapshot must not stand in for invalid settings.
+	isServing atomic.Bool
 
-	mu sync.Mutex // held while files are read
-	// isServing is set by the first connection. An earlier Snapshot may lack the stored settings,
-	// and so have a revoked password. Such a Snapshot must not stand in for invalid settings.
-	isServing bool
-	readings  int // counts the calls of read
+	mu       sync.Mutex // held while files are read
+	readings int        // counts the calls of read
 }
 
 // Snapshot is the content of a Table at one time. It does not change.
@@ -56,10 +57,12 @@ func (t *Table) SetImage(image func() *metadata.Image) { t.image = image }
 
 // Of returns the logins for a connection to a listener, or nil if the listener does not use SASL.
 func (t *Table) Of(listener string) *Listener {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.refresh()
-	t.isServing = true
+	// No file can change the answer for a listener without SASL, so its clients need not wait.
+	if v := t.live.Load(); v != t.Latest().Values && t.isWithoutSASL(v, listener) {
+		userfile.TryReload(&t.mu, t.refresh)
+		return nil
+	}
+	t.Serve()
 	if e, ok := t.Latest().byListener[listener]; ok {
 		return e.Listener
 	}
@@ -67,15 +70,24 @@ func (t *Table) Of(listener string) *Listener {
 	return new(Listener)
 }
 
-// Latest returns what the last call of Of or Refresh has put in force. It does not block.
+func (t *Table) isWithoutSASL(v *config.Values, listener string) bool {
+	all, _ := t.shared.usesSASL(v) // After an error, no listener is known.
+	usesSASL, isKnown := all[listener]
+	return isKnown && !usesSASL
+}
+
+// Serve is like Refresh, but its logins stay in force if later readings fail. The caller must have
+// applied the stored settings.
+func (t *Table) Serve() {
+	t.Refresh()
+	t.isServing.Store(true)
+}
+
+// Latest returns what the last reading has put in force. It does not block.
 func (t *Table) Latest() *Snapshot { return t.latest.Load() }
 
 // Refresh brings the Table up to date, which may read files.
-func (t *Table) Refresh() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.refresh()
-}
+func (t *Table) Refresh() { t.Latest().Renew(t.live.Load(), &t.mu, t.refresh) }
 
 func (t *Table) refresh() {
 	old, v := t.Latest(), t.live.Load()
@@ -103,7 +115,7 @@ func (t *Table) read(v *config.Values) *Snapshot {
 	t.readings++
 	next := map[string]entry{}
 	// This also keeps the logins of a removed listener, which serves until it is closed.
-	if t.isServing {
+	if t.isServing.Load() {
 		for name, e := range t.Latest().byListener {
 			e.err = nil
 			next[name] = e

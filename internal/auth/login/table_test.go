@@ -88,3 +88,25 @@ func TestListenersBetweenNodesFollowThePropertiesFile(t *testing.T) {
 		t.Error("the second listener of the controller refuses the other nodes")
 	}
 }
+
+func TestSlowReadingHoldsUpOnlyTheClientsThatItMayRefuse(t *testing.T) {
+	live := config.NewLive(parse(t, map[string]string{
+		"listeners": "CLIENTS://localhost:1,OPEN://localhost:2", "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT,OPEN:PLAINTEXT",
+		"sasl.enabled.mechanisms": sasl.ScramSHA256,
+	}))
+	table := NewTable(live, nil, slog.New(slog.DiscardHandler))
+	table.Serve()
+	table.latest.Store(&Snapshot{Reading{Values: live.Load(), err: os.ErrNotExist}, table.Latest().byListener})
+	table.mu.Lock() // A retry is reading the files.
+	defer table.mu.Unlock()
+	logins := make(chan *Listener)
+	go func() { logins <- table.Of("CLIENTS") }()
+	if kit.Receive(t, "the logins during a retry", logins).refusesAll() {
+		t.Error("the previous logins are lost")
+	}
+	kit.Must(t, live.Update(nil, map[string]string{"log.retention.ms": "5000"}))
+	go func() { logins <- table.Of("OPEN") }()
+	if kit.Receive(t, "the answer for PLAINTEXT after a change", logins) != nil {
+		t.Error("a PLAINTEXT listener asks for a login")
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
 )
@@ -102,11 +102,11 @@ func findFiles(props, system map[string]string) ([]file, error) {
 		if scheme, _, isURL := strings.Cut(files[i].path, "://"); isURL {
 			return nil, fmt.Errorf("%s: a URL with %s is not supported; name a file", f.key, scheme)
 		}
-		if _, err := os.Stat(files[i].path); err != nil && files[i].path != path {
+		if files[i].path != path && !userfile.MayExist(files[i].path) {
 			// Like Java, fall back to treating percent signs in the URL as literal characters of
 			// the file name.
-			if _, err := os.Stat(jvm.Path(strings.ReplaceAll(path, "%", "%25"))); err == nil {
-				files[i].path = jvm.Path(strings.ReplaceAll(path, "%", "%25"))
+			if literal := jvm.Path(strings.ReplaceAll(path, "%", "%25")); userfile.MayExist(literal) {
+				files[i].path = literal
 			}
 		}
 	}
@@ -119,14 +119,14 @@ func findFiles(props, system map[string]string) ([]file, error) {
 func homeFile(system map[string]string) ([]file, error) {
 	home, ok := system["user.home"]
 	path := filepath.Join(home, ".java.login.config")
-	if _, err := os.Stat(path); !ok || err != nil {
+	if !ok || !userfile.MayExist(path) {
 		return nil, ErrNoFile
 	}
 	return []file{{"the default login configuration", path}}, nil
 }
 
 func (f file) read() (map[string][]sasl.LoginModule, error) {
-	data, err := properties.ReadFile(f.path, maxFileBytes)
+	data, err := userfile.Read(f.path, maxFileBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.key, err)
 	}

@@ -3,10 +3,11 @@ package oauth
 import (
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/userfile"
 )
 
 // These Java system properties list the URLs and files that the OAuth settings may refer to. A user
@@ -63,7 +64,7 @@ func filePath(u *url.URL) string {
 	if err != nil || decoded == written {
 		return written
 	}
-	if _, err := os.Stat(written); err == nil {
+	if userfile.MayExist(written) {
 		return written
 	}
 	return decoded

@@ -8,13 +8,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
 	"gregor/internal/auth/proxy"
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 const (
@@ -117,14 +117,14 @@ func ask(client *http.Client, req *http.Request) (string, error) {
 }
 
 func readFile(u *url.URL) (string, error) {
-	f, err := os.Open(filePath(u))
+	path := filePath(u)
+	data, err := userfile.Read(path, maxResponseBytes)
 	if err != nil {
 		return "", err
 	}
-	defer f.Close()
-	text, err := readText(f)
+	text, err := properties.Decode(data)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", f.Name(), err)
+		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
 	"gregor/internal/base/vfs"
 )
 
@@ -147,11 +148,11 @@ func (k *keys) follow() {
 }
 
 // latest returns the current key set, or nil if there is none. It first reloads a JWKS file that
-// has changed.
+// has changed, or could not be read.
 func (k *keys) latest() *keySet {
-	if isFile(k.address) && k.fileHasChanged() {
+	if isFile(k.address) && k.fileIsDue() {
 		k.reading.Lock()
-		if k.fileHasChanged() {
+		if k.fileIsDue() {
 			_ = k.read() // read logs its errors
 		}
 		k.reading.Unlock()
@@ -159,11 +160,11 @@ func (k *keys) latest() *keySet {
 	return k.current.Load()
 }
 
-func (k *keys) fileHasChanged() bool {
+func (k *keys) fileIsDue() bool {
 	now, _ := vfs.StampOf(filePath(k.address))
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !now.Equal(k.file)
+	return !now.Equal(k.file) || userfile.IsUnreadable(k.failed)
 }
 
 // newerThan tries to fetch a newer key set after the set old has failed to verify a token. It

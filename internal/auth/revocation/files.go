@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/base/vfs"
 )
 
@@ -158,14 +157,14 @@ func (f *files) report(faults []error) {
 // filesAt returns the files in a directory, or location itself if it is a file. It skips hidden
 // files, which editors and Kubernetes create for their own use.
 func filesAt(location string) (paths []string, err error) {
-	info, err := os.Stat(location)
+	info, err := userfile.Stat(location)
 	if err != nil {
 		return nil, err
 	}
 	if !info.IsDir() {
 		return []string{location}, nil
 	}
-	entries, err := os.ReadDir(location)
+	entries, err := userfile.ReadDir(location)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
 			paths = append(paths, filepath.Join(location, e.Name()))
@@ -195,7 +194,7 @@ func readFile(path string, before *file, inDirectory bool) *file {
 	if info.Size() > maxListBytes {
 		return &file{info: info, lists: before.lists, err: fmt.Errorf("%s has more than %d MB", path, maxListBytes>>20)}
 	}
-	data, err := properties.ReadRegularFile(path, maxListBytes)
+	data, err := userfile.ReadRegular(path, maxListBytes)
 	if err != nil {
 		return &file{lists: before.lists, err: err} // leave info unset, so that the next scan retries
 	}

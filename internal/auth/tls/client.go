@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
 )
 
 // Client secures outgoing connections. Each new connection uses the current settings and stores.
@@ -22,7 +23,7 @@ type Client struct {
 	settings Settings
 	role     role
 	mu       sync.Mutex
-	tried    state // the settings and files at the last attempt to load them
+	tried    attempt
 	current  atomic.Pointer[clientConfig]
 	refused  atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 }
@@ -56,7 +57,7 @@ func NewHTTPSClient(s Settings) (*Client, error) {
 }
 
 func newClient(s Settings, r role, log *slog.Logger) (*Client, error) {
-	c := &Client{settings: s, role: r, log: log, tried: s.state()}
+	c := &Client{settings: s, role: r, log: log, tried: newAttempt(s)}
 	read, err := readClient(s, r, revocationHistory{log: log})
 	if err != nil {
 		return nil, err
@@ -70,29 +71,26 @@ func newClient(s Settings, r role, log *slog.Logger) (*Client, error) {
 func (c *Client) Warnings() []string { return c.latest().warnings.texts }
 
 // latest returns the current configuration, and reloads it first if the settings or stores have
-// changed. If the reload fails, it returns the last valid configuration.
+// changed. If the reload fails or is slow, it returns the last valid configuration.
 func (c *Client) latest() *clientConfig {
 	if c.server != nil {
-		c.server.Reload()
+		userfile.TryReload(&c.server.mu, c.server.reloadLocked)
 		return c.server.current.Load().client
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	userfile.TryReload(&c.mu, func() { c.tried.repeatIfDue(c.settings, c.log, c.load) })
+	return c.current.Load()
+}
+
+func (c *Client) load() error {
 	current := c.current.Load()
-	now := c.settings.state()
-	if now.equal(&c.tried) {
-		return current
-	}
-	c.tried = now
 	read, err := readClient(c.settings, c.role, revocationHistory{c.log, current.verifier.revocation})
 	c.refused.Store(refusalOf(err, c.refused.Load()))
 	if err != nil {
-		c.log.Warn(keptOldSettings, "error", err.Error())
-		return current
+		return err
 	}
 	read.warnings.log(c.log, current.warnings)
 	c.current.Store(read)
-	return read
+	return nil
 }
 
 func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, err error) {

@@ -36,6 +36,9 @@ func (s *Server) HTTP1() *tls.Config { return s.outer }
 // certs[0].
 func (s *Server) VerifyClient(ctx context.Context, certs []*x509.Certificate) error {
 	s.refresh(time.Now())
+	if s.admitsNobody.Load() {
+		return errAdmitsNobody
+	}
 	_, err := s.current.Load().verifier.verify(ctx, peer{certs: certs, keyUsage: x509.KeyUsageDigitalSignature})
 	return err
 }

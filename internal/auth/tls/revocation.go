@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"strings"
 	"sync"
 
 	"gregor/internal/auth/revocation"
@@ -16,18 +15,6 @@ import (
 type revocationHistory struct {
 	log      *slog.Logger
 	previous *revocation.Checker
-}
-
-// revocationState returns a fingerprint of the revocation settings. It excludes the CRL files,
-// which the checker reloads by itself.
-func (s Settings) revocationState() string {
-	var state strings.Builder
-	for _, key := range revocation.Keys() {
-		if value, ok := s(key); ok {
-			fmt.Fprintf(&state, "%s=%q", key, value)
-		}
-	}
-	return state.String()
 }
 
 // readRevocation sets v.revocation, which stays nil if revocation checks are disabled.

@@ -13,17 +13,16 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
 )
 
 // checkEvery is the minimum time between two checks for changed TLS settings and store files. The
 // checks are triggered by new connections.
 const checkEvery = time.Second
 
-// retryEvery is how often a reload is retried if it failed because of a certificate's validity
-// dates.
-const retryEvery = 10 * time.Second
-
 const keptOldSettings = "changed TLS settings or stores cannot be used; the old ones stay in force"
+
+var errAdmitsNobody = errors.New("the listener refuses all clients until its changed TLS settings are in force")
 
 // Server provides TLS for the connections of a listener. Each new connection uses the current
 // settings, key store and trust store.
@@ -35,19 +34,20 @@ type Server struct {
 	current      atomic.Pointer[serverConfig]
 	refused      atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 	log          *slog.Logger
+	isStrict     atomic.Bool // see MakeStrict
+	// admitsNobody is set while the previous settings must not stand in for the current ones.
+	admitsNobody atomic.Bool
 
 	// mu is held while the key store and trust store are read.
-	mu    sync.Mutex
-	tried state // the settings and files at the last attempt to load them
-	// retry is when to repeat a failed reload even if nothing has changed. Zero means never.
-	retry   time.Time
+	mu      sync.Mutex
+	tried   attempt
 	checked atomic.Pointer[time.Time] // when refresh last checked for changes; nil at first
 }
 
 // serverConfig is one loaded version of a server's settings and stores.
 type serverConfig struct {
 	*policy
-	values   [len(keys)]string // the setting values that this config was loaded from
+	values   values // the setting values that this config was loaded from
 	pairs    []tls.Certificate
 	leaves   []*x509.Certificate
 	rules    *PrincipalRules
@@ -63,7 +63,7 @@ type serverConfig struct {
 func NewServer(s Settings, log *slog.Logger) (*Server, error) { return newServer(s, log, false) }
 
 func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error) {
-	server := &Server{settings: s, log: log, betweenNodes: betweenNodes, tried: s.state()}
+	server := &Server{settings: s, log: log, betweenNodes: betweenNodes, tried: newAttempt(s)}
 	read, err := server.read(s)
 	if err != nil {
 		return nil, err
@@ -72,6 +72,9 @@ func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error)
 	server.current.Store(read)
 	server.outer = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		server.refresh(time.Now())
+		if server.admitsNobody.Load() {
+			return nil, errAdmitsNobody
+		}
 		return server.current.Load().forClient(hello)
 	}}
 	return server, nil
@@ -108,7 +111,7 @@ func readServer(s Settings, h revocationHistory) (read *serverConfig, err error)
 	if !s.HasKeyStore() {
 		return nil, errors.New("ssl.keystore.location is not set: a TLS listener needs a certificate")
 	}
-	read = &serverConfig{values: s.state().values}
+	read = &serverConfig{values: s.values()}
 	if read.policy, err = readPolicy(s, asServer, &read.warnings); err != nil {
 		return nil, err
 	}
@@ -177,9 +180,23 @@ func (c *serverConfig) readResumption(s Settings) error {
 func (s *Server) refresh(now time.Time) {
 	last := s.checked.Load()
 	due := last == nil || now.Sub(*last) >= checkEvery
-	if due && s.checked.CompareAndSwap(last, &now) {
-		s.Reload()
+	if due && s.checked.CompareAndSwap(last, &now) && s.mu.TryLock() {
+		defer s.mu.Unlock()
+		s.reloadLocked()
 	}
+}
+
+// MakeStrict makes the server refuse all clients whenever it cannot apply a change of whom it
+// admits. Other servers do that only if a file does not answer.
+func (s *Server) MakeStrict() { s.isStrict.Store(true) }
+
+// FollowSettings is like Reload, but waits for slow files only if a TLS setting has changed.
+func (s *Server) FollowSettings() {
+	if s.settings.values() == s.current.Load().values {
+		userfile.TryReload(&s.mu, s.reloadLocked)
+		return
+	}
+	s.Reload()
 }
 
 // Reload loads the settings and stores again if anything has changed. If they are invalid, the
@@ -187,25 +204,28 @@ func (s *Server) refresh(now time.Time) {
 func (s *Server) Reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.settings.state()
-	changed := !now.equal(&s.tried)
-	if !changed && (s.retry.IsZero() || time.Now().Before(s.retry)) {
-		return
-	}
-	s.tried, s.retry = now, time.Time{}
+	s.reloadLocked()
+}
+
+func (s *Server) reloadLocked() { s.tried.repeatIfDue(s.settings, s.log, s.load) }
+
+func (s *Server) load() error {
 	read, err := s.read(s.settings)
+	if err == nil {
+		s.use(read)
+	}
+	// A file that does not answer says nothing against the settings, which may be stricter.
+	mustApply := s.isStrict.Load() || errors.Is(err, userfile.ErrNoAnswer)
+	admitsNobody := err != nil && mustApply && s.tried.values.admission != s.current.Load().values.admission
+	if admitsNobody {
+		err = fmt.Errorf("%w: %w", errAdmitsNobody, err)
+	}
+	s.admitsNobody.Store(admitsNobody)
 	s.refused.Store(refusalOf(err, s.refused.Load()))
-	// Retry later if a certificate was refused for its dates. It may become valid soon, if the CA's
-	// clock is ahead.
-	if errors.Is(err, errDates) {
-		s.retry = time.Now().Add(retryEvery)
-	}
-	if err != nil {
-		if changed {
-			s.log.Warn(keptOldSettings, "error", err.Error())
-		}
-		return
-	}
+	return err
+}
+
+func (s *Server) use(read *serverConfig) {
 	old := s.current.Swap(read)
 	read.warnings.log(s.log, old.warnings)
 	// If the key store or trust store files were replaced, this node may be unable to connect to

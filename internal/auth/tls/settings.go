@@ -2,10 +2,7 @@ package tls
 
 import (
 	"cmp"
-	"slices"
 	"strings"
-
-	"gregor/internal/base/vfs"
 )
 
 // Settings looks up one of Kafka's ssl.* settings or a Java property, and reports whether it is
@@ -18,40 +15,6 @@ func Properties(props map[string]string) Settings {
 		value, ok := props[key]
 		return value, ok
 	}
-}
-
-// keys lists the Kafka settings whose change triggers a reload. Java's properties are omitted,
-// because they cannot change at run time.
-var keys = [...]string{
-	"ssl.allow.dn.changes", "ssl.allow.san.changes", allowSHA1, "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols",
-	"ssl.endpoint.identification.algorithm", "ssl.key.password", "ssl.keystore.certificate.chain",
-	"ssl.keystore.key", "ssl.keystore.location",
-	"ssl.keystore.password", "ssl.keystore.type", "ssl.principal.mapping.rules", "ssl.protocol", "ssl.truststore.certificates",
-	"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
-}
-
-// state is a snapshot of the settings and the store files, used to detect changes.
-type state struct {
-	values     [len(keys)]string
-	stamps     []vfs.Stamp
-	revocation string
-}
-
-func (st *state) equal(other *state) bool {
-	return st.values == other.values && st.revocation == other.revocation && slices.EqualFunc(st.stamps, other.stamps, vfs.Stamp.Equal)
-}
-
-func (s Settings) state() (st state) {
-	for i, key := range keys {
-		if value, ok := s(key); ok {
-			st.values[i] = "=" + value
-		}
-	}
-	st.stamps = []vfs.Stamp{
-		s.keyStore().stamp(), s.trustStore().stamp(), s.javaStore(javaKeyStore).stamp(), s.javaStore(javaTrustStore).stamp(),
-	}
-	st.revocation = s.revocationState()
-	return st
 }
 
 func (s Settings) text(key string) string {

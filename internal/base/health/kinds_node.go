@@ -145,7 +145,7 @@ func securityKinds() []Description {
 	}, {
 		Kind: LoginKeysStale, Severity: Warning, GracePeriod: 30 * time.Second,
 		Summary: "The keys of an identity provider cannot be read again. Logins with new keys are refused.",
-		Advice:  "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url.",
+		Advice:  "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url, or the keytab.",
 	}, {
 		Kind: LoginUnavailable, Severity: Error, GracePeriod: 5 * time.Second,
 		Summary: "A listener has no keys to check logins with, so it refuses all logins of a mechanism.",

@@ -3,6 +3,8 @@ package vfs
 import (
 	"io/fs"
 	"os"
+
+	"gregor/internal/base/userfile"
 )
 
 // Stamp records the state of a file, so that a reader can tell later whether to read the file
@@ -12,14 +14,16 @@ type Stamp struct{ fs.FileInfo }
 // StampOf returns the Stamp of a file of the operating system. Call it before reading the file, so
 // that a change during the read is noticed the next time.
 func StampOf(path string) (Stamp, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return Stamp{}, err
-	}
-	// Windows looks up a file's identity only at the first comparison, when the path may already
-	// lead to another file. So compare now.
-	_ = os.SameFile(info, info)
-	return Stamp{info}, nil
+	return userfile.Ask(path, func() (Stamp, error) {
+		info, err := os.Stat(path)
+		if err != nil {
+			return Stamp{}, err
+		}
+		// Windows looks up a file's identity only at the first comparison, when the path may
+		// already lead to another file. So compare now.
+		_ = os.SameFile(info, info)
+		return Stamp{info}, nil
+	})
 }
 
 // Equal reports whether the path still leads to the same file, and that file is unchanged. Size and

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/cli/container/images"
 	"gregor/internal/config"
 )
@@ -146,7 +147,7 @@ const maxSecretBytes = 16 << 20
 
 // readSecret returns the text of a file, without the line breaks at its end.
 func readSecret(path string) (string, error) {
-	data, err := properties.ReadFile(path, maxSecretBytes)
+	data, err := userfile.Read(path, maxSecretBytes)
 	if err != nil {
 		return "", err
 	}

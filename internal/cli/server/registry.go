@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -106,6 +107,8 @@ func runRegistry(ctx context.Context, command string, props map[string]string, w
 func serveRegistry(ctx context.Context, settings *standalone.Settings, java jvm.Options, log *slog.Logger,
 	ready func(urls []string),
 ) error {
+	endLimitedWaits := func() {}
+	defer func() { endLimitedWaits() }() // last, so that no file holds up the stop
 	schemas := &registryStore{settings: settings, java: java, log: log}
 	defer schemas.close()
 	server, err := standalone.NewServer(settings, log)
@@ -120,6 +123,7 @@ func serveRegistry(ctx context.Context, settings *standalone.Settings, java jvm.
 	if err != nil {
 		return err
 	}
+	endLimitedWaits = userfile.LimitWaits()
 	ready(urls)
 	<-ctx.Done()
 	return nil

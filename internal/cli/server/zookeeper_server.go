@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
+	"gregor/internal/base/userfile"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -65,6 +66,7 @@ func (z *zookeeperServer) run(ctx context.Context, io tool.IO, serve func()) int
 	if z.started != nil {
 		z.started(logs)
 	}
+	defer userfile.LimitWaits()()
 	service.Ready()
 	return z.serveUntil(ctx, s, io)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 // Program identifies one of Apache Kafka's scripts, such as kafka-server-start.sh. Each script
@@ -174,7 +175,7 @@ func (r *reader) readArguments(path string, split func(string) ([]string, error)
 	if depth == maxFileDepth {
 		return fmt.Errorf("%s: files of options are nested too deeply; write its options into the file that names it", path)
 	}
-	data, err := properties.ReadFile(path, maxFileBytes)
+	data, err := userfile.Read(path, maxFileBytes)
 	if err != nil {
 		return err
 	}

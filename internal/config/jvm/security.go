@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 // SecurityFile is the system property that names a file of security properties.
@@ -59,7 +60,7 @@ func (r *reader) readSecurityFile(path, variable string) error {
 	if r.included > maxSecurityFiles {
 		return fmt.Errorf("%s includes itself, or more than %d files are included", path, maxSecurityFiles)
 	}
-	data, err := properties.ReadFile(path, maxFileBytes)
+	data, err := userfile.Read(path, maxFileBytes)
 	if err != nil {
 		return err
 	}

@@ -6,10 +6,11 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"gregor/internal/auth/login"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 	"gregor/internal/network/peer"
 
@@ -85,8 +86,33 @@ func nodeLogin(v *config.Values, l config.Listener) (*login.Client, error) {
 	return login.NewClient(v, l.Name, mechanism)
 }
 
-// loggedIn wraps dial so that each new connection logs in, if listener l uses SASL. The settings
-// are read for each connection, because a password may change while the node runs.
+// followNodeLogin returns a function that reads the settings for each login, because a password may
+// change while the node runs. While a file is slow or unreadable, the last credentials count, so
+// that the node stays in its cluster.
+func (s *Set) followNodeLogin(l config.Listener) func() (*login.Client, error) {
+	var mu sync.Mutex // guards last and failure
+	last, failure := nodeLogin(s.o.Live.Load(), l)
+	read := func() {
+		client, err := nodeLogin(s.o.Live.Load(), l)
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil {
+			client.Keep(last)
+			last = client
+		}
+		if !userfile.IsUnreadable(err) {
+			failure = err
+		}
+	}
+	return func() (*login.Client, error) {
+		userfile.Reload(read)
+		mu.Lock()
+		defer mu.Unlock()
+		return last, failure
+	}
+}
+
+// loggedIn wraps dial so that each new connection logs in, if listener l uses SASL.
 func (s *Set) loggedIn(dial peer.Dialer, l config.Listener) peer.Dialer {
 	if !UsesSASL(l) {
 		return dial
@@ -94,15 +120,7 @@ func (s *Set) loggedIn(dial peer.Dialer, l config.Listener) peer.Dialer {
 	if dial == nil {
 		dial = peer.DialTCP
 	}
-	var last atomic.Pointer[login.Client]
-	current := func() (*login.Client, error) {
-		client, err := nodeLogin(s.o.Live.Load(), l)
-		if err == nil {
-			client.Keep(last.Load())
-			last.Store(client)
-		}
-		return client, err
-	}
+	current := s.followNodeLogin(l)
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		client, err := current()
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"gregor/internal/auth/login"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 )
 
@@ -55,13 +56,15 @@ func newProtection(live *config.Live, logins *login.Table, configured *config.Li
 		p.mu.Lock()
 		p.applied = next
 		p.mu.Unlock()
-		p.current()
+		userfile.Reload(func() { p.current() })
 	})
-	live.AlsoBlock(func(name string) bool {
-		isOuter := slices.ContainsFunc(p.pairs, func(pair listenerPair) bool { return pair.outer == name })
-		return isOuter && p.current()[name] != nil
-	})
+	live.AlsoBlock(func(name string) bool { return isOuter(live.Load(), name) && p.current()[name] != nil })
 	return p, nil
+}
+
+func isOuter(v *config.Values, listener string) bool {
+	beginsWithListener := func(pair string) bool { return strings.HasPrefix(strings.ToUpper(pair), listener+":") }
+	return slices.ContainsFunc(v.List(protectionKey), beginsWithListener)
 }
 
 func brokerListener(all *config.Listeners, name string) *config.Listener {

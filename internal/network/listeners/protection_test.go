@@ -29,12 +29,13 @@ func newProtectedPair(t *testing.T, jaas string, duringChange func(*protectedPai
 	p := &protectedPair{t: t, jaas: filepath.Join(t.TempDir(), "jaas.conf")}
 	p.write(jaas)
 	static, _, err := config.ParseBroker(map[string]string{
-		"listeners":                       "NODES://localhost:1,IN://localhost:2,OUT://localhost:3",
-		"inter.broker.listener.name":      "NODES",
-		"listener.security.protocol.map":  "NODES:PLAINTEXT,IN:SASL_PLAINTEXT,OUT:SASL_PLAINTEXT",
-		"sasl.enabled.mechanisms":         "PLAIN",
-		"java.security.auth.login.config": p.jaas,
-		protectionKey:                     "OUT:IN",
+		"listeners":                            "NODES://localhost:1,IN://localhost:2,OUT://localhost:3",
+		"inter.broker.listener.name":           "NODES",
+		"listener.security.protocol.map":       "NODES:PLAINTEXT,IN:SASL_PLAINTEXT,OUT:SASL_PLAINTEXT",
+		"sasl.enabled.mechanisms":              "PLAIN",
+		"sasl.mechanism.inter.broker.protocol": "PLAIN",
+		"java.security.auth.login.config":      p.jaas,
+		protectionKey:                          "OUT:IN",
 	})
 	kit.Must(t, err)
 	p.live = config.NewLive(static)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -23,7 +24,7 @@ type Security struct {
 	live func() *config.Values
 	log  *slog.Logger
 
-	mu      sync.Mutex
+	mu      sync.Mutex             // not held while files are read
 	servers map[string]*tls.Server // keyed by listener name
 	// betweenNodes contains the names of the listeners on which nodes connect to each other.
 	betweenNodes map[string]bool
@@ -94,6 +95,9 @@ func (s *Security) Prepare(l config.Listener) error {
 
 // add registers the TLS server of a listener. The caller holds mu.
 func (s *Security) add(l config.Listener, server *tls.Server) {
+	if isOuter(s.live(), l.Name) {
+		server.MakeStrict() // Protection compares the settings, and relies on their being in force.
+	}
 	s.servers[l.Name] = server
 	s.Certificates.Add(subjectOf(l.Name), server)
 	ls, err := s.live().Listeners()
@@ -127,7 +131,8 @@ func (s *Security) Check(values *config.Values) error {
 		return err
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	others := maps.Clone(s.others)
+	s.mu.Unlock()
 	for _, l := range ls.Broker {
 		if err := values.Blocked(l); err != nil {
 			if s.live().Blocked(l) == nil {
@@ -145,7 +150,7 @@ func (s *Security) Check(values *config.Values) error {
 			continue
 		}
 		settings := TLSSettings(func() *config.Values { return values }, l)
-		if server := s.servers[l.Name]; server != nil {
+		if server := s.Server(l); server != nil {
 			err = server.Check(settings)
 		} else {
 			_, err = tls.NewServer(settings, s.log)
@@ -154,8 +159,8 @@ func (s *Security) Check(values *config.Values) error {
 			return fmt.Errorf("listener %s: %w", l.Name, err)
 		}
 	}
-	for _, l := range s.others {
-		if err := s.servers[l.Name].Check(TLSSettings(func() *config.Values { return values }, l)); err != nil {
+	for _, l := range others {
+		if err := s.Server(l).Check(TLSSettings(func() *config.Values { return values }, l)); err != nil {
 			return fmt.Errorf("listener %s: %w", l.Name, err)
 		}
 	}
@@ -165,9 +170,10 @@ func (s *Security) Check(values *config.Values) error {
 // reload applies altered TLS settings to all listeners immediately.
 func (s *Security) reload() {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, server := range s.servers {
-		server.Reload()
+	servers := maps.Clone(s.servers)
+	s.mu.Unlock()
+	for _, server := range servers {
+		server.FollowSettings()
 	}
 }
 

@@ -175,6 +175,7 @@ func (s *Set) Addr(name string) string {
 // ServeBroker starts srv on all broker listeners. srv also takes over the connections in early,
 // which were accepted while the node was starting.
 func (s *Set) ServeBroker(srv Server, early Early) {
+	s.BrokerLogins.Serve()
 	s.Protection.current() // reports a blocked listener before its first client comes
 	for _, b := range s.Broker() {
 		s.serve(srv, b, s.withEarly(b, early[b.Name]))

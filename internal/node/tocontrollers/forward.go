@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal/raft/metalog"
@@ -176,7 +177,7 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 	if err != nil {
 		return fmt.Errorf("%s cannot be used with controllers: %w", n.file, err)
 	}
-	existing, err := properties.ReadRegularFile(n.newFile, maxFileBytes)
+	existing, err := userfile.ReadRegular(n.newFile, maxFileBytes)
 	if err == nil && string(existing) != text && !n.isWholly(onControllers) {
 		return fmt.Errorf("%s exists, and is not what this move would write; delete or rename it", n.newFile)
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
@@ -38,7 +38,7 @@ type node struct {
 func readNode(file string, o Options) (n *node, err error) {
 	name := strings.TrimSuffix(filepath.Base(file), ".properties") + "-controllers.properties"
 	n = &node{file: file, newFile: filepath.Join(cmp.Or(o.OutputDir, filepath.Dir(file)), name), overrides: map[string]string{}}
-	if n.text, err = properties.ReadRegularFile(file, maxFileBytes); err != nil {
+	if n.text, err = userfile.ReadRegular(file, maxFileBytes); err != nil {
 		return nil, err
 	}
 	if n.written, err = config.ReadProperties(file); err != nil {

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/network/listeners"
@@ -56,7 +57,7 @@ func New(o Options) *Guard {
 		logLimit: logging.NewLogLimiter(o.Logger),
 	}
 	g.policy.Store(&policy{})
-	g.unsubscribe = o.Live.Subscribe(func(_, _ *config.Values) { g.current() })
+	g.unsubscribe = o.Live.Subscribe(func(_, _ *config.Values) { userfile.Reload(func() { g.current() }) })
 	g.current()
 	return g
 }
@@ -71,14 +72,14 @@ func (g *Guard) Close() {
 // changed. It compares the settings on every request, instead of waiting for a change notification.
 // A late notification would let the registry admit clients that the broker already refuses.
 func (g *Guard) current() *policy {
-	if p := g.policy.Load(); p.reading.IsCurrent(g.o.Live.Load()) {
-		return p
-	}
-	g.rebuilding.Lock()
-	defer g.rebuilding.Unlock()
+	g.policy.Load().reading.Renew(g.o.Live.Load(), &g.rebuilding, g.rebuild)
+	return g.policy.Load()
+}
+
+func (g *Guard) rebuild() {
 	old, v := g.policy.Load(), g.o.Live.Load()
 	if old.reading.IsCurrent(v) {
-		return old
+		return
 	}
 	// Once a running registry requires authentication, it keeps requiring it. Otherwise removing
 	// the broker's last listener with logins would silently open the registry to anonymous clients.
@@ -89,7 +90,6 @@ func (g *Guard) current() *policy {
 	next.reading = login.NewReading(v, next.err)
 	g.reportPolicy(old, next)
 	g.policy.Store(next)
-	return next
 }
 
 // Admit authenticates a request, and returns its client. If ok is false, Admit has already sent the

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"maps"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 )
 
@@ -24,10 +26,11 @@ type passwordFile struct {
 	path string
 	log  *slog.Logger
 
-	mu     sync.Mutex
-	readAt time.Time
-	lines  map[string]string
-	users  map[string]user
+	mu       sync.Mutex
+	readAt   time.Time
+	isSilent bool
+	lines    map[string]string
+	users    map[string]user
 }
 
 // user is one line of a password file. The zero value has no valid password.
@@ -36,10 +39,19 @@ type user struct {
 	roles  []string
 }
 
-// read loads the file. After an error there are no users, so that nobody gets in.
+// read loads the file. After an error there are no users, so that nobody gets in. Only a file that
+// does not answer keeps its users, because clients do not repeat a refused request.
 func (f *passwordFile) read() error {
-	f.readAt = time.Now()
 	lines, err := config.ReadProperties(f.path)
+	f.readAt = time.Now()
+	wasSilent := f.isSilent
+	f.isSilent = errors.Is(err, userfile.ErrNoAnswer)
+	if f.isSilent {
+		if !wasSilent {
+			f.log.Warn("the password file does not answer, so its last users stay in force", "error", err.Error())
+		}
+		return err
+	}
 	if err != nil {
 		lines = nil
 	}
@@ -63,7 +75,7 @@ func (f *passwordFile) user(name string) user {
 	defer f.mu.Unlock()
 	if time.Since(f.readAt) >= rereadAfter {
 		hadUsers := len(f.users) > 0
-		if err := f.read(); err != nil && hadUsers {
+		if err := f.read(); err != nil && hadUsers && !f.isSilent {
 			f.log.Error("nobody can log in until the password file is readable again", "error", err.Error())
 		}
 	}

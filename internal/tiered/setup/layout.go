@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 	"gregor/internal/tiered/layout"
 )
@@ -72,5 +72,5 @@ func readKeyFile(plugins *config.Values, key string) ([]byte, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s is not set", key)
 	}
-	return properties.ReadFile(strings.TrimSpace(path), maxKeyFileBytes)
+	return userfile.Read(strings.TrimSpace(path), maxKeyFileBytes)
 }

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 	"gregor/internal/config"
 )
 
@@ -141,7 +142,7 @@ func (s SSL) password(store string) (string, error) {
 	if path == "" {
 		return s[store+".password"], nil
 	}
-	data, err := properties.ReadFile(path, maxPasswordBytes)
+	data, err := userfile.Read(path, maxPasswordBytes)
 	text := ""
 	if err == nil {
 		text, err = properties.Decode(data)

@@ -191,7 +191,10 @@ func (b *broker) log() string { return b.process.Out.String() }
 func (b *broker) admin() *kit.Conn { return kit.Dial(b.t, b.addr["ADMIN"]) }
 
 // alter changes settings of the running node, each written NAME=VALUE, in one request.
-func (b *broker) alter(lines ...string) error {
+func (b *broker) alter(lines ...string) error { return b.alterAt("ADMIN", lines...) }
+
+// alterAt is like alter. The listener CONTROLLER stores settings without reading their files.
+func (b *broker) alterAt(listener string, lines ...string) error {
 	b.t.Helper()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}
 	for _, line := range lines {
@@ -199,7 +202,7 @@ func (b *broker) alter(lines ...string) error {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	answer := kit.Do[*kmsg.IncrementalAlterConfigsResponse](b.admin(), req).Resources[0]
+	answer := kit.Do[*kmsg.IncrementalAlterConfigsResponse](kit.Dial(b.t, b.addr[listener]), req).Resources[0]
 	return errorOf(answer.ErrorCode, answer.ErrorMessage)
 }
 

@@ -48,3 +48,19 @@ func TestProtectionMapMustNameListeners(t *testing.T) {
 	t.Parallel()
 	withUsers().with("listener.protection.map=CLIENT:ADMIN").refusal(t, "listener.protection.map has")
 }
+
+func TestOuterListenerRefusesAllWhileItsStricterTLSIsNotInForce(t *testing.T) {
+	t.Parallel()
+	authority := issue(t, nil, "company")
+	own, stranger := issue(t, authority, "kafka"), issue(t, nil, "stranger").client()
+	open := append(mutualTLS(t, own, authority), "ssl.client.auth=none")
+	b := setup{listeners: []listener{{"IN", "SSL", open}, {"OUT", "SSL", open}}}.with("listener.protection.map=OUT:IN").start(t)
+	getsIn(t, "a stranger before the change", b.enter("OUT", stranger, nil))
+	const keyStore = "listener.name.out.ssl.keystore.location="
+	kit.Must(t, b.alterAt("CONTROLLER", "listener.name.in.ssl.client.auth=required", "listener.name.out.ssl.client.auth=required",
+		keyStore+writeFile(t, "keys.pem", "damaged")))
+	kit.AwaitText(t, b.log, "changed TLS settings or stores cannot be used")
+	staysOut(t, "a stranger", b.enter("OUT", stranger, nil))
+	kit.Must(t, b.alter(keyStore+writeFile(t, "keys.pem", own.keyPEM()+own.certPEM())))
+	kit.Eventually(t, func() error { return b.enter("OUT", issue(t, authority, "app").client(), nil) })
+}

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 func (s *sources) fromProfile(ctx context.Context) (Keys, error) {
@@ -60,7 +60,7 @@ func (s *sources) readProfile(name string) (map[string]string, error) {
 		if byDefault {
 			path = filepath.Join(home, ".aws", file.base)
 		}
-		text, err := properties.ReadFile(path, maxTextBytes)
+		text, err := userfile.Read(path, maxTextBytes)
 		// Treat an unreadable file in ~/.aws as missing, because a service often has no access to
 		// its home directory.
 		if errors.Is(err, fs.ErrNotExist) || byDefault && errors.Is(err, fs.ErrPermission) {

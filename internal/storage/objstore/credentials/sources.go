@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 // maxTextBytes limits the size of a credentials file, of a token file, and of a response from a
@@ -114,7 +115,7 @@ func lookUpKeys(value func(name string) string, origin, access, secret, token st
 }
 
 func (s *sources) fromFile() (Keys, error) {
-	text, err := properties.ReadRegularFile(s.File, maxTextBytes)
+	text, err := userfile.ReadRegular(s.File, maxTextBytes)
 	if err != nil {
 		return Keys{}, unusable("%w", err)
 	}
@@ -135,7 +136,7 @@ func (s *sources) fromFile() (Keys, error) {
 
 // readToken reads a file that holds one token, which its issuer replaces from time to time.
 func readToken(path string) (string, error) {
-	text, err := properties.ReadRegularFile(path, maxTextBytes)
+	text, err := userfile.ReadRegular(path, maxTextBytes)
 	if err != nil {
 		return "", unusable("reading the token: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/proxy"
-	"gregor/internal/base/properties"
+	"gregor/internal/base/userfile"
 )
 
 const (
@@ -34,7 +34,7 @@ type transports struct {
 func newTransports(o Options) (transports, error) {
 	var roots *x509.CertPool
 	if o.CAFile != "" {
-		text, err := properties.ReadFile(o.CAFile, maxCAFileBytes)
+		text, err := userfile.Read(o.CAFile, maxCAFileBytes)
 		if err != nil {
 			return transports{}, fmt.Errorf("reading the authorities for S3: %w", err)
 		}
