@@ -77,6 +77,7 @@ func (c *Checker) Open(old *Checker, log *slog.Logger) error {
 		return fmt.Errorf("%s: %w", keysURL, err)
 	}
 	own.failed = nil
+	own.file = own.fileBeingRead
 	return nil
 }
 

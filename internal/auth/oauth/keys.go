@@ -61,6 +61,9 @@ type keys struct {
 	current atomic.Pointer[keySet] // nil until the first set is read
 	hadKeys atomic.Bool            // a usable key has been loaded at least once
 	reading sync.Mutex             // one read at a time, so that an old answer never replaces a newer one
+	// fileBeingRead becomes file only when the read has ended, so that other logins wait for the
+	// new keys. It is guarded by reading.
+	fileBeingRead vfs.Stamp
 
 	mu          sync.Mutex // guards the fields below, and is never held during a request
 	failed      error      // why the last read gave no usable key
@@ -150,21 +153,33 @@ func (k *keys) follow() {
 // latest returns the current key set, or nil if there is none. It first reloads a JWKS file that
 // has changed, or could not be read.
 func (k *keys) latest() *keySet {
-	if isFile(k.address) && k.fileIsDue() {
-		k.reading.Lock()
-		if k.fileIsDue() {
-			_ = k.read() // read logs its errors
-		}
-		k.reading.Unlock()
+	if isFile(k.address) {
+		k.followFile()
 	}
 	return k.current.Load()
 }
 
-func (k *keys) fileIsDue() bool {
-	now, _ := vfs.StampOf(filePath(k.address))
+// followFile looks at the file only once, so that logins do not queue up behind a slow disk.
+func (k *keys) followFile() {
+	now, err := vfs.StampOf(filePath(k.address))
+	read := func() { _ = k.read() } // read logs its errors
+	changed, wasUnreadable := k.compareFile(now)
+	switch {
+	case changed:
+		k.reading.Lock()
+		defer k.reading.Unlock()
+		if changed, _ := k.compareFile(now); changed {
+			read()
+		}
+	case wasUnreadable && err == nil:
+		userfile.TryReload(&k.reading, read)
+	}
+}
+
+func (k *keys) compareFile(now vfs.Stamp) (changed, wasUnreadable bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !now.Equal(k.file) || userfile.IsUnreadable(k.failed)
+	return !now.Equal(k.file), userfile.IsUnreadable(k.failed)
 }
 
 // newerThan tries to fetch a newer key set after the set old has failed to verify a token. It
@@ -228,6 +243,7 @@ func (k *keys) read() error {
 	defer k.mu.Unlock()
 	k.report(err)
 	k.failed = err
+	k.file = k.fileBeingRead
 	return err
 }
 
@@ -240,9 +256,7 @@ func (k *keys) text() (string, error) {
 		return ask(k.client, req)
 	}
 	info, err := vfs.StampOf(filePath(k.address))
-	k.mu.Lock()
-	k.file = info
-	k.mu.Unlock()
+	k.fileBeingRead = info
 	if err != nil {
 		return "", err
 	}

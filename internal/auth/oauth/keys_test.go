@@ -18,6 +18,8 @@ import (
 	"unicode/utf16"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/userfile"
+	"gregor/internal/base/vfs"
 	"gregor/test/kit"
 )
 
@@ -319,4 +321,18 @@ func TestProviderThatFailsIsAProblem(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestKeyFileWhoseReadHasFailedIsReadAgainWithoutAChange(t *testing.T) {
+	first, second := newProvider(t, "one"), newProvider(t, "two")
+	path := filepath.Join(t.TempDir(), "keys.json")
+	c := checker(t, write(t, path, first.keys()), nil)
+	kit.Must(t, c.Open(nil, slog.New(slog.DiscardHandler)))
+	write(t, path, second.keys())
+	// A network file system answers the Stat from its cache, and then hangs in the read.
+	c.keys().file = kit.MustGet(vfs.StampOf(path))
+	c.keys().failed = &os.PathError{Err: userfile.ErrNoAnswer}
+	if accepts(t, c, first) || !accepts(t, c, second) {
+		t.Error("the replaced keys are still in force")
+	}
 }
