@@ -88,6 +88,13 @@ func (g *Guard) rebuild() {
 		next.logins, next.err = login.NewListener(v, next.sasl.Name, g.o.Image)
 	}
 	next.reading = login.NewReading(v, next.err)
+	// While a file does not answer, the listener's own logins are the answer. The reading still
+	// counts as failed, so the registry follows them with each retry.
+	if errors.Is(next.err, userfile.ErrNoAnswer) && old.err == nil && old.sasl != nil && *old.sasl == *next.sasl {
+		if logins := g.o.Listeners.BrokerLogins.Of(next.sasl.Name); logins != nil {
+			next.logins, next.err = logins, nil
+		}
+	}
 	g.reportPolicy(old, next)
 	g.policy.Store(next)
 }

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/config"
+	"gregor/internal/network/listeners"
 	"gregor/test/kit"
 )
 
@@ -30,5 +31,25 @@ func TestRegistryOpensWhenItsJAASFileIsReadableAgain(t *testing.T) {
 		kit.Must(t, os.WriteFile(path, []byte("KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; };"), 0o600))
 		time.Sleep(time.Second)
 		kit.Must(t, g.current().err)
+	})
+}
+
+func TestRegistryHasTheLoginsOfItsListenerWhileTheJAASFileIsSilent(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "jaas.conf")
+		live := config.NewLive(valuesOf(t,
+			"listeners=PLAINTEXT://:9092,SASL_PLAINTEXT://:9093 java.security.auth.login.config="+kit.FileURL(path)))
+		log := slog.New(slog.DiscardHandler)
+		set := kit.MustGet(listeners.New(listeners.Options{Live: live, Logger: log}))
+		before := set.BrokerLogins.Of("SASL_PLAINTEXT")
+		own := config.Listener{Name: "REGISTRY", Protocol: "PLAINTEXT", Host: "localhost"}
+		g := New(Options{Live: live, Listeners: set, Own: own, Logger: log, Problems: new(health.Board)})
+		defer g.Close()
+		kit.Silence(t, path)
+		kit.Must(t, live.Update(nil, map[string]string{"log.retention.ms": "5000"}))
+		time.Sleep(time.Minute)
+		if p := g.current(); p.err != nil || p.logins != before {
+			t.Errorf("the registry has lost the logins: %v", p.err)
+		}
 	})
 }
