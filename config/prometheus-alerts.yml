@@ -394,8 +394,8 @@ groups:
         for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: The keys of an identity provider cannot be read again. Logins with new keys are refused."
-          description: "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url."
+          summary: "{{ $labels.instance }}: The keys of an identity provider or a keytab cannot be read again. Logins with new keys are refused."
+          description: "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url, or the keytab."
       - alert: LoginUnavailable
         expr: gregor_problems{kind="login_unavailable"} > 0
         for: 0s

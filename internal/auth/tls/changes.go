@@ -3,7 +3,6 @@ package tls
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -63,19 +62,16 @@ func newAttempt(s Settings) attempt {
 }
 
 // repeatIfDue calls load if the settings or the files have changed, or if a retry is due.
-func (a *attempt) repeatIfDue(s Settings, log *slog.Logger, load func() error) {
+func (a *attempt) repeatIfDue(s Settings, load func(isRetry bool) error) {
 	next := newAttempt(s)
 	changed := next.values != a.values || !slices.EqualFunc(next.stamps, a.stamps, vfs.Stamp.Equal)
 	if !changed && (a.retry.IsZero() || time.Now().Before(a.retry)) {
 		return
 	}
 	*a = next
-	err := load()
+	err := load(!changed)
 	// A certificate that is refused for its dates becomes valid soon, if the CA's clock is ahead.
 	if errors.Is(err, errDates) || userfile.IsUnreadable(err) {
 		a.retry = time.Now().Add(retryEvery)
-	}
-	if err != nil && changed {
-		log.Warn(keptOldSettings, "error", err.Error())
 	}
 }

@@ -74,18 +74,21 @@ func (c *Client) Warnings() []string { return c.latest().warnings.texts }
 // changed. If the reload fails or is slow, it returns the last valid configuration.
 func (c *Client) latest() *clientConfig {
 	if c.server != nil {
-		userfile.TryReload(&c.server.mu, c.server.reloadLocked)
+		c.server.TryReload()
 		return c.server.current.Load().client
 	}
-	userfile.TryReload(&c.mu, func() { c.tried.repeatIfDue(c.settings, c.log, c.load) })
+	userfile.TryReload(&c.mu, func() { c.tried.repeatIfDue(c.settings, c.load) })
 	return c.current.Load()
 }
 
-func (c *Client) load() error {
+func (c *Client) load(isRetry bool) error {
 	current := c.current.Load()
 	read, err := readClient(c.settings, c.role, revocationHistory{c.log, current.verifier.revocation})
 	c.refused.Store(refusalOf(err, c.refused.Load()))
 	if err != nil {
+		if !isRetry {
+			c.log.Warn(keptOldSettings, "error", err.Error())
+		}
 		return err
 	}
 	read.warnings.log(c.log, current.warnings)

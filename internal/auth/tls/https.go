@@ -7,7 +7,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 )
 
 // HTTPS returns the TLS configuration for an HTTP server, with support for HTTP/2. Each new
@@ -35,9 +34,8 @@ func (s *Server) HTTP1() *tls.Config { return s.outer }
 // must already have proved, in a handshake with any server, that it has the private key of
 // certs[0].
 func (s *Server) VerifyClient(ctx context.Context, certs []*x509.Certificate) error {
-	s.refresh(time.Now())
-	if s.admitsNobody.Load() {
-		return errAdmitsNobody
+	if err := s.Ready(); err != nil {
+		return err
 	}
 	_, err := s.current.Load().verifier.verify(ctx, peer{certs: certs, keyUsage: x509.KeyUsageDigitalSignature})
 	return err

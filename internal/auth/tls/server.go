@@ -13,16 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/base/userfile"
 )
-
-// checkEvery is the minimum time between two checks for changed TLS settings and store files. The
-// checks are triggered by new connections.
-const checkEvery = time.Second
-
-const keptOldSettings = "changed TLS settings or stores cannot be used; the old ones stay in force"
-
-var errAdmitsNobody = errors.New("the listener refuses all clients until its changed TLS settings are in force")
 
 // Server provides TLS for the connections of a listener. Each new connection uses the current
 // settings, key store and trust store.
@@ -35,13 +26,14 @@ type Server struct {
 	refused      atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 	log          *slog.Logger
 	isStrict     atomic.Bool // see MakeStrict
-	// admitsNobody is set while the previous settings must not stand in for the current ones.
-	admitsNobody atomic.Bool
+	// settled has the settings that need no new attempt: they are in force, or current stands in
+	// for them. It is nil while the server refuses all clients.
+	settled atomic.Pointer[values]
 
 	// mu is held while the key store and trust store are read.
 	mu      sync.Mutex
 	tried   attempt
-	checked atomic.Pointer[time.Time] // when refresh last checked for changes; nil at first
+	checked atomic.Pointer[time.Time] // the time of the last check for changes; nil at first
 }
 
 // serverConfig is one loaded version of a server's settings and stores.
@@ -70,10 +62,10 @@ func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error)
 	}
 	read.warnings.log(log, warnings{})
 	server.current.Store(read)
+	server.settled.Store(new(server.tried.values))
 	server.outer = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		server.refresh(time.Now())
-		if server.admitsNobody.Load() {
-			return nil, errAdmitsNobody
+		if err := server.Ready(); err != nil {
+			return nil, err
 		}
 		return server.current.Load().forClient(hello)
 	}}
@@ -173,72 +165,6 @@ func (c *serverConfig) readResumption(s Settings) error {
 	c.config.SessionTicketsDisabled = !tickets || limitsClients || s.text("jdk.tls.server.sessionTicketTimeout") != ""
 	c.resumesLegacySecret, err = s.flag("jdk.tls.allowLegacyResumption", true)
 	return err
-}
-
-// refresh calls Reload at most once per checkEvery. Other handshakes do not wait for the reload,
-// but use the previous configuration.
-func (s *Server) refresh(now time.Time) {
-	last := s.checked.Load()
-	due := last == nil || now.Sub(*last) >= checkEvery
-	if due && s.checked.CompareAndSwap(last, &now) && s.mu.TryLock() {
-		defer s.mu.Unlock()
-		s.reloadLocked()
-	}
-}
-
-// MakeStrict makes the server refuse all clients whenever it cannot apply a change of whom it
-// admits. Other servers do that only if a file does not answer.
-func (s *Server) MakeStrict() { s.isStrict.Store(true) }
-
-// FollowSettings is like Reload, but waits for slow files only if a TLS setting has changed.
-func (s *Server) FollowSettings() {
-	if s.settings.values() == s.current.Load().values {
-		userfile.TryReload(&s.mu, s.reloadLocked)
-		return
-	}
-	s.Reload()
-}
-
-// Reload loads the settings and stores again if anything has changed. If they are invalid, the
-// previous configuration stays in use.
-func (s *Server) Reload() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.reloadLocked()
-}
-
-func (s *Server) reloadLocked() { s.tried.repeatIfDue(s.settings, s.log, s.load) }
-
-func (s *Server) load() error {
-	read, err := s.read(s.settings)
-	if err == nil {
-		s.use(read)
-	}
-	// A file that does not answer says nothing against the settings, which may be stricter.
-	mustApply := s.isStrict.Load() || errors.Is(err, userfile.ErrNoAnswer)
-	admitsNobody := err != nil && mustApply && s.tried.values.admission != s.current.Load().values.admission
-	if admitsNobody {
-		err = fmt.Errorf("%w: %w", errAdmitsNobody, err)
-	}
-	s.admitsNobody.Store(admitsNobody)
-	s.refused.Store(refusalOf(err, s.refused.Load()))
-	return err
-}
-
-func (s *Server) use(read *serverConfig) {
-	old := s.current.Swap(read)
-	read.warnings.log(s.log, old.warnings)
-	// If the key store or trust store files were replaced, this node may be unable to connect to
-	// nodes that still have the old files. Warn, but use the new files, since a restart would load
-	// them anyway. A change of the settings needs no warning, because it was validated when it was
-	// requested.
-	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
-		if err := checkWithOld(old, read); err != nil {
-			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them",
-				"error", err.Error())
-		}
-	}
-	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaves[0].RawSubject), "valid_until", read.leaves[0].NotAfter)
 }
 
 // Check validates new settings without applying them.

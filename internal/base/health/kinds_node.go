@@ -144,7 +144,7 @@ func securityKinds() []Description {
 		Advice:  "Replace the list, or repair the way to the server that has the lists or answers OCSP.",
 	}, {
 		Kind: LoginKeysStale, Severity: Warning, GracePeriod: 30 * time.Second,
-		Summary: "The keys of an identity provider cannot be read again. Logins with new keys are refused.",
+		Summary: "The keys of an identity provider or a keytab cannot be read again. Logins with new keys are refused.",
 		Advice:  "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url, or the keytab.",
 	}, {
 		Kind: LoginUnavailable, Severity: Error, GracePeriod: 5 * time.Second,

@@ -10,7 +10,7 @@ import (
 
 // A call that hangs cannot be interrupted, and occupies a thread. These limit such threads.
 const (
-	maxWaitersOfPath = 256
+	maxWaitersOfPath = 1000
 	maxSilentPaths   = 32
 )
 

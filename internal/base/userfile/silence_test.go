@@ -63,7 +63,7 @@ func TestReplacedMountIsFoundAndFewCallsStayBehind(t *testing.T) {
 		}
 		time.Sleep(year + year/8)
 		askFor(t, hang, 0, nil)
-		if stuck.Load() > 400 {
+		if stuck.Load() > 1150 {
 			t.Errorf("%d calls are stuck", stuck.Load())
 		}
 	})

@@ -90,12 +90,18 @@ func nodeLogin(v *config.Values, l config.Listener) (*login.Client, error) {
 // change while the node runs. While a file is slow or unreadable, the last credentials count, so
 // that the node stays in its cluster.
 func (s *Set) followNodeLogin(l config.Listener) func() (*login.Client, error) {
-	var mu sync.Mutex // guards last and failure
+	var mu sync.Mutex // guards the next three variables
+	var lastBegan time.Time
 	last, failure := nodeLogin(s.o.Live.Load(), l)
 	read := func() {
+		began := time.Now()
 		client, err := nodeLogin(s.o.Live.Load(), l)
 		mu.Lock()
 		defer mu.Unlock()
+		if began.Before(lastBegan) {
+			return // A later read has overtaken this one.
+		}
+		lastBegan = began
 		if err == nil {
 			client.Keep(last)
 			last = client

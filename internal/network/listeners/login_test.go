@@ -9,7 +9,7 @@ import (
 
 func TestNodeKeepsItsCredentialsWhileTheirFileIsSilent(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		p := newProtectedPair(t, jaasSection("", `username="a" password="p"`), func(*protectedPair) {})
+		p := newProtectedPair(t, jaasSection("", `username="a" password="p"`))
 		current := p.set.followNodeLogin(config.Listener{Name: "IN"})
 		answerAgain := kit.Silence(t, p.jaas)
 		if client, err := current(); client == nil || err != nil {

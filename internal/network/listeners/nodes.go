@@ -76,7 +76,7 @@ func (s *Security) watch() {
 				return
 			}
 			for _, server := range servers {
-				server.Reload()
+				server.TryReload()
 			}
 		}
 	})

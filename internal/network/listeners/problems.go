@@ -1,6 +1,7 @@
 package listeners
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,19 @@ import (
 
 // subjectOf returns the health.Problem subject for a listener.
 func subjectOf(listener string) string { return "listener " + listener }
+
+// Ready returns an error if a listener lacks its OAuth keys, its protection or its TLS settings.
+func (s *Set) Ready() error {
+	errs := []error{s.Logins.Ready(), s.Protection.Err()}
+	for _, b := range s.Broker() {
+		if server := s.Security.Server(b.Listener); server != nil && UsesTLS(b.Listener) {
+			if err := server.Ready(); err != nil {
+				errs = append(errs, fmt.Errorf("%s: %w", subjectOf(b.Name), err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
 
 // ReportProblems reports the problems of the listeners, their certificates and their logins. Pass
 // it to [health.Board.Watch].

@@ -19,7 +19,8 @@ const protectionKey = "listener.protection.map"
 
 // Protection blocks the listeners that are more open than listener.protection.map allows. Only the
 // node can tell that, because only the node sees the stored settings and the JAAS files.
-// The comparison uses the logins that are in force, which may be older than the files.
+// The comparison uses the logins that are in force, which may be older than the files. For TLS it
+// uses the settings, because an outer listener completes no handshake with older ones.
 //
 // The node starts anyway, because a stored setting can only be corrected while its broker runs. No
 // client gets in before the stored settings are known: the broker serves only afterwards, and
@@ -31,40 +32,39 @@ type Protection struct {
 	pairs  []listenerPair
 
 	mu       sync.Mutex       // not held while files are read
-	applied  *config.Values   // the latest configuration whose TLS settings are in force
 	compared *login.Snapshot  // the source of gaps
 	gaps     map[string]error // by the name of the outer listener; replaced, and never changed
 }
 
 type listenerPair struct{ outer, inner string }
 
-// newProtection must be called after newSecurity. Subscribers are called in order, so a listener
-// then has its corrected TLS settings before it opens again.
+func pairsIn(v *config.Values) (pairs []listenerPair) {
+	for _, entry := range v.List(protectionKey) {
+		outer, inner, _ := strings.Cut(strings.ToUpper(entry), ":")
+		pairs = append(pairs, listenerPair{outer, inner})
+	}
+	return pairs
+}
+
+func isOuter(pairs []listenerPair, name string) bool {
+	return slices.ContainsFunc(pairs, func(pair listenerPair) bool { return pair.outer == name })
+}
+
 func newProtection(live *config.Live, logins *login.Table, configured *config.Listeners, log *slog.Logger) (*Protection, error) {
-	p := &Protection{live: live, logins: logins, log: log, applied: live.Load(), compared: logins.Latest()}
+	p := &Protection{live: live, logins: logins, log: log, compared: logins.Latest()}
 	if !live.Load().Roles().Broker {
 		return p, nil
 	}
-	for _, entry := range live.Load().List(protectionKey) {
-		outer, inner, _ := strings.Cut(strings.ToUpper(entry), ":")
-		if brokerListener(configured, outer) == nil || brokerListener(configured, inner) == nil {
-			return nil, fmt.Errorf("%s has %q; write OUTER:INNER with the names of two of this broker's listeners", protectionKey, entry)
+	p.pairs = pairsIn(live.Load())
+	for i, pair := range p.pairs {
+		if brokerListener(configured, pair.outer) == nil || brokerListener(configured, pair.inner) == nil {
+			return nil, fmt.Errorf("%s has %q; write OUTER:INNER with the names of two of this broker's listeners",
+				protectionKey, live.Load().List(protectionKey)[i])
 		}
-		p.pairs = append(p.pairs, listenerPair{outer, inner})
 	}
-	live.Subscribe(func(_, next *config.Values) {
-		p.mu.Lock()
-		p.applied = next
-		p.mu.Unlock()
-		userfile.Reload(func() { p.current() })
-	})
-	live.AlsoBlock(func(name string) bool { return isOuter(live.Load(), name) && p.current()[name] != nil })
+	live.Subscribe(func(_, _ *config.Values) { userfile.Reload(func() { p.current() }) })
+	live.AlsoBlock(func(name string) bool { return isOuter(p.pairs, name) && p.current()[name] != nil })
 	return p, nil
-}
-
-func isOuter(v *config.Values, listener string) bool {
-	beginsWithListener := func(pair string) bool { return strings.HasPrefix(strings.ToUpper(pair), listener+":") }
-	return slices.ContainsFunc(v.List(protectionKey), beginsWithListener)
 }
 
 func brokerListener(all *config.Listeners, name string) *config.Listener {
@@ -114,12 +114,7 @@ func (p *Protection) latest() map[string]error {
 		return p.gaps
 	}
 	gaps := p.gapsIn(logins)
-	if logins.Values.SameAtRunTime(p.applied) {
-		p.compared = logins
-	} else {
-		// A change is on its way through the subscribers, and TLS may still have the old settings.
-		maps.Copy(gaps, p.gaps)
-	}
+	p.compared = logins
 	for name, err := range gaps {
 		if err.Error() != fmt.Sprint(p.gaps[name]) {
 			p.log.Error("a listener refuses all clients, because it lacks the protection of another", "error", err.Error())

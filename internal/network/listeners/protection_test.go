@@ -24,8 +24,7 @@ type protectedPair struct {
 	set  *Set
 }
 
-// newProtectedPair subscribes duringChange ahead of the listeners.
-func newProtectedPair(t *testing.T, jaas string, duringChange func(*protectedPair)) *protectedPair {
+func newProtectedPair(t *testing.T, jaas string) *protectedPair {
 	p := &protectedPair{t: t, jaas: filepath.Join(t.TempDir(), "jaas.conf")}
 	p.write(jaas)
 	static, _, err := config.ParseBroker(map[string]string{
@@ -39,7 +38,6 @@ func newProtectedPair(t *testing.T, jaas string, duringChange func(*protectedPai
 	})
 	kit.Must(t, err)
 	p.live = config.NewLive(static)
-	p.live.Subscribe(func(_, _ *config.Values) { duringChange(p) })
 	p.set = kit.MustGet(New(Options{Live: p.live, Logger: slog.New(slog.DiscardHandler)}))
 	p.set.BrokerLogins.Of("IN") // the first client
 	return p
@@ -71,7 +69,7 @@ func TestMissingJAASFileNeitherClosesNorOpensTheOuterListener(t *testing.T) {
 		{jaasFiles.stricterInside, jaasFiles.equal},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
-			p := newProtectedPair(t, c.before, func(*protectedPair) {})
+			p := newProtectedPair(t, c.before)
 			kit.Must(t, os.Remove(p.jaas))
 			p.changeRetention()
 			p.wantBlocked("without the file", c.before != jaasFiles.equal)
@@ -83,7 +81,7 @@ func TestMissingJAASFileNeitherClosesNorOpensTheOuterListener(t *testing.T) {
 }
 
 func TestOuterListenerOpensOnlyWhenItsCorrectionIsInForce(t *testing.T) {
-	p := newProtectedPair(t, jaasFiles.stricterInside, func(p *protectedPair) { p.wantBlocked("before TLS has followed", true) })
+	p := newProtectedPair(t, jaasFiles.stricterInside)
 	p.write(jaasFiles.equal)
 	p.wantBlocked("with the logins of the old file", true)
 	p.changeRetention()
@@ -93,7 +91,7 @@ func TestOuterListenerOpensOnlyWhenItsCorrectionIsInForce(t *testing.T) {
 // A controller stores these settings without asking the broker.
 func TestOuterListenerWithInvalidLoginsClosesWhenTheInnerOnesChange(t *testing.T) {
 	const module = "org.apache.kafka.common.security.plain.PlainLoginModule "
-	p := newProtectedPair(t, jaasFiles.equal, func(*protectedPair) {})
+	p := newProtectedPair(t, jaasFiles.equal)
 	for _, step := range []struct {
 		inner, outer string
 		blocked      bool

@@ -95,7 +95,7 @@ func (s *Security) Prepare(l config.Listener) error {
 
 // add registers the TLS server of a listener. The caller holds mu.
 func (s *Security) add(l config.Listener, server *tls.Server) {
-	if isOuter(s.live(), l.Name) {
+	if isOuter(pairsIn(s.live()), l.Name) {
 		server.MakeStrict() // Protection compares the settings, and relies on their being in force.
 	}
 	s.servers[l.Name] = server
@@ -167,13 +167,13 @@ func (s *Security) Check(values *config.Values) error {
 	return nil
 }
 
-// reload applies altered TLS settings to all listeners immediately.
+// reload applies altered TLS settings to all listeners. Only their clients wait for slow files.
 func (s *Security) reload() {
 	s.mu.Lock()
 	servers := maps.Clone(s.servers)
 	s.mu.Unlock()
 	for _, server := range servers {
-		server.FollowSettings()
+		server.TryReload()
 	}
 }
 

@@ -44,7 +44,7 @@ func (h *Listener) Ready(restart bool) error {
 		return fmt.Errorf("listener %s has a setting that cannot be resolved; the log has the cause", blocked[0])
 	}
 	if !h.caughtUp.Load() {
-		if err := errors.Join(h.o.Listeners.Logins.Ready(), h.o.Listeners.Protection.Err()); err != nil {
+		if err := h.o.Listeners.Ready(); err != nil {
 			return err
 		}
 		if err := firstBehind(image, func(p *metadata.Partition, id int32) bool {

@@ -59,7 +59,7 @@ func TestOuterListenerRefusesAllWhileItsStricterTLSIsNotInForce(t *testing.T) {
 	const keyStore = "listener.name.out.ssl.keystore.location="
 	kit.Must(t, b.alterAt("CONTROLLER", "listener.name.in.ssl.client.auth=required", "listener.name.out.ssl.client.auth=required",
 		keyStore+writeFile(t, "keys.pem", "damaged")))
-	kit.AwaitText(t, b.log, "changed TLS settings or stores cannot be used")
+	kit.AwaitText(t, b.log, "changed TLS settings")
 	staysOut(t, "a stranger", b.enter("OUT", stranger, nil))
 	kit.Must(t, b.alter(keyStore+writeFile(t, "keys.pem", own.keyPEM()+own.certPEM())))
 	kit.Eventually(t, func() error { return b.enter("OUT", issue(t, authority, "app").client(), nil) })
