@@ -208,6 +208,7 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
+	n.listeners.Security.ApplyStoredSettings()
 	if err := n.plane.Controller().AddControllerPublisher(ctx, n.member.NodeStatePublisher()); err != nil {
 		return err
 	}

@@ -48,6 +48,24 @@ func (s Settings) snapshot(keys []string) string {
 	return text.String()
 }
 
+// frozen returns the settings as they are now. Otherwise a slow load could pick up a change that is
+// taken back before the load ends, and nothing would correct the result.
+func (s Settings) frozen() Settings {
+	changeable := slices.Concat(identityKeys, admissionKeys, revocation.Keys())
+	now := map[string]string{}
+	for _, key := range changeable {
+		if value, ok := s(key); ok {
+			now[key] = value
+		}
+	}
+	return func(key string) (string, bool) {
+		if slices.Contains(changeable, key) {
+			return Properties(now)(key)
+		}
+		return s(key)
+	}
+}
+
 // attempt records the settings and the store files at one attempt to load them.
 type attempt struct {
 	values values
@@ -62,14 +80,15 @@ func newAttempt(s Settings) attempt {
 }
 
 // repeatIfDue calls load if the settings or the files have changed, or if a retry is due.
-func (a *attempt) repeatIfDue(s Settings, load func(isRetry bool) error) {
+func (a *attempt) repeatIfDue(s Settings, load func(s Settings, isRetry bool) error) {
+	s = s.frozen()
 	next := newAttempt(s)
 	changed := next.values != a.values || !slices.EqualFunc(next.stamps, a.stamps, vfs.Stamp.Equal)
 	if !changed && (a.retry.IsZero() || time.Now().Before(a.retry)) {
 		return
 	}
 	*a = next
-	err := load(!changed)
+	err := load(s, !changed)
 	// A certificate that is refused for its dates becomes valid soon, if the CA's clock is ahead.
 	if errors.Is(err, errDates) || userfile.IsUnreadable(err) {
 		a.retry = time.Now().Add(retryEvery)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -18,7 +19,7 @@ func TestUnreadableStoreIsTriedAgainAlthoughItsStampIsTheSame(t *testing.T) {
 		var tried attempt
 		loads := 0
 		for _, result := range []error{&fs.PathError{Err: userfile.ErrNoAnswer}, errors.New("wrong password"), nil} {
-			tried.repeatIfDue(Properties(serverStores["PEM"]), func(bool) error {
+			tried.repeatIfDue(Properties(serverStores["PEM"]), func(Settings, bool) error {
 				loads++
 				return result
 			})
@@ -55,5 +56,46 @@ func TestSilentStoreKeepsItsKeysButNotALooserAdmission(t *testing.T) {
 		kit.Must(t, os.Rename(path+".away", path))
 		time.Sleep(checkEvery)
 		wantRefusal("after the outage", false)
+	})
+}
+
+func TestLoadDoesNotSeeAChangeThatComesMeanwhile(t *testing.T) {
+	settings := props("ssl.client.auth", "required")
+	var seen string
+	new(attempt).repeatIfDue(Properties(settings), func(s Settings, _ bool) error {
+		settings["ssl.client.auth"] = "none"
+		seen = s.text("ssl.client.auth")
+		return nil
+	})
+	if seen != "required" {
+		t.Errorf("the load has seen %q", seen)
+	}
+}
+
+func TestDemandForCertificatesWithABadStoreClosesAllButTheControllers(t *testing.T) {
+	for _, isForControllers := range []bool{false, true} {
+		settings := maps.Clone(serverStores["PEM"])
+		server := kit.MustGet(NewNodeServer(Properties(settings), slog.New(slog.DiscardHandler)))
+		if isForControllers {
+			server.SetForControllers()
+		}
+		settings["ssl.truststore.location"] = file("missing")
+		kit.Must(t, server.Ready())
+		settings["ssl.client.auth"] = "required"
+		if err := server.Ready(); (err == nil) != isForControllers {
+			t.Errorf("for controllers: %v, refusal: %v", isForControllers, err)
+		}
+	}
+}
+
+func TestStallDoesNotCloseAListenerWhoseChangeFailedEarlier(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		settings := maps.Clone(serverStores["PEM"])
+		server := kit.MustGet(NewServer(Properties(settings), slog.New(slog.DiscardHandler)))
+		settings["ssl.principal.mapping.rules"] = "mistyped"
+		kit.Must(t, server.Ready())
+		kit.Silence(t, settings["ssl.keystore.location"])
+		server.Reload()
+		kit.Must(t, server.Ready())
 	})
 }

@@ -81,9 +81,9 @@ func (c *Client) latest() *clientConfig {
 	return c.current.Load()
 }
 
-func (c *Client) load(isRetry bool) error {
+func (c *Client) load(s Settings, isRetry bool) error {
 	current := c.current.Load()
-	read, err := readClient(c.settings, c.role, revocationHistory{c.log, current.verifier.revocation})
+	read, err := readClient(s, c.role, revocationHistory{c.log, current.verifier.revocation})
 	c.refused.Store(refusalOf(err, c.refused.Load()))
 	if err != nil {
 		if !isRetry {

@@ -25,7 +25,8 @@ type Server struct {
 	current      atomic.Pointer[serverConfig]
 	refused      atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 	log          *slog.Logger
-	isStrict     atomic.Bool // see MakeStrict
+
+	isStrict, isStarting, isForControllers atomic.Bool // see mustRefuseAll
 	// settled has the settings that need no new attempt: they are in force, or current stands in
 	// for them. It is nil while the server refuses all clients.
 	settled atomic.Pointer[values]
@@ -89,7 +90,10 @@ func (s *Server) read(settings Settings) (*serverConfig, error) {
 	if old == nil {
 		return next, nil
 	}
-	if err := checkSuccessors(old.leaves, next.leaves, settings); err != nil || !s.betweenNodes {
+	if !s.isStarting.Load() {
+		err = checkSuccessors(old.leaves, next.leaves, settings)
+	}
+	if err != nil || !s.betweenNodes {
 		return next, err
 	}
 	return next, checkAmongNew(old, next)

@@ -1,7 +1,10 @@
 package tls
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"strings"
 	"time"
 
 	"gregor/internal/base/health"
@@ -17,8 +20,16 @@ const keptOldSettings = "changed TLS settings or stores cannot be used; the old 
 var errAdmitsNobody = errors.New("the listener refuses all clients until its changed TLS settings are in force")
 
 // MakeStrict makes the server refuse all clients whenever it cannot apply a change of whom it
-// admits. Other servers do that only if a file does not answer.
+// admits. See mustRefuseAll for other servers.
 func (s *Server) MakeStrict() { s.isStrict.Store(true) }
+
+// SetForControllers lets the previous settings stand in for wrong ones. Only the controllers can
+// correct a stored setting, and each start of theirs uses the properties file anyway.
+func (s *Server) SetForControllers() { s.isForControllers.Store(true) }
+
+// SetStarting says whether the node has yet to apply its stored settings. These may name any
+// certificate, because clients have not seen the one of the properties file.
+func (s *Server) SetStarting(isStarting bool) { s.isStarting.Store(isStarting) }
 
 // Ready returns an error if the server must refuse a client now. Changed settings may exclude that
 // client, so Ready waits for an attempt to apply them.
@@ -64,18 +75,19 @@ func (s *Server) Reload() {
 
 func (s *Server) reloadLocked() { s.tried.repeatIfDue(s.settings, s.load) }
 
-func (s *Server) load(isRetry bool) error {
-	read, err := s.read(s.settings)
+func (s *Server) load(settings Settings, isRetry bool) error {
+	read, err := s.read(settings)
 	problem := refusalOf(err, s.refused.Load())
 	settled := new(s.tried.values)
 	switch {
 	case err == nil:
+		s.settled.Store(nil) // Clients wait for mu until current and settled agree again.
 		s.use(read)
-	case s.mustRefuseAll(err):
+	case s.mustRefuseAll(settings, err):
 		problem.Kind = health.ListenerUnavailable
 		problem.Detail = "its changed TLS settings cannot be applied: " + problem.Detail
 		settled = nil
-		if s.settled.Load() != nil {
+		if !isRetry {
 			s.log.Error("a listener refuses all clients until its changed TLS settings can be applied", "error", err.Error())
 		}
 	case !isRetry:
@@ -86,14 +98,27 @@ func (s *Server) load(isRetry bool) error {
 	return err
 }
 
-// mustRefuseAll reports whether the previous settings must not stand in for those that have failed
-// with err. A file that does not answer says nothing against the new settings, which may be
-// stricter. The refusal lasts, because the file is missing for a while when its mount is repaired.
-func (s *Server) mustRefuseAll(err error) bool {
-	if s.tried.values.admission == s.current.Load().values.admission {
+// mustRefuseAll reports whether the previous settings must not stand in for the wanted ones, which
+// have failed with err.
+func (s *Server) mustRefuseAll(wanted Settings, err error) bool {
+	current, settled := s.current.Load(), s.settled.Load()
+	admission := wanted.values().admission
+	switch {
+	case admission == current.values.admission:
 		return false
+	case settled == nil: // A refusal lasts, because files are missing while a mount is repaired.
+		return true
+	case admission == settled.admission: // An earlier failure has decided about these settings.
+		return false
+	case s.isStrict.Load(), errors.Is(err, userfile.ErrNoAnswer): // Silence does not prove them wrong.
+		return true
+	case s.isForControllers.Load():
+		return false
+	case s.isStarting.Load(): // The properties file may trust an authority that was withdrawn long ago.
+		return wanted.verifiesPeers(x509.ExtKeyUsageClientAuth)
 	}
-	return s.isStrict.Load() || errors.Is(err, userfile.ErrNoAnswer) || s.settled.Load() == nil
+	wantsCertificate := strings.EqualFold(wanted.text("ssl.client.auth"), "required")
+	return wantsCertificate && current.config.ClientAuth != tls.RequireAnyClientCert
 }
 
 func (s *Server) use(read *serverConfig) {

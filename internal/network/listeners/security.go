@@ -8,7 +8,9 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"gregor/internal/auth/login"
 	"gregor/internal/auth/tls"
 	"gregor/internal/config"
 	"gregor/internal/network/peer"
@@ -21,8 +23,9 @@ type Security struct {
 	// register themselves with it.
 	Certificates *tls.Monitor
 
-	live func() *config.Values
-	log  *slog.Logger
+	live              func() *config.Values
+	log               *slog.Logger
+	hasStoredSettings atomic.Bool // set by ApplyStoredSettings
 
 	mu      sync.Mutex             // not held while files are read
 	servers map[string]*tls.Server // keyed by listener name
@@ -98,6 +101,10 @@ func (s *Security) add(l config.Listener, server *tls.Server) {
 	if isOuter(pairsIn(s.live()), l.Name) {
 		server.MakeStrict() // Protection compares the settings, and relies on their being in force.
 	}
+	if login.IsController(s.live(), l.Name) {
+		server.SetForControllers()
+	}
+	server.SetStarting(!s.hasStoredSettings.Load())
 	s.servers[l.Name] = server
 	s.Certificates.Add(subjectOf(l.Name), server)
 	ls, err := s.live().Listeners()
@@ -169,12 +176,25 @@ func (s *Security) Check(values *config.Values) error {
 
 // reload applies altered TLS settings to all listeners. Only their clients wait for slow files.
 func (s *Security) reload() {
-	s.mu.Lock()
-	servers := maps.Clone(s.servers)
-	s.mu.Unlock()
-	for _, server := range servers {
+	for _, server := range s.allServers() {
 		server.TryReload()
 	}
+}
+
+// ApplyStoredSettings must be called once a starting node knows its stored settings. Later changes
+// must follow the rules for a running node.
+func (s *Security) ApplyStoredSettings() {
+	s.hasStoredSettings.Store(true)
+	for _, server := range s.allServers() {
+		server.Reload()
+		server.SetStarting(false)
+	}
+}
+
+func (s *Security) allServers() map[string]*tls.Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.servers)
 }
 
 func (s *Security) client(l config.Listener) (*tls.Client, error) {

@@ -57,7 +57,7 @@ func TestOuterListenerRefusesAllWhileItsStricterTLSIsNotInForce(t *testing.T) {
 	b := setup{listeners: []listener{{"IN", "SSL", open}, {"OUT", "SSL", open}}}.with("listener.protection.map=OUT:IN").start(t)
 	getsIn(t, "a stranger before the change", b.enter("OUT", stranger, nil))
 	const keyStore = "listener.name.out.ssl.keystore.location="
-	kit.Must(t, b.alterAt("CONTROLLER", "listener.name.in.ssl.client.auth=required", "listener.name.out.ssl.client.auth=required",
+	kit.Must(t, b.alterAt("CONTROLLER", "listener.name.in.ssl.client.auth=requested", "listener.name.out.ssl.client.auth=requested",
 		keyStore+writeFile(t, "keys.pem", "damaged")))
 	kit.AwaitText(t, b.log, "changed TLS settings")
 	staysOut(t, "a stranger", b.enter("OUT", stranger, nil))
