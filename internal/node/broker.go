@@ -43,10 +43,11 @@ type brokerParts struct {
 // brokerDialer returns a dialer for the inter-broker listeners of the other brokers.
 func (n *Node) brokerDialer() interbroker.Dialer {
 	return interbroker.Dialer{
-		NodeID:   n.NodeID(),
-		Listener: n.listeners.Configured.InterBroker,
-		Image:    n.Image,
-		Dial:     n.listeners.DialBrokers,
+		ClusterID: n.ClusterID(),
+		NodeID:    n.NodeID(),
+		Listener:  n.listeners.Configured.InterBroker,
+		Image:     n.Image,
+		Dial:      n.listeners.DialBrokers,
 	}
 }
 

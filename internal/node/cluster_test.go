@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ type cluster struct {
 	extra   []string
 	own     map[int][]string // additional settings for individual nodes
 	hooks   Hooks
+	dial    func(context.Context, string) (net.Conn, error) // nil for TCP
 	nodes   []*Node
 }
 
@@ -67,7 +69,9 @@ func (c *cluster) start(id int, extra ...string) (*Node, error) {
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), kit.Patience)
 	defer cancel()
-	return Start(ctx, Options{Config: v, Hooks: c.hooks, Logs: logging.New(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo)})
+	return Start(ctx, Options{
+		Config: v, Hooks: c.hooks, Dial: c.dial, Logs: logging.New(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo),
+	})
 }
 
 // run starts all nodes that are not running.

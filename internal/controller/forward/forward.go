@@ -30,6 +30,8 @@ const (
 	// leader.
 	dialTimeout = 3 * time.Second
 	redialAfter = 100 * time.Millisecond // pause after a failed connection attempt
+	// maxRefusal is how long a connection may answer only NOT_CONTROLLER before it is replaced.
+	maxRefusal = 2 * time.Second
 )
 
 // Controller handles requests. done is called exactly once. A controller that is not active answers
@@ -85,6 +87,8 @@ type Forwarder struct {
 	dialing    int32
 	cancelDial context.CancelFunc // cancels opening the connection
 	redialAt   time.Time
+	// refusedSince is when link began to answer only NOT_CONTROLLER, or zero.
+	refusedSince time.Time
 	// mustProbe is set when the connection to the controller breaks. The Forwarder then dials the
 	// address again even if no request is pending, to learn whether the controller still runs.
 	mustProbe bool

@@ -133,6 +133,7 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 		}
 	} else {
 		f.link, f.linked, f.logged = conn, leader, ""
+		f.refusedSince = time.Time{}
 		f.wg.Go(func() { f.watch(conn) })
 	}
 	f.mu.Unlock()
@@ -249,13 +250,27 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 		f.stopUsing(conn)
 		f.retry(c)
 	case err != nil || controller.IsNotController(resp):
-		if conn != nil && f.leaderIsElsewhere(conn) {
+		if conn != nil && (f.leaderIsElsewhere(conn) || f.hasRefusedTooLong()) {
 			f.stopUsing(conn)
 		}
 		f.retry(c)
 	default:
+		f.mu.Lock()
+		f.refusedSince = time.Time{}
+		f.mu.Unlock()
 		f.finish(c, resp)
 	}
+}
+
+// hasRefusedTooLong records a NOT_CONTROLLER. A stale DNS record may have led the connection to
+// another controller, and only a new connection looks the name up again.
+func (f *Forwarder) hasRefusedTooLong() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.refusedSince.IsZero() {
+		f.refusedSince = time.Now()
+	}
+	return time.Since(f.refusedSince) >= maxRefusal
 }
 
 // leaderIsElsewhere reports whether the leader's current address differs from the address of conn.

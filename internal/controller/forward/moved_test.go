@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -22,6 +24,27 @@ func TestMovedLeaderIsAskedAtItsNewAddress(t *testing.T) {
 			}
 			return "new", true
 		}})
+		defer f.Close()
+		if got := by(t, <-do(f, createTopic(7, 20_000))); got != 2 {
+			t.Errorf("answered by %d, want 2", got)
+		}
+	})
+}
+
+func TestNameOfTheLeaderIsLookedUpAgain(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add("old", refusing)
+		w.add("new", created(2))
+		w.leader.Store(2)
+		known := time.Now().Add(5 * time.Second)
+		dial := func(ctx context.Context, _ string) (net.Conn, error) {
+			if time.Now().Before(known) {
+				return w.dial(ctx, "old")
+			}
+			return w.dial(ctx, "new")
+		}
+		f := New(Options{NodeID: 1, Leader: w.leader.Load, Dial: dial, Endpoint: func(int32) (string, bool) { return "name", true }})
 		defer f.Close()
 		if got := by(t, <-do(f, createTopic(7, 20_000))); got != 2 {
 			t.Errorf("answered by %d, want 2", got)

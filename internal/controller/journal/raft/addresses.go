@@ -3,10 +3,13 @@ package raft
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // voterAddresses lists the addresses at which another voter may be listening.
@@ -126,6 +129,28 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 		err = first.Err() // The connection may have ended because the other node is still starting.
 	}
 	return voterConn{Conn: first, stored: at.stored, unconfirmed: true}, err
+}
+
+// leadsElsewhere reports whether a new connection to addr no longer reaches a wrong node. A pod can
+// get the former IP address of another pod, whose name then leads to it until DNS has caught up.
+// The old connection stays open meanwhile, so that a wrong setting stays reported.
+func (l *link) leadsElsewhere(ctx context.Context, addr string) bool {
+	e := l.s.e
+	conn, err := e.o.dial(ctx, addr)
+	if err != nil {
+		return true
+	}
+	defer conn.Close()
+	l.mu.Lock()
+	voter := l.at.voter
+	l.mu.Unlock()
+	resp, err := conn.Do(ctx, e.emptyRequest(voter))
+	return err != nil || !resp.(*MessageResponse).isFromAnotherNode()
+}
+
+func (r *MessageResponse) isFromAnotherNode() bool {
+	isWrongNode := r.ErrorCode == kerr.InconsistentVoterSet.Code && !strings.HasSuffix(r.Text, doesNotVote)
+	return isWrongNode || r.ErrorCode == kerr.InconsistentClusterID.Code
 }
 
 // tryAlternative dials the next alternative address, and returns nil unless the voter is listening

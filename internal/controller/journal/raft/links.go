@@ -54,6 +54,8 @@ type link struct {
 	id     int32
 	cancel context.CancelFunc
 	wake   chan struct{} // signaled when a request is queued
+	// isMisdirected is true if the latest response says that it is not from the voter.
+	isMisdirected atomic.Bool
 
 	mu   sync.Mutex
 	at   voterAddresses
@@ -262,6 +264,7 @@ func (l *link) run(ctx context.Context) {
 		e.peerUp(l.id)
 		l.serve(ctx, conn)
 		conn.Close()
+		l.isMisdirected.Store(false)
 		e.problems.Clear(health.QuorumDegraded, l.rejection())
 		e.unreachable(l.id)
 	}
@@ -298,11 +301,17 @@ func (l *link) serve(ctx context.Context, conn voterConn) {
 		select {
 		case <-l.wake:
 		case <-lookAgain:
-			return
+			if conn.unconfirmed || l.isMisdirected.Load() && l.leadsElsewhere(ctx, conn.Addr()) {
+				return
+			}
+			lookAgain = nil
 		case <-conn.Done():
 			return
 		case <-ctx.Done():
 			return
+		}
+		if lookAgain == nil && l.isMisdirected.Load() {
+			lookAgain = time.After(maxRedial)
 		}
 		l.mu.Lock()
 		moved := l.at.stored != conn.stored && l.at.stored != conn.Addr()
@@ -343,6 +352,10 @@ func (l *link) answered(resp kmsg.Response, err error) {
 		return // The connection has ended. l.run will reconnect.
 	}
 	r := resp.(*MessageResponse)
+	l.isMisdirected.Store(r.isFromAnotherNode())
+	if r.isFromAnotherNode() {
+		wake.Up(l.wake)
+	}
 	if r.VotersOffset >= 0 {
 		l.s.e.reportRemoval(l.id, r.VotersOffset)
 	}
