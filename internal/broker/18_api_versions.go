@@ -84,7 +84,9 @@ func (n *node) checkAPIVersions(req *kmsg.ApiVersionsRequest) *kerr.Error {
 		return nil
 	case req.ClusterID == nil || req.NodeID == -1:
 		return kerr.InvalidRequest
-	case n.isBroker && (*req.ClusterID != n.clusterID || req.NodeID != n.nodeID):
+	case !n.isBroker && req.ClientSoftwareName != peer.SoftwareName: // Kafka's controllers do not check.
+		return nil
+	case *req.ClusterID != n.clusterID || req.NodeID != n.nodeID:
 		return kerr.RebootstrapRequired
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -47,4 +48,31 @@ func TestNodeReturnsAfterItsNameHasLedToAnotherNode(t *testing.T) {
 	isStale.Store(false)
 	c.run()
 	kit.Must(t, connect())
+}
+
+func TestBrokerDropsABootstrapNameThatNoLongerLeadsToItsController(t *testing.T) {
+	t.Parallel()
+	other := newCluster(t, 1)
+	other.run()
+	c := newCluster(t, 2, "controller.quorum.voters=")
+	own, foreign := fmt.Sprintf("127.0.0.1:%d", c.ports[0]), fmt.Sprintf("127.0.0.1:%d", other.ports[0])
+	const name = "controller.invalid:9093"
+	c.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr != name {
+			return peer.DialTCP(ctx, addr)
+		}
+		// The record changes after the observer's lookup, and before that of the forwarder.
+		if strings.Contains(string(debug.Stack()), "controller/forward.") {
+			return peer.DialTCP(ctx, foreign)
+		}
+		return peer.DialTCP(ctx, own)
+	}
+	c.own = map[int][]string{
+		1: {"controller.quorum.bootstrap.servers=" + own},
+		2: {"controller.quorum.bootstrap.servers=" + name, "process.roles=broker", "listeners=PLAINTEXT://" + c.seeds()[1]},
+	}
+	c.run()
+	if c.nodes[0].Image().Broker(2) == nil {
+		t.Error("the broker has not registered in its own cluster")
+	}
 }

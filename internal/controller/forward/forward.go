@@ -42,13 +42,16 @@ type Controller interface {
 
 // Options are the settings of a Forwarder. Leader and Endpoint are required.
 type Options struct {
-	NodeID int32
+	ClusterID string
+	NodeID    int32
 	// Local is the controller on this node, or nil if this node can never be the controller.
 	Local Controller
 	// Leader returns the id of the active controller, or -1. It is called often.
 	Leader func() int32
 	// Endpoint returns the address (host:port) of a node's controller listener.
 	Endpoint func(id int32) (addr string, ok bool)
+	// WrongEndpoint, if not nil, is told when an address from Endpoint leads to another node.
+	WrongEndpoint func(id int32, addr string)
 	// Applied returns the offset up to which this node has applied the metadata log. The response
 	// of a remote controller is held back, for a limited time, until this offset includes the
 	// change. If Applied is nil, the response is sent at once.

@@ -107,7 +107,12 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	var conn *peer.Conn
 	err := errors.New("the address of its controller listener is unknown")
 	if ok {
-		conn, err = peer.Dial(ctx, peer.Options{Addr: addr, ClientID: clientID, Dial: f.o.Dial, Logger: f.o.Logger})
+		// An Envelope names no cluster, so the controller of another cluster would carry it out.
+		options := peer.Options{Addr: addr, ClientID: clientID, Dial: f.o.Dial, Logger: f.o.Logger}
+		conn, err = peer.DialNode(ctx, f.o.ClusterID, leader, options)
+	}
+	if f.o.WrongEndpoint != nil && errors.Is(err, peer.ErrWrongNode) {
+		f.o.WrongEndpoint(leader, addr)
 	}
 	if err == nil && conn.IsStarting() {
 		conn.Close()
@@ -263,7 +268,7 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 }
 
 // hasRefusedTooLong records a NOT_CONTROLLER. A stale DNS record may have led the connection to
-// another controller, and only a new connection looks the name up again.
+// another controller, which cannot say so. Only a new connection looks the name up again.
 func (f *Forwarder) hasRefusedTooLong() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -19,8 +19,7 @@ const FirstPrivateKey = 26000
 // SoftwareName is the client software name in ApiVersions requests between nodes (KIP-511).
 const SoftwareName = "gregor-node"
 
-// SoftwareVersion goes with SoftwareName.
-const SoftwareVersion = "4.4.0"
+const softwareVersion = "4.4.0"
 
 // GregorTag is an empty tagged field by which an ApiVersions response tells another node that it
 // comes from gregor.
@@ -86,7 +85,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 
 func (c *Conn) askVersions(ctx context.Context, version int16) (*kmsg.ApiVersionsResponse, error) {
 	req := versionsRequest{kmsg.NewPtrApiVersionsRequest()}
-	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, SoftwareVersion
+	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, softwareVersion
 	req.SetVersion(version)
 	resp, err := c.doAs(ctx, req)
 	if err != nil {

@@ -178,6 +178,7 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 // openForwarder creates the client that forwards requests to the active controller. The caller sets
 // the options for finding that controller, and openForwarder fills in the rest.
 func (p *parts) openForwarder(o forward.Options) {
+	o.ClusterID = p.o.Member.ID().ClusterID
 	o.NodeID = p.o.Member.ID().NodeID
 	o.Leader = p.activeController
 	o.Applied = func() int64 { return p.controller.Image().Offset() }

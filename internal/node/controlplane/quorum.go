@@ -69,7 +69,7 @@ func (q *quorum) openMember(ctx context.Context) error {
 	if err := q.openController(ctx, watchedMember{member, q.o.Member, q.disk}, q.bootstrap); err != nil {
 		return err
 	}
-	q.openForwarder(forward.Options{Endpoint: member.Address, Local: q.controller})
+	q.openForwarder(forward.Options{Endpoint: member.Address, WrongEndpoint: member.Forget, Local: q.controller})
 	q.serveControllers(member)
 	return nil
 }
@@ -83,7 +83,7 @@ func (q *quorum) openObserver(ctx context.Context) error {
 	if err := q.openController(ctx, watchedObserver{observer, q.o.Member, q.disk}, q.bootstrap); err != nil {
 		return err
 	}
-	q.openForwarder(forward.Options{Endpoint: observer.Address})
+	q.openForwarder(forward.Options{Endpoint: observer.Address, WrongEndpoint: observer.Forget})
 	return nil
 }
 

@@ -8,9 +8,6 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Dialer opens connections to the inter-broker listeners of other brokers.
@@ -42,38 +39,13 @@ func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout t
 	if err != nil {
 		return nil, err
 	}
-	conn, err := peer.Dial(ctx, peer.Options{
+	return peer.DialNode(ctx, d.ClusterID, id, peer.Options{
 		Addr:     addr,
 		Dial:     d.Dial,
 		ClientID: fmt.Sprintf("broker-%d-%s", d.NodeID, purpose),
 		Timeout:  timeout,
 		Logger:   logger,
 	})
-	if err != nil {
-		return nil, err
-	}
-	if err := d.confirm(ctx, conn, id); err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return conn, nil
-}
-
-// confirm checks that conn leads to the broker with this id (KIP-1242), if the peer can tell. A
-// stale DNS record may lead to another broker, and that connection would never break by itself.
-func (d Dialer) confirm(ctx context.Context, conn *peer.Conn, id int32) error {
-	req := &kmsg.ApiVersionsRequest{ClientSoftwareName: peer.SoftwareName, ClientSoftwareVersion: peer.SoftwareVersion}
-	req.ClusterID = &d.ClusterID
-	req.NodeID = id
-	if version, _ := conn.Version(req); version < 5 {
-		return nil
-	}
-	resp, err := conn.Do(ctx, req)
-	if err == nil && resp.(*kmsg.ApiVersionsResponse).ErrorCode == kerr.RebootstrapRequired.Code {
-		return fmt.Errorf("another node answers at %s, the address of broker %d; if this lasts, check DNS and advertised.listeners",
-			conn.Addr(), id)
-	}
-	return err
 }
 
 // Links returns a new set of on-demand connections to all brokers. purpose becomes part of the

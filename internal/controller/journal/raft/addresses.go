@@ -144,6 +144,8 @@ func (l *link) leadsElsewhere(ctx context.Context, addr string) bool {
 	l.mu.Lock()
 	voter := l.at.voter
 	l.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
+	defer cancel()
 	resp, err := conn.Do(ctx, e.emptyRequest(voter))
 	return err != nil || !resp.(*MessageResponse).isFromAnotherNode()
 }
@@ -261,13 +263,20 @@ func (e *Observer) Address(id int32) (string, bool) {
 	return stored, stored != ""
 }
 
-// forget is called after dialing a controller has failed. If the address came from a fetch
-// response, forget discards it, so that the address in the voter set is used. If the controller is
+// Forget is called after dialing a controller has failed. If the address came from a fetch
+// response, Forget discards it, so that the address in the voter set is used. If the controller is
 // not in the voter set, the address is kept.
-func (e *Observer) forget(to target) {
+func (e *Observer) Forget(id int32, addr string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.learned[to.id].Addr() == to.addr && (metalog.VoterSet{Voters: e.voters}).Find(to.id) != nil {
-		delete(e.learned, to.id)
+	if e.learned[id].Addr() == addr && (metalog.VoterSet{Voters: e.voters}).Find(id) != nil {
+		delete(e.learned, id)
+	}
+}
+
+// Forget calls [Observer.Forget] while this node is an observer.
+func (m *Member) Forget(id int32, addr string) {
+	if _, o := m.current(); o != nil {
+		o.Forget(id, addr)
 	}
 }

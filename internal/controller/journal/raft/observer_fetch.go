@@ -85,7 +85,10 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	p := &f.Topics[0].Partitions[0]
 	for _, b := range f.Brokers {
-		e.learn(b.NodeID, strings.Clone(b.Host), int(b.Port)) // The response's buffer will be reused.
+		// The address that has reached the leader is better than the one that it advertises.
+		if !e.route.isLearned || b.NodeID != e.route.to.id {
+			e.learn(b.NodeID, strings.Clone(b.Host), int(b.Port)) // The response's buffer will be reused.
+		}
 	}
 	e.check.answered = true
 	switch p.ErrorCode {
@@ -170,7 +173,8 @@ func (e *Observer) noteLeader(to target, p *kmsg.FetchResponseTopicPartition) {
 	if leader < 0 {
 		leader, epoch = to.id, e.epoch
 	}
-	if leader >= 0 {
+	if leader >= 0 && !e.route.isLearned {
+		e.route.isLearned = true
 		host, port := hostPort(to.addr)
 		e.learn(leader, host, port)
 		e.route.to.id = leader

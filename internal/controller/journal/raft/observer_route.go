@@ -24,6 +24,9 @@ type route struct {
 	conn *peer.Conn // conn is nil while the observer is not connected.
 	to   target
 	last int32 // last is the previous leader, which is tried first, or -1.
+	// isLearned is set once the address of conn is stored as the leader's. That happens only once,
+	// because the name may lead elsewhere later, and must then stay forgotten.
+	isLearned bool
 	// next is the round-robin position in the list of controllers to try.
 	next  int
 	tried int // tried counts the attempts since a leader last responded.
@@ -150,11 +153,12 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 	if err != nil {
 		e.logOnce("cannot connect to a controller", to, err)
 		e.noteSlow(to, err)
-		e.forget(to)
+		e.Forget(to.id, to.addr)
 		e.reconnect(to)
 		return nil
 	}
 	e.route.conn = conn
+	e.route.isLearned = false
 	e.beginCheck()
 	e.sendFetch()
 	return nil
