@@ -50,29 +50,23 @@ func TestNodeReturnsAfterItsNameHasLedToAnotherNode(t *testing.T) {
 	kit.Must(t, connect())
 }
 
-func TestBrokerDropsABootstrapNameThatNoLongerLeadsToItsController(t *testing.T) {
+func TestForwarderLeavesTheControllerOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	other := newCluster(t, 1)
 	other.run()
-	c := newCluster(t, 2, "controller.quorum.voters=")
-	own, foreign := fmt.Sprintf("127.0.0.1:%d", c.ports[0]), fmt.Sprintf("127.0.0.1:%d", other.ports[0])
-	const name = "controller.invalid:9093"
+	c := newCluster(t, 2)
+	c.extra = []string{fmt.Sprintf("controller.quorum.voters=1@127.0.0.1:%d", c.ports[0])}
+	c.own = map[int][]string{2: {"process.roles=broker", "listeners=PLAINTEXT://" + c.seeds()[1]}}
+	var lookups atomic.Int32
 	c.dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		if addr != name {
-			return peer.DialTCP(ctx, addr)
+		// Only the forwarder gets the stale record.
+		if strings.Contains(string(debug.Stack()), "controller/forward.") && lookups.Add(1) <= 2 {
+			addr = fmt.Sprintf("127.0.0.1:%d", other.ports[0])
 		}
-		// The record changes after the observer's lookup, and before that of the forwarder.
-		if strings.Contains(string(debug.Stack()), "controller/forward.") {
-			return peer.DialTCP(ctx, foreign)
-		}
-		return peer.DialTCP(ctx, own)
-	}
-	c.own = map[int][]string{
-		1: {"controller.quorum.bootstrap.servers=" + own},
-		2: {"controller.quorum.bootstrap.servers=" + name, "process.roles=broker", "listeners=PLAINTEXT://" + c.seeds()[1]},
+		return peer.DialTCP(ctx, addr)
 	}
 	c.run()
-	if c.nodes[0].Image().Broker(2) == nil {
-		t.Error("the broker has not registered in its own cluster")
+	if lookups.Load() <= 2 {
+		t.Error("the forwarder has not looked the name up again")
 	}
 }

@@ -409,3 +409,21 @@ func TestObserverLeavesAHungLeader(t *testing.T) {
 		t.Errorf("it follows %d, not %d", s.Leader, next.o.NodeID)
 	}
 }
+
+func TestForgottenAddressOfTheLeaderStaysForgotten(t *testing.T) {
+	nodes := cluster(t, 1)
+	nodes[0].start(t)
+	w := observe(t, nodes)
+	write(t, nodes, "before")
+	w.until(t, []string{"before"})
+	leader := nodes[0].o.NodeID
+	addr, _ := w.e.Address(leader)
+	w.e.Forget(leader, addr)
+	write(t, nodes, "after")
+	w.until(t, []string{"before", "after"})
+	w.e.mu.Lock()
+	defer w.e.mu.Unlock()
+	if learned, ok := w.e.learned[leader]; ok {
+		t.Errorf("the open connection has brought %v back", learned)
+	}
+}
