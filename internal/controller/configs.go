@@ -246,8 +246,8 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 			if id < 0 {
 				return refuse(kerr.InvalidRequest, "Invalid negative broker ID.")
 			}
-			if m.hard.image.Broker(int32(id)) == nil {
-				return refuse(kerr.BrokerIDNotRegistered, "No broker with id %d found.", id)
+			if m.hard.image.Broker(int32(id)) == nil && m.hard.image.Controller(int32(id)) == nil {
+				return refuse(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 			}
 		}
 		err = config.ValidateBrokerUpdate(e.config, withoutListeners(resource.Name, config.WithoutProviders(next)), resource.Name != "")
