@@ -37,6 +37,7 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 			peer.NoticeLoss(r.Conn.NetConn())
 			resp.UnknownTags.Set(peer.GregorTag, nil)
 			resp.UnknownTags.Set(peer.TieringTag, nil)
+			resp.UnknownTags.Set(peer.ChecksIdentityTag, nil)
 			peer.Offer(resp, slices.DeleteFunc([]int16{logreport.Key, sequencer.Key}, func(key int16) bool {
 				return n.table.Find(key) == nil
 			})...)

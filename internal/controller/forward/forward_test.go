@@ -41,6 +41,8 @@ type remote struct {
 	offset   int64  // the metadata offset that this controller reports
 	conns    []net.Conn
 	asked    int
+
+	isAnotherNode bool // the node denies being the expected one
 }
 
 func newWorld(t *testing.T) *world {
@@ -112,6 +114,12 @@ func (r *remote) serve(c net.Conn) {
 			v.SetVersion(h.Version)
 			v.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: 58}, {ApiKey: 63, MaxVersion: 1}, {ApiKey: 18, MaxVersion: 4}}
 			r.w.mu.Lock()
+			if r.isAnotherNode {
+				v.ApiKeys[2].MaxVersion = 5
+			}
+			if h.Version == 5 {
+				v.ErrorCode = kerr.RebootstrapRequired.Code
+			}
 			if r.starting {
 				v.ApiKeys = v.ApiKeys[2:]
 			}

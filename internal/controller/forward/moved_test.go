@@ -51,3 +51,26 @@ func TestNameOfTheLeaderIsLookedUpAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestAddressThatLeadsToAnotherClusterIsGivenUp(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add("learned", created(9)).isAnotherNode = true
+		w.add("stored", created(2))
+		w.leader.Store(2)
+		addresses := []string{"learned", "stored"}
+		f := New(Options{
+			NodeID: 1, Leader: w.leader.Load, Dial: w.dial,
+			Endpoint: func(int32) (string, bool) { return addresses[0], true },
+			WrongEndpoint: func(id int32, addr string) {
+				if id == 2 && addr == "learned" {
+					addresses = addresses[1:]
+				}
+			},
+		})
+		defer f.Close()
+		if got := by(t, <-do(f, createTopic(7, 20_000))); got != 2 {
+			t.Errorf("answered by %d, want 2", got)
+		}
+	})
+}

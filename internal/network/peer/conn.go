@@ -53,6 +53,8 @@ type Options struct {
 	Addr     string // "host:port"
 	ClientID string
 	Dial     Dialer // nil: TCP
+	// LookupIP resolves the host of Addr again while the connection is open; nil: DNS.
+	LookupIP func(ctx context.Context, network, host string) ([]net.IP, error)
 	// MaxResponseBytes is the maximum size of a response; 0: DefaultMaxResponseBytes. Memory is
 	// allocated only as the response arrives.
 	MaxResponseBytes int
@@ -74,6 +76,8 @@ type Conn struct {
 	gregor   bool                   // the peer runs gregor: it has sent GregorTag
 	tiering  bool                   // the peer supports tiered storage: it has sent TieringTag
 	offers   []int16                // keys of the gregor-only APIs that the peer supports
+
+	checksIdentity bool // the peer has sent ChecksIdentityTag
 
 	// direct lets Send write to the socket without waking the writer goroutine. It is nil if the
 	// connection does not support that. Only the goroutine that has set c.writing may use it.
@@ -110,6 +114,9 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if o.Dial == nil {
 		o.Dial = DialTCP
 	}
+	if o.LookupIP == nil {
+		o.LookupIP = net.DefaultResolver.LookupIP
+	}
 	if o.MaxResponseBytes <= 0 {
 		o.MaxResponseBytes = DefaultMaxResponseBytes
 	}
@@ -137,6 +144,9 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if err := c.negotiate(ctx); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("cannot connect to %s: %w", o.Addr, err)
+	}
+	if !c.gregor {
+		c.followName()
 	}
 	return c, nil
 }

@@ -5,28 +5,28 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// ChecksIdentityTag is an empty tagged field of an ApiVersions response. It says that the node
+// checks the ids in the ApiVersions requests of other nodes, also on a controller's listener.
+const ChecksIdentityTag = 26561
+
 // ErrWrongNode means that an address leads to a node with another id, or of another cluster.
 var ErrWrongNode = errors.New("another node answers")
 
-// DialNode is like Dial, but also checks who the peer is (KIP-1242), if the peer can tell. A stale
-// DNS record may lead to another node, and that connection would never break by itself.
+// DialNode is like Dial, but also checks who the peer is, as far as the peer can tell. A stale DNS
+// record may lead to another node, and that connection would never break by itself.
 func DialNode(ctx context.Context, clusterID string, nodeID int32, o Options) (*Conn, error) {
 	conn, err := Dial(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	req := &kmsg.ApiVersionsRequest{
-		ClientSoftwareName: SoftwareName, ClientSoftwareVersion: softwareVersion, ClusterID: &clusterID, NodeID: nodeID,
-	}
-	if version, _ := conn.Version(req); version < 5 {
-		return conn, nil
-	}
-	resp, err := conn.Do(ctx, req)
-	if err == nil && resp.(*kmsg.ApiVersionsResponse).ErrorCode == kerr.RebootstrapRequired.Code {
+	isWrong, err := conn.isAnotherNode(ctx, clusterID, nodeID)
+	if isWrong {
 		err = fmt.Errorf("%w at %s, the address of node %d; if this lasts, check DNS and the configured addresses",
 			ErrWrongNode, o.Addr, nodeID)
 	}
@@ -35,4 +35,35 @@ func DialNode(ctx context.Context, clusterID string, nodeID int32, o Options) (*
 		return nil, err
 	}
 	return conn, nil
+}
+
+// isAnotherNode lets the peer compare the expected ids with its own (KIP-1242).
+func (c *Conn) isAnotherNode(ctx context.Context, clusterID string, nodeID int32) (bool, error) {
+	if _, isController := c.versions[int16(kmsg.BrokerRegistration)]; isController && !c.checksIdentity {
+		return c.controlsAnotherCluster(ctx, clusterID)
+	}
+	req := &kmsg.ApiVersionsRequest{
+		ClientSoftwareName: SoftwareName, ClientSoftwareVersion: softwareVersion, ClusterID: &clusterID, NodeID: nodeID,
+	}
+	if version, _ := c.Version(req); version < 5 {
+		return false, nil
+	}
+	resp, err := c.Do(ctx, req)
+	if err != nil {
+		return false, err
+	}
+	return resp.(*kmsg.ApiVersionsResponse).ErrorCode == kerr.RebootstrapRequired.Code, nil
+}
+
+// controlsAnotherCluster asks a controller of Apache Kafka or of an older release. A refusal proves
+// nothing: the request needs the permission Alter, which brokers need not have.
+func (c *Conn) controlsAnotherCluster(ctx context.Context, clusterID string) (bool, error) {
+	resp, err := request.DescribeCluster(ctx, request.Func(c.Do), request.ClusterOptions{Controllers: true}, request.CodeOnly)
+	switch {
+	case err == nil:
+		return resp.ClusterID != clusterID, nil
+	case resp != nil, errors.Is(err, ErrUnsupported):
+		return false, nil
+	}
+	return false, err
 }

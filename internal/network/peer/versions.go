@@ -75,6 +75,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 	}
 	c.gregor = HasGregorTag(resp)
 	c.tiering = tagged.Has(&resp.UnknownTags, TieringTag)
+	c.checksIdentity = tagged.Has(&resp.UnknownTags, ChecksIdentityTag)
 	c.offers = offered(resp)
 	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))
 	for _, k := range resp.ApiKeys {

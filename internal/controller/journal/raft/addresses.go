@@ -141,13 +141,14 @@ func (l *link) leadsElsewhere(ctx context.Context, addr string) bool {
 		return true
 	}
 	defer conn.Close()
+	if conn.IsApacheController() { // The wrong node runs gregor, so this is another one.
+		return true
+	}
 	l.mu.Lock()
 	voter := l.at.voter
 	l.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
-	defer cancel()
-	resp, err := conn.Do(ctx, e.emptyRequest(voter))
-	return err != nil || !resp.(*MessageResponse).isFromAnotherNode()
+	resp := e.askVoter(ctx, conn, voter)
+	return resp == nil || !resp.isFromAnotherNode()
 }
 
 func (r *MessageResponse) isFromAnotherNode() bool {
@@ -201,14 +202,22 @@ func (s *links) isConnected(addr string) bool {
 	return false
 }
 
-// confirmVoter reports whether the process on conn is the voter v. It sends an empty Raft request
-// addressed to v, which any other node refuses. The request also tells the receiver this node's
-// address.
+// confirmVoter reports whether the process on conn is the voter v.
 func (e *Engine) confirmVoter(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
+	resp := e.askVoter(ctx, conn, v)
+	return resp != nil && resp.ErrorCode == 0
+}
+
+// askVoter sends an empty Raft request addressed to v, which any other node refuses. The request
+// also tells the receiver this node's address. The result is nil if no response comes.
+func (e *Engine) askVoter(ctx context.Context, conn *peer.Conn, v journal.Voter) *MessageResponse {
 	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
 	defer cancel()
 	resp, err := conn.Do(ctx, e.emptyRequest(v))
-	return err == nil && resp.(*MessageResponse).ErrorCode == 0
+	if err != nil {
+		return nil
+	}
+	return resp.(*MessageResponse)
 }
 
 // emptyRequest returns a request to the voter that carries no Raft messages. It may be called on

@@ -2,7 +2,6 @@ package raft
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -205,14 +204,7 @@ func (s *links) call(c call) {
 			return
 		}
 	}
-	conn.Send(c.req, func(resp kmsg.Response, err error) {
-		// A stale DNS record may have led conn to another node. The delay avoids a busy loop.
-		refusal := parseApacheResponse(resp, err).err
-		if errors.Is(refusal, kerr.InvalidVoterKey) || errors.Is(refusal, kerr.InconsistentClusterID) {
-			time.AfterFunc(maxRedial, conn.Abort)
-		}
-		c.done(resp, err)
-	})
+	conn.Send(c.req, c.done)
 }
 
 // conn returns the open connection to a voter; nil if there is none.
