@@ -205,10 +205,9 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	// Before the logs are opened, wait until the dynamic settings in the current metadata are in
 	// force.
-	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
+	if err := n.member.WithCurrentMetadata(ctx, n.plane.Controller().Committed, n.applyStoredSettings); err != nil {
 		return err
 	}
-	n.listeners.Security.ApplyStoredSettings()
 	if err := n.plane.Controller().AddControllerPublisher(ctx, n.member.NodeStatePublisher()); err != nil {
 		return err
 	}
@@ -225,6 +224,13 @@ func (n *Node) start(ctx context.Context) error {
 	// AutoJoin comes after every step that can fail, so that a failed start adds no dead voter.
 	n.member.AutoJoin()
 	return nil
+}
+
+func (n *Node) applyStoredSettings(ctx context.Context) error {
+	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
+		return err
+	}
+	return n.listeners.Security.ApplyStoredSettings()
 }
 
 // startBroker starts the parts that serve clients, and returns when the broker is unfenced.

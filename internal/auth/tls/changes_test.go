@@ -88,6 +88,22 @@ func TestDemandForCertificatesWithABadStoreClosesAllButTheControllers(t *testing
 	}
 }
 
+func TestFallbackIsAllowedOnRequestExceptOnAStrictListener(t *testing.T) {
+	for _, isStrict := range []bool{false, true} {
+		settings := maps.Clone(serverStores["PEM"])
+		settings[AllowFallback] = "true"
+		server := kit.MustGet(NewServer(Properties(settings), slog.New(slog.DiscardHandler)))
+		if isStrict {
+			server.MakeStrict()
+		}
+		settings["ssl.truststore.location"] = file("missing")
+		settings["ssl.client.auth"] = "required"
+		if err := server.Ready(); (err != nil) != isStrict {
+			t.Errorf("strict: %v, refusal: %v", isStrict, err)
+		}
+	}
+}
+
 func TestStallDoesNotCloseAListenerWhoseChangeFailedEarlier(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		settings := maps.Clone(serverStores["PEM"])

@@ -1,10 +1,7 @@
 package tls
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"strings"
 	"time"
 
 	"gregor/internal/base/health"
@@ -18,18 +15,6 @@ const checkEvery = time.Second
 const keptOldSettings = "changed TLS settings or stores cannot be used; the old ones stay in force"
 
 var errAdmitsNobody = errors.New("the listener refuses all clients until its changed TLS settings are in force")
-
-// MakeStrict makes the server refuse all clients whenever it cannot apply a change of whom it
-// admits. See mustRefuseAll for other servers.
-func (s *Server) MakeStrict() { s.isStrict.Store(true) }
-
-// SetForControllers lets the previous settings stand in for wrong ones. Only the controllers can
-// correct a stored setting, and each start of theirs uses the properties file anyway.
-func (s *Server) SetForControllers() { s.isForControllers.Store(true) }
-
-// SetStarting says whether the node has yet to apply its stored settings. These may name any
-// certificate, because clients have not seen the one of the properties file.
-func (s *Server) SetStarting(isStarting bool) { s.isStarting.Store(isStarting) }
 
 // Ready returns an error if the server must refuse a client now. Changed settings may exclude that
 // client, so Ready waits for an attempt to apply them.
@@ -96,29 +81,6 @@ func (s *Server) load(settings Settings, isRetry bool) error {
 	s.settled.Store(settled)
 	s.refused.Store(problem)
 	return err
-}
-
-// mustRefuseAll reports whether the previous settings must not stand in for the wanted ones, which
-// have failed with err.
-func (s *Server) mustRefuseAll(wanted Settings, err error) bool {
-	current, settled := s.current.Load(), s.settled.Load()
-	admission := wanted.values().admission
-	switch {
-	case admission == current.values.admission:
-		return false
-	case settled == nil: // A refusal lasts, because files are missing while a mount is repaired.
-		return true
-	case admission == settled.admission: // An earlier failure has decided about these settings.
-		return false
-	case s.isStrict.Load(), errors.Is(err, userfile.ErrNoAnswer): // Silence does not prove them wrong.
-		return true
-	case s.isForControllers.Load():
-		return false
-	case s.isStarting.Load(): // The properties file may trust an authority that was withdrawn long ago.
-		return wanted.verifiesPeers(x509.ExtKeyUsageClientAuth)
-	}
-	wantsCertificate := strings.EqualFold(wanted.text("ssl.client.auth"), "required")
-	return wantsCertificate && current.config.ClientAuth != tls.RequireAnyClientCert
 }
 
 func (s *Server) use(read *serverConfig) {

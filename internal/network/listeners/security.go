@@ -104,7 +104,9 @@ func (s *Security) add(l config.Listener, server *tls.Server) {
 	if login.IsController(s.live(), l.Name) {
 		server.SetForControllers()
 	}
-	server.SetStarting(!s.hasStoredSettings.Load())
+	if !s.hasStoredSettings.Load() {
+		server.BeginStart()
+	}
 	s.servers[l.Name] = server
 	s.Certificates.Add(subjectOf(l.Name), server)
 	ls, err := s.live().Listeners()
@@ -182,13 +184,17 @@ func (s *Security) reload() {
 }
 
 // ApplyStoredSettings must be called once a starting node knows its stored settings. Later changes
-// must follow the rules for a running node.
-func (s *Security) ApplyStoredSettings() {
+// must follow the rules for a running node. After an error the node must stop.
+func (s *Security) ApplyStoredSettings() error {
 	s.hasStoredSettings.Store(true)
-	for _, server := range s.allServers() {
-		server.Reload()
-		server.SetStarting(false)
+	for name, server := range s.allServers() {
+		if err := server.EndStart(); err != nil {
+			return fmt.Errorf("listener %s cannot use the TLS settings that kafka-configs has stored, "+
+				"and those of the properties file may admit other clients: %w; put the store back, "+
+				"or start once with %s%s=true and correct the stored settings", name, err, config.ListenerPrefix(name), tls.AllowFallback)
+		}
 	}
+	return nil
 }
 
 func (s *Security) allServers() map[string]*tls.Server {

@@ -71,6 +71,8 @@ type Member struct {
 	imported      metadata.UUID
 	heartbeatSoon chan struct{} // wakes the heartbeat goroutine
 
+	catchUpTarget int64 // see hasCaughtUp; -1 until a leader is heard
+
 	ctx        context.Context // canceled to stop the background goroutines
 	cancel     context.CancelFunc
 	background sync.WaitGroup

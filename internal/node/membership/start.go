@@ -206,17 +206,12 @@ func (m *Member) formatUnusedDirs() {
 // The image function must return the metadata that the node has applied so far.
 func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image) error {
 	m.stateWriter.image = image
-	// target is the metadata offset that this node must reach to count as up to date. It is the
-	// lowest high watermark that a leader has reported to this node. It never rises, because the
-	// node might then never catch up with a busy log.
-	target := int64(-1)
+	m.catchUpTarget = -1
 	err := m.decide(ctx, func() {
-		if committed := (*m.journal.Load()).Status().LeaderCommitted; committed < target || target < 0 {
-			target = committed
-		}
 		applied := image()
-		m.facts.HadLeader, m.facts.Metadata, m.facts.OtherHistory = target >= 0, nil, m.history.differs()
-		if target >= 0 && applied.Offset()+1 >= target {
+		hasCaughtUp := m.hasCaughtUp(applied)
+		m.facts.HadLeader, m.facts.Metadata, m.facts.OtherHistory = m.catchUpTarget >= 0, nil, m.history.differs()
+		if hasCaughtUp {
 			m.facts.Metadata = applied
 			m.facts.Changed = m.facts.Disks.changed(m.o.Disk, m.Hello().DirectoryID)
 			m.readMetadataCopyIfNeeded()
