@@ -145,7 +145,7 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 		c.Close()
 		return nil, fmt.Errorf("cannot connect to %s: %w", o.Addr, err)
 	}
-	if !c.gregor {
+	if !c.checksIdentity {
 		c.followName()
 	}
 	return c, nil

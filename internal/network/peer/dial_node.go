@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,6 +26,9 @@ func DialNode(ctx context.Context, clusterID string, nodeID int32, o Options) (*
 		return nil, err
 	}
 	isWrong, err := conn.isAnotherNode(ctx, clusterID, nodeID)
+	if !isWrong && err == nil && !conn.checksIdentity {
+		isWrong, err = conn.controlsAnotherCluster(ctx, clusterID)
+	}
 	if isWrong {
 		err = fmt.Errorf("%w at %s, the address of node %d; if this lasts, check DNS and the configured addresses",
 			ErrWrongNode, o.Addr, nodeID)
@@ -39,9 +42,6 @@ func DialNode(ctx context.Context, clusterID string, nodeID int32, o Options) (*
 
 // isAnotherNode lets the peer compare the expected ids with its own (KIP-1242).
 func (c *Conn) isAnotherNode(ctx context.Context, clusterID string, nodeID int32) (bool, error) {
-	if _, isController := c.versions[int16(kmsg.BrokerRegistration)]; isController && !c.checksIdentity {
-		return c.controlsAnotherCluster(ctx, clusterID)
-	}
 	req := &kmsg.ApiVersionsRequest{
 		ClientSoftwareName: SoftwareName, ClientSoftwareVersion: softwareVersion, ClusterID: &clusterID, NodeID: nodeID,
 	}
@@ -55,15 +55,18 @@ func (c *Conn) isAnotherNode(ctx context.Context, clusterID string, nodeID int32
 	return resp.(*kmsg.ApiVersionsResponse).ErrorCode == kerr.RebootstrapRequired.Code, nil
 }
 
-// controlsAnotherCluster asks a controller of Apache Kafka or of an older release. A refusal proves
-// nothing: the request needs the permission Alter, which brokers need not have.
+// controlsAnotherCluster asks a controller of Apache Kafka or of an older release for a snapshot of
+// a past epoch. A controller compares the cluster id before it refuses that. DescribeCluster would
+// need the permission Alter, which brokers need not have.
 func (c *Conn) controlsAnotherCluster(ctx context.Context, clusterID string) (bool, error) {
-	resp, err := request.DescribeCluster(ctx, request.Func(c.Do), request.ClusterOptions{Controllers: true}, request.CodeOnly)
-	switch {
-	case err == nil:
-		return resp.ClusterID != clusterID, nil
-	case resp != nil, errors.Is(err, ErrUnsupported):
+	req := &kmsg.FetchSnapshotRequest{ClusterID: &clusterID, ReplicaID: -1, MaxBytes: 1}
+	req.Topics = []kmsg.FetchSnapshotRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.FetchSnapshotRequestTopicPartition{{}}}}
+	if _, isController := c.Version(req); !isController {
 		return false, nil
 	}
-	return false, err
+	resp, err := c.Do(ctx, req)
+	if err != nil {
+		return false, err
+	}
+	return resp.(*kmsg.FetchSnapshotResponse).ErrorCode == kerr.InconsistentClusterID.Code, nil
 }

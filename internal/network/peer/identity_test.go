@@ -33,24 +33,25 @@ func scriptedPeer(t *testing.T, responses ...kmsg.Response) peer.Options {
 	return peer.Options{Addr: "remote:9092", Dial: func(context.Context, string) (net.Conn, error) { return pipeToIP{near}, nil }}
 }
 
-func TestConnectionToApacheKafkaEndsWhenItsNameHasMoved(t *testing.T) {
+func TestConnectionToAnUnconfirmedPeerEndsWhenItsNameHasMoved(t *testing.T) {
 	same, other := net.IP{192, 0, 2, 1}, net.IP{192, 0, 2, 2}
 	for name, c := range map[string]struct {
-		answers  [][]net.IP // nil is a failed lookup
-		isGregor bool
-		wantEnd  bool
+		answers [][]net.IP // nil is a failed lookup
+		canTell bool
+		wantEnd bool
 	}{
 		"moved":                 {answers: [][]net.IP{{other}}, wantEnd: true},
 		"moved, with faults":    {answers: [][]net.IP{{other}, nil}, wantEnd: true},
 		"several addresses":     {answers: [][]net.IP{{other, same}}},
 		"name servers disagree": {answers: [][]net.IP{{other}, {same}}},
 		"DNS is down":           {answers: [][]net.IP{nil}},
-		"peer can be asked":     {answers: [][]net.IP{{other}}, isGregor: true},
+		"peer can be asked":     {answers: [][]net.IP{{other}}, canTell: true},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
 			offered := versions()
-			if c.isGregor {
-				offered.UnknownTags.Set(peer.GregorTag, nil)
+			offered.UnknownTags.Set(peer.GregorTag, nil)
+			if c.canTell {
+				offered.UnknownTags.Set(peer.ChecksIdentityTag, nil)
 			}
 			o := scriptedPeer(t, offered)
 			lookups := 0
@@ -71,24 +72,23 @@ func TestConnectionToApacheKafkaEndsWhenItsNameHasMoved(t *testing.T) {
 	}
 }
 
-func TestControllerOfApacheKafkaIsAskedForItsCluster(t *testing.T) {
-	for answer, want := range map[*kmsg.DescribeClusterResponse]error{
-		{Version: 1, ClusterID: "ours"}:                               nil,
-		{Version: 1, ClusterID: "theirs"}:                             peer.ErrWrongNode,
-		{Version: 1, ErrorCode: kerr.ClusterAuthorizationFailed.Code}: nil,
+func TestOlderPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
+	offered := &kmsg.ApiVersionsResponse{Version: 3, ApiKeys: []kmsg.ApiVersionsResponseApiKey{
+		{ApiKey: int16(kmsg.ApiVersions), MaxVersion: 5}, {ApiKey: int16(kmsg.FetchSnapshot)},
+	}}
+	noObjection := &kmsg.ApiVersionsResponse{Version: 5}
+	for name, responses := range map[string][]kmsg.Response{
+		"right":           {offered, noObjection, &kmsg.FetchSnapshotResponse{}},
+		"another cluster": {offered, noObjection, &kmsg.FetchSnapshotResponse{ErrorCode: kerr.InconsistentClusterID.Code}},
+		"another node":    {offered, &kmsg.ApiVersionsResponse{Version: 5, ErrorCode: kerr.RebootstrapRequired.Code}},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
-			offered := &kmsg.ApiVersionsResponse{Version: 3, ApiKeys: []kmsg.ApiVersionsResponseApiKey{
-				{ApiKey: int16(kmsg.ApiVersions), MaxVersion: 5},
-				{ApiKey: int16(kmsg.DescribeCluster), MaxVersion: 1},
-				{ApiKey: int16(kmsg.BrokerRegistration)},
-			}}
-			conn, err := peer.DialNode(t.Context(), "ours", 1, scriptedPeer(t, offered, answer))
+			conn, err := peer.DialNode(t.Context(), "ours", 1, scriptedPeer(t, responses...))
 			if err == nil {
 				conn.Close()
 			}
-			if !errors.Is(err, want) {
-				t.Errorf("after %+v the error is %v, want %v", answer, err, want)
+			if name == "right" && err != nil || name != "right" && !errors.Is(err, peer.ErrWrongNode) {
+				t.Errorf("%s: the error is %v", name, err)
 			}
 		})
 	}
