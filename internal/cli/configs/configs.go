@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gregor/internal/cli/client"
@@ -100,7 +101,7 @@ type configsClient struct {
 // that broker, unless the tool uses --bootstrap-controller.
 func (c *configsClient) ask(ctx context.Context, req kmsg.Request) ([]kmsg.Response, error) {
 	if c.cluster.Direct {
-		resp, err := c.cluster.Request(ctx, req)
+		resp, err := c.askController(ctx, req)
 		return []kmsg.Response{resp}, err
 	}
 	var answers []kmsg.Response
@@ -111,4 +112,28 @@ func (c *configsClient) ask(ctx context.Context, req kmsg.Request) ([]kmsg.Respo
 		answers = append(answers, shard.Resp)
 	}
 	return answers, nil
+}
+
+// askController sends req to the active controller, unless it asks for the settings of a certain
+// controller. Only that node can describe them.
+func (c *configsClient) askController(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	describe, ok := req.(*kmsg.DescribeConfigsRequest)
+	if !ok || describe.Resources[0].ResourceType != kmsg.ConfigResourceTypeBroker {
+		return c.cluster.Request(ctx, req)
+	}
+	nodes, err := c.cluster.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, node := range nodes {
+		if strconv.Itoa(int(node.NodeID)) == describe.Resources[0].ResourceName {
+			resp, err := c.cluster.AskNode(ctx, node, req)
+			if errors.As(err, new(*client.UnreachableError)) {
+				err = fmt.Errorf("only controller %d can describe its settings, and port %d of %s does not answer; check that it runs",
+					node.NodeID, node.Port, node.Host)
+			}
+			return resp, err
+		}
+	}
+	return c.cluster.Request(ctx, req)
 }
