@@ -230,6 +230,9 @@ func (n *Node) applyStoredSettings(ctx context.Context) error {
 	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
+	if err := n.dynamicConfig.CheckStart(); err != nil {
+		return err
+	}
 	return n.listeners.Security.ApplyStoredSettings()
 }
 

@@ -12,7 +12,7 @@ import (
 // This file decides whether a server's previous settings may stand in for unusable new ones.
 
 // AllowFallback is the setting by which an operator permits that, to correct a stored setting.
-const AllowFallback = "ssl.allow.fallback"
+const AllowFallback = "security.allow.fallback"
 
 func (s Settings) allowsFallback() bool { return strings.EqualFold(s.text(AllowFallback), "true") }
 

@@ -188,7 +188,8 @@ func (s *Security) reload() {
 func (s *Security) ApplyStoredSettings() error {
 	s.hasStoredSettings.Store(true)
 	for name, server := range s.allServers() {
-		if err := server.EndStart(); err != nil {
+		// A node that is only a broker connects to the controllers' listener, and admits nobody.
+		if err := server.EndStart(); err != nil && s.live().Roles().Controller {
 			return fmt.Errorf("listener %s cannot use the TLS settings that kafka-configs has stored, "+
 				"and those of the properties file may admit other clients: %w; put the store back, "+
 				"or start once with %s%s=true and correct the stored settings", name, err, config.ListenerPrefix(name), tls.AllowFallback)

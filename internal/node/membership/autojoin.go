@@ -9,6 +9,11 @@ import "gregor/internal/controller/journal/raft"
 func (m *Member) AutoJoin() {
 	log, isController := (*m.journal.Load()).(*raft.Member)
 	if isController && m.o.Live.Load().Bool("controller.quorum.auto.join.enable") {
-		m.background.Go(func() { log.AutoJoin(m.ctx) })
+		m.background.Go(func() {
+			m.lateStep.Wait()
+			if m.lateError == nil {
+				log.AutoJoin(m.ctx)
+			}
+		})
 	}
 }

@@ -29,14 +29,15 @@ func (m *Member) WithCurrentMetadata(ctx context.Context, image func() *metadata
 	if m.facts.Settings.Roles.Broker || m.hasCaughtUp(image()) {
 		return step(ctx)
 	}
-	m.background.Go(func() {
+	m.lateStep.Go(func() {
 		for !m.hasCaughtUp(image()) {
 			if !clock.Sleep(m.ctx, catchUpCheck) {
 				return
 			}
 		}
-		if err := step(m.ctx); err != nil && m.ctx.Err() == nil {
-			m.o.Fail(err)
+		m.lateError = step(m.ctx)
+		if m.lateError != nil && m.ctx.Err() == nil {
+			m.o.Fail(m.lateError)
 		}
 	})
 	return nil

@@ -72,6 +72,9 @@ type Member struct {
 	heartbeatSoon chan struct{} // wakes the heartbeat goroutine
 
 	catchUpTarget int64 // see hasCaughtUp; -1 until a leader is heard
+	// lateStep runs the step of WithCurrentMetadata in the background, and sets lateError.
+	lateStep  sync.WaitGroup
+	lateError error
 
 	ctx        context.Context // canceled to stop the background goroutines
 	cancel     context.CancelFunc
@@ -222,5 +225,6 @@ func (m *Member) StopAsking() {
 func (m *Member) Close() {
 	m.StopAsking()
 	m.CloseStartupServer()
+	m.lateStep.Wait()
 	m.background.Wait()
 }

@@ -30,11 +30,13 @@ type Dynamic struct {
 	invalid      health.Board // holds a problem while the last image's settings cannot be applied
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
-	cluster, own map[string]string // the cluster-wide and per-broker settings of the last valid image
+	cluster, own map[string]string // the cluster-wide and per-broker settings in force
 	reported     map[string]bool   // unresolved config provider references, once logged
 	retry        *time.Timer       // nil until a config provider reference fails to resolve
 	hidden       []config.Hidden   // settings of the file that stored values hide, once logged
 	closed       bool
+
+	securityError error // why applySecurity has failed for the last image, or nil
 }
 
 // NewDynamic returns a Dynamic that keeps the given config.Live up to date with the node's dynamic
@@ -53,7 +55,8 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.live.Update(cluster, own); err != nil {
-		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
+		p.log.Error("cannot apply the changed configuration; the previous one stays in force, except for valid settings of the listeners",
+			"error", err.Error())
 		// Suspend retention and compaction if their settings are among the rejected changes. The
 		// operator may have raised the retention, and the old value would delete records that
 		// should be kept.
@@ -63,10 +66,12 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 				"retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
 		}
 		p.invalid.Set(health.SettingNotApplied, "broker", err.Error())
+		p.applySecurity(cluster, own)
 		return
 	}
 	p.invalid.Clear(health.SettingNotApplied, "broker")
 	p.applied = wanted
+	p.securityError = nil
 	p.cluster, p.own = cluster, own
 	p.cleanupStale.Store(p.cleanupUnresolved())
 	p.watchReferences()

@@ -41,13 +41,13 @@ func TestControllerStartsWithoutItsStoredTrustOnlyOnRequest(t *testing.T) {
 	b.process.Kill()
 	moved := trust + ".moved"
 	kit.Must(t, os.Rename(trust, moved))
-	if err := b.launch(); !strings.Contains(fmt.Sprint(err), "ssl.allow.fallback=true") {
+	if err := b.launch(); !strings.Contains(fmt.Sprint(err), "security.allow.fallback=true") {
 		t.Fatalf("a start without the stored trust store: %v", err)
 	}
 
 	strict := b.file
 	text := string(kit.MustGet(os.ReadFile(strict)))
-	b.file = writeFile(t, "repair.properties", text+"listener.name.controller.ssl.allow.fallback=true\n")
+	b.file = writeFile(t, "repair.properties", text+"listener.name.controller.security.allow.fallback=true\n")
 	kit.Must(t, b.launch())
 	kit.Must(t, b.alter("listener.name.controller.ssl.truststore.location="+moved))
 	b.file = strict
@@ -70,22 +70,62 @@ func TestDedicatedControllerStopsOnceItKnowsOfAMissingTrustStore(t *testing.T) {
 		nodes = append(nodes, b)
 	}
 	client := writeFile(t, "client.properties", "security.protocol=SSL\n"+strings.Join(mutualTLS(t, own, authority), "\n"))
-	kit.Eventually(t, func() error {
-		out, err := nodes[0].command("configs", "--bootstrap-controller", addrs[0], "--command-config", client, "--alter",
-			"--broker", "1", "--add-config", "listener.name.controller.ssl.truststore.location="+client+".missing").CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
-	})
+	configs := func(args ...string) {
+		args = append([]string{"configs", "--bootstrap-controller", addrs[0], "--command-config", client}, args...)
+		kit.Eventually(t, func() error {
+			if out, err := nodes[0].command(args...).CombinedOutput(); err != nil {
+				return fmt.Errorf("%w: %s", err, out)
+			}
+			return nil
+		})
+	}
+	configs("--alter", "--broker", "1", "--add-config", "listener.name.controller.ssl.truststore.location="+client+".missing")
+	configs("--describe", "--broker", "1")
+	configs("--describe", "--broker", "2") // One of the two is not the active controller.
 
 	nodes[1].process.Kill()
 	nodes[0].restart() // Without a quorum, the node cannot know whether the setting has been corrected.
 	nodes[1].restart()
-	kit.AwaitMatch(t, nodes[0].log, "ssl.allow.fallback=true")
+	kit.AwaitMatch(t, nodes[0].log, "security.allow.fallback=true")
 	select {
 	case <-nodes[0].process.Done():
 	case <-kit.Context(t).Done():
 		t.Error("the controller still runs")
 	}
+}
+
+func TestBrokerAloneStartsWithoutTheStoredTrustOfTheControllersListener(t *testing.T) {
+	t.Parallel()
+	authority := issue(t, nil, "company")
+	s := setup{controller: "SSL", settings: mutualTLS(t, issue(t, authority, "kafka"), authority)}
+	controller, admin := freeAddr(t), freeAddr(t)
+	voters := "controller.quorum.voters=2@" + controller
+	s.with(voters, "node.id=2", "process.roles=controller",
+		"listeners=CONTROLLER://"+controller, "advertised.listeners=CONTROLLER://"+controller).start(t)
+	b := s.with(voters, "process.roles=broker", "listeners=ADMIN://"+admin, "advertised.listeners=ADMIN://"+admin).start(t)
+	b.addr["ADMIN"] = admin
+	trust := writeFile(t, "trust.pem", authority.certPEM())
+	kit.Must(t, b.alter("listener.name.controller.ssl.truststore.location="+trust))
+	b.stop()
+	kit.Must(t, os.Remove(trust))
+	kit.Must(t, b.launch())
+}
+
+func TestNodeStartsWithoutItsStoredAdmissionOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	const overrides = "max.connections.per.ip.overrides=127.0.0.1:100"
+	b := setup{settings: []string{overrides}}.start(t)
+	kit.Must(t, b.alter("max.connections.per.ip=0"))
+	b.stop()
+	text := string(kit.MustGet(os.ReadFile(b.file)))
+	b.file = writeFile(t, "unfit.properties", strings.Replace(text, overrides, "", 1))
+	if err := b.launch(); !strings.Contains(fmt.Sprint(err), "do not fit the properties file") {
+		t.Fatalf("a start that would admit every address: %v", err)
+	}
+	strict := b.file
+	b.file = writeFile(t, "repair.properties", strings.Replace(text, overrides, "security.allow.fallback=true", 1))
+	kit.Must(t, b.launch())
+	kit.Must(t, b.alter(overrides))
+	b.file = strict
+	b.restart()
 }
