@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,15 +83,19 @@ func ReadPartition(t testing.TB, addr, topic string, partition int32, end int64,
 	}, options...)...)
 	defer c.Close()
 	if end < 0 {
-		ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, ok := ends.Lookup(topic, partition)
-		if !ok || o.Err != nil {
-			t.Fatalf("end of %s-%d: %v", topic, partition, o.Err)
-		}
-		end = o.Offset
+		// A new leader answers OFFSET_NOT_AVAILABLE until its followers have fetched (KIP-207).
+		Retry(t, func() error {
+			ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)
+			listed, found := ends.Lookup(topic, partition)
+			if !found {
+				listed.Err = cmp.Or[error](err, kerr.UnknownTopicOrPartition)
+			}
+			if listed.Err != nil {
+				return fmt.Errorf("end of %s-%d: %w", topic, partition, listed.Err)
+			}
+			end = listed.Offset
+			return nil
+		})
 	}
 	var records []*kgo.Record
 	for len(records) == 0 && end > 0 || len(records) > 0 && records[len(records)-1].Offset < end-1 {

@@ -203,12 +203,8 @@ func (g *groups) areAt(ends map[int32]kadm.ListedOffset) bool {
 }
 
 func (g *groups) deadLetters() map[place]bool {
-	ends, err := g.c.admin.ListEndOffsets(kit.Context(g.t), deadLetters)
-	if err != nil {
-		g.t.Fatal(err)
-	}
 	dead := map[place]bool{}
-	for _, r := range kit.ReadPartition(g.t, g.c.seeds()[0], deadLetters, 0, ends[deadLetters][0].Offset) {
+	for _, r := range kit.ReadPartition(g.t, g.c.seeds()[0], deadLetters, 0, -1) {
 		var at place
 		if _, err := fmt.Sscan(string(r.Headers[1].Value)+" "+string(r.Headers[2].Value), &at.partition, &at.offset); err != nil {
 			g.t.Fatal(err)
