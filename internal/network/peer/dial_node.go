@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,8 +59,8 @@ func (c *Conn) isAnotherNode(ctx context.Context, clusterID string, nodeID int32
 // a past epoch. A controller compares the cluster id before it refuses that. DescribeCluster would
 // need the permission Alter, which brokers need not have.
 func (c *Conn) controlsAnotherCluster(ctx context.Context, clusterID string) (bool, error) {
-	req := &kmsg.FetchSnapshotRequest{ClusterID: &clusterID, ReplicaID: -1, MaxBytes: 1}
-	req.Topics = []kmsg.FetchSnapshotRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.FetchSnapshotRequestTopicPartition{{}}}}
+	req := request.NewFetchSnapshot(-1, 1, kmsg.FetchSnapshotRequestTopicPartition{})
+	req.ClusterID = &clusterID
 	if _, isController := c.Version(req); !isController {
 		return false, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,6 +80,7 @@ func TestOlderPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
 	noObjection := &kmsg.ApiVersionsResponse{Version: 5}
 	for name, responses := range map[string][]kmsg.Response{
 		"right":           {offered, noObjection, &kmsg.FetchSnapshotResponse{}},
+		"denied":          {offered, noObjection, &kmsg.FetchSnapshotResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}},
 		"another cluster": {offered, noObjection, &kmsg.FetchSnapshotResponse{ErrorCode: kerr.InconsistentClusterID.Code}},
 		"another node":    {offered, &kmsg.ApiVersionsResponse{Version: 5, ErrorCode: kerr.RebootstrapRequired.Code}},
 	} {
@@ -87,7 +89,11 @@ func TestOlderPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
 			if err == nil {
 				conn.Close()
 			}
-			if name == "right" && err != nil || name != "right" && !errors.Is(err, peer.ErrWrongNode) {
+			var want error
+			if strings.HasPrefix(name, "another") {
+				want = peer.ErrWrongNode
+			}
+			if !errors.Is(err, want) {
 				t.Errorf("%s: the error is %v", name, err)
 			}
 		})
