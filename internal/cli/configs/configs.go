@@ -118,7 +118,7 @@ func (c *configsClient) ask(ctx context.Context, req kmsg.Request) ([]kmsg.Respo
 // controller. Only that node can describe them.
 func (c *configsClient) askController(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	describe, ok := req.(*kmsg.DescribeConfigsRequest)
-	if !ok || describe.Resources[0].ResourceType != kmsg.ConfigResourceTypeBroker {
+	if !ok || describe.Resources[0].ResourceType != kmsg.ConfigResourceTypeBroker || describe.Resources[0].ResourceName == "" {
 		return c.cluster.Request(ctx, req)
 	}
 	nodes, err := c.cluster.Nodes(ctx)
