@@ -416,7 +416,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A listener accepts no connections, or clients cannot find it."
-          description: "Remove the cause: a port in use, the limit of open files, or a setting whose provider has no value."
+          description: "Remove the cause: a port in use, the limit of open files, an invalid stored setting, or a setting whose provider has no value."
       - alert: ConnectionsLimited
         expr: gregor_problems{kind="connections_limited"} > 0
         for: 0s

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"strconv"
 
 	"gregor/internal/config"
@@ -19,7 +20,12 @@ func (n *node) usesConfigOf(name string) bool {
 // listeners refuse all connections.
 func (n *node) checkForOtherNode(name string, props map[string]string, named map[string]bool) error {
 	values := n.config.Load()
-	if err := config.ValidateBrokerUpdate(values, config.WithoutProviders(props), name != ""); err != nil {
+	checked := config.WithoutProviders(props)
+	// The ports that a broker has stored earlier must not block the repair of another setting.
+	if !slices.ContainsFunc(sortedKeys(named), config.DefinesPorts) {
+		checked = config.WithoutPorts(checked)
+	}
+	if err := config.ValidateBrokerUpdate(values, checked, name != ""); err != nil {
 		return invalidBrokerConfig(err)
 	}
 	for _, key := range sortedKeys(named) {

@@ -11,8 +11,9 @@ import (
 // Live is the configuration of a running broker: its properties, overridden by changes at run time
 // for the cluster and for this broker.
 type Live struct {
-	current atomic.Pointer[Values]
-	blocked atomic.Pointer[[]string] // blocked holds the result of BlockedListeners.
+	current  atomic.Pointer[Values]
+	blocked  atomic.Pointer[[]string] // the listeners with a setting that cannot be resolved
+	outdated atomic.Pointer[[]string] // see BlockOutdated
 
 	alsoBlocks func(listener string) bool // see AlsoBlock; may be nil
 
@@ -25,6 +26,8 @@ type Live struct {
 func NewLive(static *Values) *Live {
 	l := &Live{subs: map[int]func(old, new *Values){}}
 	l.current.Store(static)
+	l.blocked.Store(new([]string))
+	l.outdated.Store(new([]string))
 	return l
 }
 
@@ -111,21 +114,23 @@ func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 
 // Blocked reports whether a listener must refuse all connections, because one of its security
 // settings contains a ${...} that cannot be resolved (see [Values.Blocked]), or because of
-// AlsoBlock.
+// BlockOutdated or AlsoBlock.
 func (l *Live) Blocked(listener string) bool {
 	return slices.Contains(l.BlockedListeners(), listener) || l.alsoBlocks != nil && l.alsoBlocks(listener)
 }
 
-// AlsoBlock gives Blocked a second reason. It must be called before any listener is open.
+// AlsoBlock gives Blocked a further reason. It must be called before any listener is open.
 func (l *Live) AlsoBlock(blocks func(listener string) bool) { l.alsoBlocks = blocks }
 
-// BlockedListeners returns the names of the listeners with a setting that cannot be resolved. The
-// caller must not modify the slice.
+// BlockOutdated blocks the listeners whose stored settings are not in force, until the next call.
+func (l *Live) BlockOutdated(listeners []string) { l.outdated.Store(&listeners) }
+
+// BlockedListeners returns the names of the listeners with a setting that cannot be resolved or
+// applied.
 func (l *Live) BlockedListeners() []string {
-	if names := l.blocked.Load(); names != nil {
-		return *names
-	}
-	return nil
+	// An update blocks a listener before it stops being outdated, so read in the opposite order.
+	outdated := *l.outdated.Load()
+	return slices.Concat(outdated, *l.blocked.Load())
 }
 
 // SameAtRunTime reports whether v and other have the same dynamic settings, both as written and as

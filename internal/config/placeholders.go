@@ -40,16 +40,6 @@ func (k *Key) isOfListeners() bool {
 	return strings.HasPrefix(k.Name, "ssl.") || strings.HasPrefix(k.Name, "sasl.")
 }
 
-// DecidesAdmission reports whether a setting, which may have a listener prefix, helps to decide
-// which clients can connect and log in.
-func DecidesAdmission(name string) bool {
-	if name == "listeners" || name == "listener.security.protocol.map" || strings.HasPrefix(name, "max.connections.per.ip") {
-		return true
-	}
-	k := keyOf(name)
-	return k != nil && k.isOfListeners()
-}
-
 // jaasValue matches the value of an option in a login configuration.
 var jaasValue = regexp.MustCompile(`=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
 

@@ -250,7 +250,11 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 				return refuse(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 			}
 		}
-		err = config.ValidateBrokerUpdate(e.config, withoutListeners(resource.Name, config.WithoutProviders(next)), resource.Name != "")
+		checked := config.WithoutProviders(next)
+		if resource.Name != "" { // The node that received the request has validated the ports.
+			checked = config.WithoutPorts(checked)
+		}
+		err = config.ValidateBrokerUpdate(e.config, checked, resource.Name != "")
 	case metadata.GroupConfig:
 		if resource.Name == "" {
 			return refuse(kerr.InvalidRequest, "Default group resources are not allowed.")
@@ -272,16 +276,3 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 }
 
 func sortedNames(configs map[string]string) []string { return slices.Sorted(maps.Keys(configs)) }
-
-// withoutListeners removes the listener settings from a broker's configuration before the
-// controller validates it. They must match that broker's properties file, which the controller
-// cannot read. The broker has validated them before forwarding the request.
-func withoutListeners(broker string, props map[string]string) map[string]string {
-	if broker == "" {
-		return props
-	}
-	rest := maps.Clone(props)
-	delete(rest, "listeners")
-	delete(rest, "listener.security.protocol.map")
-	return rest
-}

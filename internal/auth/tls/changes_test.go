@@ -91,7 +91,7 @@ func TestDemandForCertificatesWithABadStoreClosesAllButTheControllers(t *testing
 func TestFallbackIsAllowedOnRequestExceptOnAStrictListener(t *testing.T) {
 	for _, isStrict := range []bool{false, true} {
 		settings := maps.Clone(serverStores["PEM"])
-		settings[AllowFallback] = "true"
+		settings["security.allow.fallback"] = "true"
 		server := kit.MustGet(NewServer(Properties(settings), slog.New(slog.DiscardHandler)))
 		if isStrict {
 			server.MakeStrict()

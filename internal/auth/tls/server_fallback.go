@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"gregor/internal/base/userfile"
+	"gregor/internal/config"
 )
 
 // This file decides whether a server's previous settings may stand in for unusable new ones.
 
-// AllowFallback is the setting by which an operator permits that, to correct a stored setting.
-const AllowFallback = "security.allow.fallback"
-
-func (s Settings) allowsFallback() bool { return strings.EqualFold(s.text(AllowFallback), "true") }
+func (s Settings) allowsFallback() bool {
+	return strings.EqualFold(s.text(config.AllowFallback), "true")
+}
 
 // MakeStrict makes the server refuse all clients whenever it cannot apply a change of whom it
 // admits.

@@ -161,7 +161,7 @@ func listenerKinds() []Description {
 	return []Description{{
 		Kind: ListenerUnavailable, Severity: Error, GracePeriod: 5 * time.Second,
 		Summary: "A listener accepts no connections, or clients cannot find it.",
-		Advice:  "Remove the cause: a port in use, the limit of open files, or a setting whose provider has no value.",
+		Advice:  "Remove the cause: a port in use, the limit of open files, an invalid stored setting, or a setting whose provider has no value.",
 	}, {
 		Kind: ConnectionsLimited, Severity: Warning, GracePeriod: electionGracePeriod,
 		Summary: "A listener has reached its limit of connections, so new clients wait or are refused.",

@@ -33,7 +33,7 @@ func (s *Set) ReportProblems(report health.Report) {
 		report(health.Problem{
 			Kind:    health.ListenerUnavailable,
 			Subject: subjectOf(name),
-			Detail:  "one of its security settings cannot be resolved",
+			Detail:  "one of its security settings cannot be resolved or applied",
 		})
 	}
 	for name, err := range s.Protection.latest() {

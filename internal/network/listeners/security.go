@@ -192,7 +192,8 @@ func (s *Security) ApplyStoredSettings() error {
 		if err := server.EndStart(); err != nil && s.live().Roles().Controller {
 			return fmt.Errorf("listener %s cannot use the TLS settings that kafka-configs has stored, "+
 				"and those of the properties file may admit other clients: %w; put the store back, "+
-				"or start once with %s%s=true and correct the stored settings", name, err, config.ListenerPrefix(name), tls.AllowFallback)
+				"or start once with %s%s=true and correct the stored settings",
+				name, err, config.ListenerPrefix(name), config.AllowFallback)
 		}
 	}
 	return nil

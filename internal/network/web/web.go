@@ -120,7 +120,8 @@ func (s *Server) routes() http.Handler {
 		case isProbe(r), r.URL.Path == "/may-stop" && isLocal(r):
 			mux.ServeHTTP(w, r)
 		case s.o.Blocked != nil && s.o.Blocked():
-			text(w, http.StatusServiceUnavailable, "A setting of this listener cannot be resolved. The log of the node has the cause.")
+			text(w, http.StatusServiceUnavailable,
+				"A setting of this listener cannot be resolved or applied. The log of the node has the cause.")
 		default:
 			limited.ServeHTTP(w, r)
 		}

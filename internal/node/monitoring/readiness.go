@@ -41,7 +41,7 @@ func (h *Listener) Ready(restart bool) error {
 		}
 	}
 	if blocked := h.o.Live.BlockedListeners(); len(blocked) > 0 {
-		return fmt.Errorf("listener %s has a setting that cannot be resolved; the log has the cause", blocked[0])
+		return fmt.Errorf("listener %s has a setting that cannot be resolved or applied; the log has the cause", blocked[0])
 	}
 	if !h.caughtUp.Load() {
 		if err := h.o.Listeners.Ready(); err != nil {

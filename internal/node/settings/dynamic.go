@@ -72,6 +72,7 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.invalid.Clear(health.SettingNotApplied, "broker")
 	p.applied = wanted
 	p.securityError = nil
+	p.live.BlockOutdated(nil)
 	p.cluster, p.own = cluster, own
 	p.cleanupStale.Store(p.cleanupUnresolved())
 	p.watchReferences()

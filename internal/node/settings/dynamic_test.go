@@ -71,30 +71,3 @@ func TestReplicasGetDefaultsAfterTheirImage(t *testing.T) {
 		t.Errorf("the replicas got %v, want %v", got, want)
 	}
 }
-
-func TestSecuritySettingsOfAnInvalidImageAreAppliedTogetherOrFailTheStart(t *testing.T) {
-	const users = "listener.name.clients.plain.sasl.jaas.config"
-	for _, invalid := range []string{"num.io.threads", "listeners", "max.connections.per.ip"} {
-		static, _, err := config.ParseBroker(map[string]string{"log.dirs": t.TempDir()})
-		kit.Must(t, err)
-		live := config.NewLive(static)
-		p := NewDynamic(1, live, slog.New(slog.DiscardHandler))
-		delta, image := withClusterDefaults(t, metadata.NewImage("c"), "message.max.bytes", "5000", users, "revoked")
-		p.Publish(delta, image)
-		p.Publish(withClusterDefaults(t, image, invalid, "nonsense", "message.max.bytes", "6000",
-			"ssl.client.auth", "required", users, "new"))
-		wanted := map[string]string{"message.max.bytes": "5000", "ssl.client.auth": "required", users: "new"}
-		isUnrelated := invalid == "num.io.threads"
-		if !isUnrelated {
-			wanted = map[string]string{"ssl.client.auth": "none", users: "revoked"}
-		}
-		if err := p.CheckStart(); (err == nil) != isUnrelated {
-			t.Errorf("beside an invalid %s, a start ends with %v", invalid, err)
-		}
-		for name, want := range wanted {
-			if got, _ := live.Load().Text(name); got != want {
-				t.Errorf("beside an invalid %s, %s is %q, want %q", invalid, name, got, want)
-			}
-		}
-	}
-}

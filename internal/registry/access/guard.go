@@ -105,7 +105,7 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller
 	p := g.current()
 	// Fail closed if credentials cannot be verified as the operator has configured. That is the
 	// case if the security settings are invalid, or if a listener that the registry relies on has a
-	// security setting with an unresolved ${...}.
+	// security setting that cannot be resolved or applied.
 	if p.err != nil || g.isBlocked(&p.own) || g.isBlocked(p.sasl) || g.isBlocked(p.certificates) {
 		Refuse(w, http.StatusServiceUnavailable,
 			"The schema registry is closed, because it cannot check logins. The log of the broker has the cause.")

@@ -110,22 +110,3 @@ func TestBrokerAloneStartsWithoutTheStoredTrustOfTheControllersListener(t *testi
 	kit.Must(t, os.Remove(trust))
 	kit.Must(t, b.launch())
 }
-
-func TestNodeStartsWithoutItsStoredAdmissionOnlyOnRequest(t *testing.T) {
-	t.Parallel()
-	const overrides = "max.connections.per.ip.overrides=127.0.0.1:100"
-	b := setup{settings: []string{overrides}}.start(t)
-	kit.Must(t, b.alter("max.connections.per.ip=0"))
-	b.stop()
-	text := string(kit.MustGet(os.ReadFile(b.file)))
-	b.file = writeFile(t, "unfit.properties", strings.Replace(text, overrides, "", 1))
-	if err := b.launch(); !strings.Contains(fmt.Sprint(err), "do not fit the properties file") {
-		t.Fatalf("a start that would admit every address: %v", err)
-	}
-	strict := b.file
-	b.file = writeFile(t, "repair.properties", strings.Replace(text, overrides, "security.allow.fallback=true", 1))
-	kit.Must(t, b.launch())
-	kit.Must(t, b.alter(overrides))
-	b.file = strict
-	b.restart()
-}

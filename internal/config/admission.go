@@ -1,0 +1,107 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// AllowFallback is the setting by which an operator lets a node serve with its previous security
+// settings, although stored ones have replaced them. It exists to correct a stored setting.
+const AllowFallback = "security.allow.fallback"
+
+// DecidesAdmission reports whether a setting, which may have a listener prefix, helps to decide
+// which clients can connect and log in.
+func DecidesAdmission(name string) bool {
+	k := keyOf(name)
+	if k == nil {
+		return false
+	}
+	return DefinesPorts(name) || k.isOfListeners() || strings.HasPrefix(k.Name, "max.connection")
+}
+
+// DefinesPorts reports whether a setting says which listeners a node has.
+func DefinesPorts(name string) bool {
+	return name == "listeners" || name == "listener.security.protocol.map"
+}
+
+// WithoutPorts returns a broker's settings without those that define its ports, for a controller to
+// validate. They must match that broker's properties file, which the controller cannot read.
+func WithoutPorts(props map[string]string) map[string]string {
+	rest := maps.Clone(props)
+	maps.DeleteFunc(rest, func(name, _ string) bool { return DefinesPorts(name) })
+	return rest
+}
+
+// LimitsAddresses reports whether a setting limits the connections of single addresses.
+func LimitsAddresses(name string) bool { return strings.HasPrefix(name, "max.connections.per.ip") }
+
+// ListenersAffected returns the names of v's listeners that may admit a client whom next refuses.
+// next differs from v at most in the named settings.
+func (v *Values) ListenersAffected(next *Values, names []string) []string {
+	var affected []string
+	for _, l := range v.listenersInUse() {
+		ports := v.ListenersNamed(l.Name) // The HTTP listeners have none.
+		switch {
+		case !slices.Equal(ports, next.ListenersNamed(l.Name)),
+			next.Blocked(l) != nil && v.Blocked(l) == nil,
+			len(ports) > 0 && (next.bansMoreThan(v) || next.allowsNoConnections(l)),
+			slices.ContainsFunc(names, func(name string) bool { return v.checksDifferently(next, name, l) }):
+			affected = append(affected, l.Name)
+		}
+	}
+	return affected
+}
+
+// checksDifferently reports whether next changes a TLS or SASL setting by which l checks clients.
+func (v *Values) checksDifferently(next *Values, name string, l Listener) bool {
+	if !v.usedAt(name, l) {
+		return false
+	}
+	key := keyOf(name).Name
+	// These say how the node presents itself, and not whom it admits.
+	for _, prefix := range [...]string{"ssl.key", "ssl.endpoint.", "sasl.login.", "sasl.kerberos.ticket."} {
+		if strings.HasPrefix(key, prefix) {
+			return false
+		}
+	}
+	// A SASL listener ignores the general ssl.client.auth.
+	inherits := name == l.prefix()+key && (key != "ssl.client.auth" || l.Protocol == "SSL")
+	effective := func(values *Values) string {
+		text, isSet := values.Text(name)
+		if !isSet && inherits {
+			text, _ = values.Text(key)
+		}
+		return text
+	}
+	return effective(v) != effective(next)
+}
+
+// allowsNoConnections reports whether max.connections is 0 for l. The inter-broker listener is
+// exempt from the general limit, unless it is the only one.
+func (v *Values) allowsNoConnections(l Listener) bool {
+	text, _ := v.Text(l.prefix() + "max.connections")
+	if limit, err := strconv.Atoi(trim(text)); err == nil && limit == 0 {
+		return true
+	}
+	ls, err := v.Listeners()
+	isExempt := err == nil && l.Name == ls.InterBroker && len(ls.Broker) > 1
+	return v.Int("max.connections") == 0 && !isExempt
+}
+
+// bansMoreThan reports whether v allows no connections to an address that old admits.
+func (v *Values) bansMoreThan(old *Values) bool {
+	// Invalid values were refused when v and old were parsed.
+	before, _ := old.ConnectionsPerIP()
+	after, _ := v.ConnectionsPerIP()
+	bans := func(values *Values, overrides map[string]int, host string) bool {
+		if limit, found := overrides[host]; found {
+			return limit == 0
+		}
+		return values.Int("max.connections.per.ip") == 0
+	}
+	const anyOtherHost = ""
+	hosts := slices.Concat([]string{anyOtherHost}, slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
+	return slices.ContainsFunc(hosts, func(host string) bool { return bans(v, after, host) && !bans(old, before, host) })
+}
