@@ -123,6 +123,11 @@ func (n *node) checkBrokerProps(name string, props map[string]string, named map[
 			return invalidBrokerConfig(err)
 		}
 	}
+	for _, key := range sortedKeys(named) {
+		if err := n.config.Load().CheckLockout(key, props[key]); err != nil {
+			return invalidBrokerConfig(err)
+		}
+	}
 	if !n.usesConfigOf(name) {
 		return n.checkForOtherNode(name, props, named)
 	}

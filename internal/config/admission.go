@@ -82,7 +82,7 @@ func (v *Values) checksDifferently(next *Values, name string, l Listener) bool {
 // exempt from the general limit, unless it is the only one.
 func (v *Values) allowsNoConnections(l Listener) bool {
 	text, _ := v.Text(l.prefix() + "max.connections")
-	if limit, err := strconv.Atoi(trim(text)); err == nil && limit == 0 {
+	if isZeroNumber(text) {
 		return true
 	}
 	ls, err := v.Listeners()
@@ -104,4 +104,19 @@ func (v *Values) bansMoreThan(old *Values) bool {
 	const anyOtherHost = ""
 	hosts := slices.Concat([]string{anyOtherHost}, slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
 	return slices.ContainsFunc(hosts, func(host string) bool { return bans(v, after, host) && !bans(old, before, host) })
+}
+
+// CheckLockout returns an error for a value that would close the controllers' listener, so that
+// nobody could take the change back. Apache Kafka refuses such a value too.
+func (v *Values) CheckLockout(name, text string) error {
+	limitsController := name == "max.connections" || name == v.ControllerListener().prefix()+"max.connections"
+	if limitsController && isZeroNumber(text) {
+		return &Error{Key: name, Value: &text, Reason: "nobody could connect to take this back; use a higher value"}
+	}
+	return nil
+}
+
+func isZeroNumber(text string) bool {
+	number, err := strconv.Atoi(trim(text))
+	return err == nil && number == 0
 }

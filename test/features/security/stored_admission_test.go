@@ -51,3 +51,14 @@ func TestPasswordIsRevokedBesideAStoredSettingThatDoesNotFit(t *testing.T) {
 	kit.Must(t, b.alterAt("CONTROLLER", "max.connections.per.ip=100"))
 	b.awaitAdmin("CLIENTS", "new")
 }
+
+func TestLimitThatWouldLockOutTheOperatorIsRefused(t *testing.T) {
+	t.Parallel()
+	b := setup{}.start(t)
+	for _, limit := range []string{"max.connections", "listener.name.controller.max.connections"} {
+		if err := b.alter(limit + "=0"); !strings.Contains(fmt.Sprint(err), "nobody could connect") {
+			t.Fatalf("%s=0: %v", limit, err)
+		}
+		kit.Must(t, b.alter(limit+"=100"))
+	}
+}
