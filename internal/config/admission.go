@@ -11,9 +11,9 @@ import (
 // settings, although stored ones have replaced them. It exists to correct a stored setting.
 const AllowFallback = "security.allow.fallback"
 
-// DecidesAdmission reports whether a setting, which may have a listener prefix, helps to decide
+// decidesAdmission reports whether a setting, which may have a listener prefix, helps to decide
 // which clients can connect and log in.
-func DecidesAdmission(name string) bool {
+func decidesAdmission(name string) bool {
 	k := keyOf(name)
 	if k == nil {
 		return false
@@ -34,12 +34,36 @@ func WithoutPorts(props map[string]string) map[string]string {
 	return rest
 }
 
-// LimitsAddresses reports whether a setting limits the connections of single addresses.
-func LimitsAddresses(name string) bool { return strings.HasPrefix(name, "max.connections.per.ip") }
+// limitsAddresses reports whether a setting limits the connections of single addresses.
+func limitsAddresses(name string) bool { return strings.HasPrefix(name, "max.connections.per.ip") }
 
-// ListenersAffected returns the names of v's listeners that may admit a client whom next refuses.
+// listenersOutdatedBy returns the names of v's listeners that may admit a client whom the valid
+// parts of wanted refuse.
+func (v *Values) listenersOutdatedBy(wanted *overrides) []string {
+	names := slices.DeleteFunc(v.changedBy(wanted), func(name string) bool { return !decidesAdmission(name) })
+	// Try each setting alone, and also the two pairs that may be valid only together.
+	changes := []func(name string) bool{DefinesPorts, limitsAddresses}
+	for _, name := range names {
+		changes = append(changes, func(other string) bool { return other == name })
+	}
+	// Some changes have an effect only together, such as a new general value and the deletion of a
+	// listener's own value. So also try as many as fit together.
+	together := v
+	var outdated []string
+	for _, isSelected := range changes {
+		if alone, err := v.with(wanted, isSelected); err == nil {
+			outdated = append(outdated, v.listenersAffected(alone, names)...)
+		}
+		if next, err := together.with(wanted, isSelected); err == nil {
+			together = next
+		}
+	}
+	return sortedSet(append(outdated, v.listenersAffected(together, names)...))
+}
+
+// listenersAffected returns the names of v's listeners that may admit a client whom next refuses.
 // next differs from v at most in the named settings.
-func (v *Values) ListenersAffected(next *Values, names []string) []string {
+func (v *Values) listenersAffected(next *Values, names []string) []string {
 	var affected []string
 	for _, l := range v.listenersInUse() {
 		ports := v.ListenersNamed(l.Name) // The HTTP listeners have none.

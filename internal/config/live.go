@@ -1,8 +1,6 @@
 package config
 
 import (
-	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,8 +10,9 @@ import (
 // for the cluster and for this broker.
 type Live struct {
 	current  atomic.Pointer[Values]
-	blocked  atomic.Pointer[[]string] // the listeners with a setting that cannot be resolved
-	outdated atomic.Pointer[[]string] // see BlockOutdated
+	wanted   atomic.Pointer[overrides] // the settings of the last Update, even if it has failed
+	blocked  atomic.Pointer[[]string]  // the listeners with a setting that cannot be resolved
+	outdated atomic.Pointer[[]string]  // see BlockOutdated
 
 	alsoBlocks func(listener string) bool // see AlsoBlock; may be nil
 
@@ -26,6 +25,7 @@ type Live struct {
 func NewLive(static *Values) *Live {
 	l := &Live{subs: map[int]func(old, new *Values){}}
 	l.current.Store(static)
+	l.wanted.Store(static.overrides())
 	l.blocked.Store(new([]string))
 	l.outdated.Store(new([]string))
 	return l
@@ -66,12 +66,26 @@ func (l *Live) Subscribe(f func(old, new *Values)) (cancel func()) {
 func (l *Live) Update(defaults, own map[string]string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.wanted.Store(l.resolve(defaults, own))
+	return l.apply(anySetting)
+}
+
+// UpdateAdmission applies the settings that decide who gets in, after Update has failed. It applies
+// all of them or none, because a mixture may admit more clients than either side does.
+func (l *Live) UpdateAdmission() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.apply(decidesAdmission)
+}
+
+// apply puts the selected settings of the last Update in force. The caller must hold mu.
+func (l *Live) apply(isSelected func(name string) bool) error {
 	old := l.Load()
-	next, err := l.Preview(defaults, own)
+	next, err := old.with(l.wanted.Load(), isSelected)
 	if err != nil {
 		return err
 	}
-	if next.SameAtRunTime(old) {
+	if len(old.changedBy(next.overrides())) == 0 {
 		l.current.Store(next)
 		return nil
 	}
@@ -95,22 +109,34 @@ func (l *Live) Update(defaults, own map[string]string) error {
 
 // Preview returns the configuration that Update would produce, without applying it.
 func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
-	old := l.Load()
-	static := old.layers[len(old.layers)-1]
-	r := newResolver(static.props, defaults, own)
-	ownValues, ownReferences := r.resolve(own, old.references[SourceBroker])
-	defaultValues, defaultReferences := r.resolve(defaults, old.references[SourceClusterDefault])
-	next, err := newValues(ScopeBroker, nil, layer{SourceBroker, ownValues}, layer{SourceClusterDefault, defaultValues}, static)
-	if err != nil {
-		return nil, err
-	}
-	next.leftovers = old.leftovers
-	next.references = map[Source]references{SourceBroker: ownReferences, SourceClusterDefault: defaultReferences}
-	if err := checkBroker(next); err != nil {
-		return nil, errors.New(next.Redact(err.Error()))
-	}
-	return next, nil
+	return l.Load().with(l.resolve(defaults, own), anySetting)
 }
+
+// resolve asks the providers once. If a provider fails, a reference keeps the value that the last
+// Update has read. The value in force may be older, such as a password that has been revoked since.
+func (l *Live) resolve(defaults, own map[string]string) *overrides {
+	r := newResolver(l.Load().staticProps(), defaults, own)
+	before := l.wanted.Load().references
+	ownValues, ownReferences := r.resolve(own, before[SourceBroker])
+	defaultValues, defaultReferences := r.resolve(defaults, before[SourceClusterDefault])
+	return &overrides{
+		values:     map[Source]map[string]string{SourceBroker: ownValues, SourceClusterDefault: defaultValues},
+		references: map[Source]references{SourceBroker: ownReferences, SourceClusterDefault: defaultReferences},
+	}
+}
+
+// HeldBack returns the names of the settings whose change by the last Update is not in force.
+func (l *Live) HeldBack() []string { return l.Load().changedBy(l.wanted.Load()) }
+
+// HasReferences reports whether the result of the last Update depends on a config provider.
+func (l *Live) HasReferences() bool {
+	wanted := l.wanted.Load()
+	return slices.ContainsFunc(runTimeSources, func(source Source) bool { return len(wanted.references[source]) > 0 })
+}
+
+// OutdatedListeners returns the listeners for which an invalid setting holds back a valid change of
+// whom they admit, such as a revoked password. The invalid setting itself does not count.
+func (l *Live) OutdatedListeners() []string { return l.Load().listenersOutdatedBy(l.wanted.Load()) }
 
 // Blocked reports whether a listener must refuse all connections, because one of its security
 // settings contains a ${...} that cannot be resolved (see [Values.Blocked]), or because of
@@ -123,37 +149,21 @@ func (l *Live) Blocked(listener string) bool {
 func (l *Live) AlsoBlock(blocks func(listener string) bool) { l.alsoBlocks = blocks }
 
 // BlockOutdated blocks the listeners whose stored settings are not in force, until the next call.
-func (l *Live) BlockOutdated(listeners []string) { l.outdated.Store(&listeners) }
+func (l *Live) BlockOutdated(listeners []string) (changed bool) {
+	before := l.outdated.Swap(&listeners)
+	return !slices.Equal(*before, listeners)
+}
 
 // BlockedListeners returns the names of the listeners with a setting that cannot be resolved or
 // applied.
 func (l *Live) BlockedListeners() []string {
 	// An update blocks a listener before it stops being outdated, so read in the opposite order.
 	outdated := *l.outdated.Load()
-	return slices.Concat(outdated, *l.blocked.Load())
+	return sortedSet(slices.Concat(outdated, *l.blocked.Load()))
 }
 
-// SameAtRunTime reports whether v and other have the same dynamic settings, both as written and as
-// resolved.
-func (v *Values) SameAtRunTime(other *Values) bool {
-	for _, source := range runTimeSources {
-		same := func(a, b reference) bool { return a.written == b.written }
-		if !maps.Equal(v.layer(source), other.layer(source)) || !maps.EqualFunc(v.references[source], other.references[source], same) {
-			return false
-		}
-	}
-	return true
-}
-
-// runTimeSources lists the sources of dynamic settings, in order of precedence.
-var runTimeSources = []Source{SourceBroker, SourceClusterDefault}
-
-// layer returns the properties of one source.
-func (v *Values) layer(source Source) map[string]string {
-	for _, l := range v.layers {
-		if l.source == source {
-			return l.props
-		}
-	}
-	return nil
+// sortedSet sorts names in place, and returns them without duplicates.
+func sortedSet(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -2,7 +2,7 @@ package settings
 
 import (
 	"log/slog"
-	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,20 +23,19 @@ type Dynamic struct {
 	live *config.Live
 	log  *slog.Logger
 
-	applied map[string]string // retention and compaction settings of the last valid image
 	// cleanupStale is true while the retention and compaction settings in the metadata differ from
 	// the settings in force.
 	cleanupStale atomic.Bool
 	invalid      health.Board // holds a problem while the last image's settings cannot be applied
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
-	cluster, own map[string]string // the cluster-wide and per-broker settings in force
+	cluster, own map[string]string // the cluster-wide and per-broker settings of the last image
 	reported     map[string]bool   // unresolved config provider references, once logged
-	retry        *time.Timer       // nil until a config provider reference fails to resolve
+	retry        *time.Timer       // nil until the providers must be asked again
 	hidden       []config.Hidden   // settings of the file that stored values hide, once logged
 	closed       bool
 
-	securityError error // why applySecurity has failed for the last image, or nil
+	securityError error // why the settings that decide who gets in cannot be applied, or nil
 }
 
 // NewDynamic returns a Dynamic that keeps the given config.Live up to date with the node's dynamic
@@ -51,31 +50,25 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 		return
 	}
 	cluster, own := image.Config(metadata.BrokerConfig, ""), image.Config(metadata.BrokerConfig, strconv.Itoa(int(p.node)))
-	wanted := cleanupSettings(cluster, own)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.live.Update(cluster, own); err != nil {
+	p.cluster, p.own = cluster, own
+	if err := p.update(); err != nil {
 		p.log.Error("cannot apply the changed configuration; the previous one stays in force, except for valid settings of the listeners",
 			"error", err.Error())
 		// Suspend retention and compaction if their settings are among the rejected changes. The
 		// operator may have raised the retention, and the old value would delete records that
 		// should be kept.
-		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
+		p.cleanupStale.Store(p.cleanupUnresolved() || slices.ContainsFunc(p.live.HeldBack(), decidesCleanup))
 		if p.cleanupStale.Load() {
 			p.log.Error(
 				"retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
 		}
 		p.invalid.Set(health.SettingNotApplied, "broker", err.Error())
-		p.applySecurity(cluster, own)
 		return
 	}
 	p.invalid.Clear(health.SettingNotApplied, "broker")
-	p.applied = wanted
-	p.securityError = nil
-	p.live.BlockOutdated(nil)
-	p.cluster, p.own = cluster, own
 	p.cleanupStale.Store(p.cleanupUnresolved())
-	p.watchReferences()
 	p.warnOfHidden()
 	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
 }
@@ -118,20 +111,7 @@ func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replic
 	return c, err
 }
 
-// cleanupSettings returns the settings that decide which records are deleted or compacted. Later
-// layers override earlier ones.
-func cleanupSettings(layers ...map[string]string) map[string]string {
-	found := map[string]string{}
-	for _, layer := range layers {
-		for name, value := range layer {
-			if decidesCleanup(name) {
-				found[name] = value
-			}
-		}
-	}
-	return found
-}
-
+// decidesCleanup reports whether a setting decides which records are deleted or compacted.
 func decidesCleanup(name string) bool {
 	for _, prefix := range [...]string{"log.retention.", "log.local.retention.", "log.cleaner.", "log.cleanup.policy"} {
 		if strings.HasPrefix(name, prefix) {

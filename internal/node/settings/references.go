@@ -36,7 +36,7 @@ func (p *Dynamic) watchReferences() {
 	}
 	p.reported = reported
 	switch {
-	case len(unresolved) == 0 || p.closed:
+	case !p.needsRetry():
 	case p.retry == nil:
 		p.retry = time.AfterFunc(retryInterval, p.resolveAgain)
 	default:
@@ -44,10 +44,16 @@ func (p *Dynamic) watchReferences() {
 	}
 }
 
+// needsRetry reports whether another answer of a provider may open or close a listener, or give a
+// setting its value.
+func (p *Dynamic) needsRetry() bool {
+	return !p.closed && p.live.HasReferences() && (len(p.reported) > 0 || p.securityError != nil)
+}
+
 func (p *Dynamic) resolveAgain() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || len(p.reported) == 0 {
+	if !p.needsRetry() {
 		return
 	}
 	// Try again to resolve the ${...} references. After an error, watchReferences schedules the
@@ -56,9 +62,9 @@ func (p *Dynamic) resolveAgain() {
 	// This does not reconfigure the logs. They must get their topic settings and the broker
 	// defaults from the same metadata image, so they are reconfigured only when an image is
 	// published. If an unresolved setting has suspended retention and compaction, they therefore
-	// stay suspended until the broker's settings next change.
-	_ = p.live.Update(p.cluster, p.own)
-	p.watchReferences()
+	// stay suspended until the broker's settings next change. For the same reason, settings that
+	// were invalid are reported as not applied until then.
+	_ = p.update()
 }
 
 // cleanupUnresolved reports whether a retention or compaction setting has no value, because its
