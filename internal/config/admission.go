@@ -37,6 +37,21 @@ func WithoutPorts(props map[string]string) map[string]string {
 // limitsAddresses reports whether a setting limits the connections of single addresses.
 func limitsAddresses(name string) bool { return strings.HasPrefix(name, "max.connections.per.ip") }
 
+// refusesAll reports whether a reference that cannot be resolved leaves open whom l may admit.
+func (v *Values) refusesAll(l Listener) bool {
+	if v.Blocked(l) != nil {
+		return true
+	}
+	// Missing ports or bans concern every Kafka listener, so a way to correct them must remain.
+	if v.Bool(AllowFallback) || v.IsOfControllers(l.Name) || len(v.ListenersNamed(l.Name)) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(v.Unresolved(), func(u Unresolved) bool {
+		_, brokerHasValue := v.layer(SourceBroker)[u.Key]
+		return !u.InForce && !brokerHasValue && (DefinesPorts(u.Key) || limitsAddresses(u.Key))
+	})
+}
+
 // listenersOutdatedBy returns the names of v's listeners that may admit a client whom the valid
 // parts of wanted refuse.
 func (v *Values) listenersOutdatedBy(wanted *overrides) []string {
@@ -69,7 +84,7 @@ func (v *Values) listenersAffected(next *Values, names []string) []string {
 		ports := v.ListenersNamed(l.Name) // The HTTP listeners have none.
 		switch {
 		case !slices.Equal(ports, next.ListenersNamed(l.Name)),
-			next.Blocked(l) != nil && v.Blocked(l) == nil,
+			next.refusesAll(l) && !v.refusesAll(l),
 			len(ports) > 0 && (next.bansMoreThan(v) || next.allowsNoConnections(l)),
 			slices.ContainsFunc(names, func(name string) bool { return v.checksDifferently(next, name, l) }):
 			affected = append(affected, l.Name)

@@ -133,6 +133,11 @@ func (v *Values) ListenersNamed(name string) []Listener {
 	return slices.DeleteFunc(all, func(l Listener) bool { return l.Name != name })
 }
 
+// IsOfControllers reports whether a listener is one of controller.listener.names.
+func (v *Values) IsOfControllers(listener string) bool {
+	return slices.ContainsFunc(v.List("controller.listener.names"), func(name string) bool { return strings.EqualFold(name, listener) })
+}
+
 // IsBetweenNodes reports whether other nodes connect to a listener.
 func (ls *Listeners) IsBetweenNodes(l Listener) bool {
 	return l.Name == ls.InterBroker || l.Name == ls.ControlPlane || slices.Contains(ls.Controller, l)

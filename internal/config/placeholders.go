@@ -174,7 +174,7 @@ func (v *Values) Blocked(l Listener) error {
 func (v *Values) blockedListeners() []string {
 	var names []string
 	for _, l := range v.listenersInUse() {
-		if v.Blocked(l) != nil {
+		if v.refusesAll(l) {
 			names = append(names, l.Name)
 		}
 	}

@@ -97,7 +97,7 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 			return l, err
 		}
 		users := &scramUsers{mechanism: mechanism, image: image, tokens: tokens{v.String(token.SecretKey), image}}
-		if own, err := sasl.CredentialsOf(modules...); err == nil && own.User != "" && own.Password != "" && IsController(v, name) {
+		if own, err := sasl.CredentialsOf(modules...); err == nil && own.User != "" && own.Password != "" && v.IsOfControllers(name) {
 			users.node = newNodeUser(mechanism, own)
 		}
 		l.scram[mechanism] = users
@@ -145,11 +145,6 @@ func (l *Listener) Begin(mechanism string) sasl.Server {
 		})
 	}
 	return sasl.NewScramServer(mechanism, rand.Text(), l.scram[mechanism].find)
-}
-
-// IsController reports whether a listener is one of controller.listener.names.
-func IsController(v *config.Values, listener string) bool {
-	return slices.ContainsFunc(v.List("controller.listener.names"), func(name string) bool { return strings.EqualFold(name, listener) })
 }
 
 // settings looks up the SASL settings of one listener and, if mechanism is set, of one mechanism on

@@ -80,7 +80,7 @@ func LoginAt(v *config.Values, l config.Listener) *login.Listener {
 // credentials come from the JAAS configuration of this node's own listener of that name.
 func nodeLogin(v *config.Values, l config.Listener) (*login.Client, error) {
 	mechanism := v.String("sasl.mechanism.inter.broker.protocol")
-	if login.IsController(v, l.Name) {
+	if v.IsOfControllers(l.Name) {
 		mechanism = v.String("sasl.mechanism.controller.protocol")
 	}
 	return login.NewClient(v, l.Name, mechanism)

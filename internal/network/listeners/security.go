@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/auth/login"
 	"gregor/internal/auth/tls"
 	"gregor/internal/config"
 	"gregor/internal/network/peer"
@@ -101,7 +100,7 @@ func (s *Security) add(l config.Listener, server *tls.Server) {
 	if isOuter(pairsIn(s.live()), l.Name) {
 		server.MakeStrict() // Protection compares the settings, and relies on their being in force.
 	}
-	if login.IsController(s.live(), l.Name) {
+	if s.live().IsOfControllers(l.Name) {
 		server.SetForControllers()
 	}
 	if !s.hasStoredSettings.Load() {

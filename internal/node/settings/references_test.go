@@ -24,8 +24,10 @@ type nodeWithProvider struct {
 
 func newNodeWithProvider(t *testing.T) *nodeWithProvider {
 	static, _, err := config.ParseBroker(map[string]string{
-		"log.dirs": t.TempDir(), "listeners": "INNER://:1,LOGIN://:2", "inter.broker.listener.name": "INNER",
-		"listener.security.protocol.map": "INNER:PLAINTEXT,LOGIN:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
+		"log.dirs": t.TempDir(), "listeners": "INNER://:1,LOGIN://:2,CONTROLLER://:3", "inter.broker.listener.name": "INNER",
+		"node.id": "1", "process.roles": "broker,controller",
+		"controller.quorum.voters": "1@localhost:3", "controller.listener.names": "CONTROLLER",
+		"listener.security.protocol.map": "INNER:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
 		"config.providers": "dir", "config.providers.dir.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider",
 	})
 	kit.Must(t, err)
@@ -125,4 +127,39 @@ func TestRetentionWaitsForAProvidersPolicyBesideAnInvalidSetting(t *testing.T) {
 			t.Errorf("records are deleted although the provider's policy is %s", name)
 		}
 	}
+}
+
+func TestBansAndPortsThatCannotBeResolvedBlockTheListeners(t *testing.T) {
+	for name, value := range map[string]string{
+		"max.connections.per.ip.overrides": "192.0.2.1:0",
+		"listeners":                        "INNER://:1,LOGIN://localhost:2,CONTROLLER://:3",
+		"listener.security.protocol.map":   "INNER:PLAINTEXT,LOGIN:SASL_SSL,CONTROLLER:PLAINTEXT",
+	} {
+		n := newNodeWithProvider(t)
+		n.store(name, "${dir:"+n.dir+":late}")
+		n.expect("old", "INNER LOGIN")
+		n.provide("late", value)
+		n.resolveAgain()
+		n.expect("old", "")
+		kit.Must(t, os.Remove(filepath.Join(n.dir, "late")))
+		n.store("num.io.threads", "9")
+		n.expect("old", "")
+
+		n = newNodeWithProvider(t)
+		n.store(name, "${dir:/missing:value}", "max.connections", "nonsense")
+		n.expect("old", "INNER LOGIN")
+
+		repairing := config.NewLive(kit.MustGet(n.live.Load().Set(map[string]string{config.AllowFallback: "true"})))
+		kit.Must(t, repairing.Update(nil, map[string]string{name: "${dir:/missing:value}"}))
+		if blocked := repairing.BlockedListeners(); len(blocked) > 0 {
+			t.Errorf("%s blocks %v although the operator allows the fallback", name, blocked)
+		}
+	}
+}
+
+func TestBrokerWithBansOfItsOwnDoesNotWaitForThoseOfTheCluster(t *testing.T) {
+	const bans = "max.connections.per.ip.overrides"
+	n := newNodeWithProvider(t)
+	kit.Must(t, n.live.Update(map[string]string{bans: "${dir:/missing:bans}"}, map[string]string{bans: "192.0.2.1:0"}))
+	n.expect("", "")
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/auth/login"
 	"gregor/internal/config"
 )
 
@@ -28,7 +27,7 @@ func (p *Dynamic) blockOutdated() {
 	current := p.live.Load()
 	var outdated []string
 	if p.securityError != nil && !current.Bool(config.AllowFallback) {
-		outdated = slices.DeleteFunc(p.live.OutdatedListeners(), func(name string) bool { return login.IsController(current, name) })
+		outdated = slices.DeleteFunc(p.live.OutdatedListeners(), current.IsOfControllers)
 	}
 	switch changed := p.live.BlockOutdated(outdated); {
 	case !changed:
