@@ -37,17 +37,15 @@ func WithoutPorts(props map[string]string) map[string]string {
 // limitsAddresses reports whether a setting limits the connections of single addresses.
 func limitsAddresses(name string) bool { return strings.HasPrefix(name, "max.connections.per.ip") }
 
-// refusesAll reports whether a reference that cannot be resolved leaves open whom l may admit.
-func (v *Values) refusesAll(l Listener) bool {
-	if v.Blocked(l) != nil {
-		return true
-	}
+// lacksPortsOrBans reports whether l must refuse all connections, because the ports or the limits
+// of addresses in wanted cannot be resolved.
+func (v *Values) lacksPortsOrBans(wanted *overrides, l Listener) bool {
 	// Missing ports or bans concern every Kafka listener, so a way to correct them must remain.
 	if v.Bool(AllowFallback) || v.IsOfControllers(l.Name) || len(v.ListenersNamed(l.Name)) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(v.Unresolved(), func(u Unresolved) bool {
-		_, brokerHasValue := v.layer(SourceBroker)[u.Key]
+	return slices.ContainsFunc(unresolvedIn(wanted.references), func(u Unresolved) bool {
+		_, brokerHasValue := wanted.values[SourceBroker][u.Key]
 		return !u.InForce && !brokerHasValue && (DefinesPorts(u.Key) || limitsAddresses(u.Key))
 	})
 }
@@ -73,6 +71,12 @@ func (v *Values) listenersOutdatedBy(wanted *overrides) []string {
 			together = next
 		}
 	}
+	// A missing list of allowed addresses makes max.connections.per.ip=0 invalid in every attempt.
+	for _, l := range v.listenersInUse() {
+		if v.lacksPortsOrBans(wanted, l) {
+			outdated = append(outdated, l.Name)
+		}
+	}
 	return sortedSet(append(outdated, v.listenersAffected(together, names)...))
 }
 
@@ -84,7 +88,7 @@ func (v *Values) listenersAffected(next *Values, names []string) []string {
 		ports := v.ListenersNamed(l.Name) // The HTTP listeners have none.
 		switch {
 		case !slices.Equal(ports, next.ListenersNamed(l.Name)),
-			next.refusesAll(l) && !v.refusesAll(l),
+			next.Blocked(l) != nil && v.Blocked(l) == nil,
 			len(ports) > 0 && (next.bansMoreThan(v) || next.allowsNoConnections(l)),
 			slices.ContainsFunc(names, func(name string) bool { return v.checksDifferently(next, name, l) }):
 			affected = append(affected, l.Name)

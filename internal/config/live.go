@@ -128,6 +128,9 @@ func (l *Live) resolve(defaults, own map[string]string) *overrides {
 // HeldBack returns the names of the settings whose change by the last Update is not in force.
 func (l *Live) HeldBack() []string { return l.Load().changedBy(l.wanted.Load()) }
 
+// Unresolved returns the settings that the last Update could not resolve, even if it has failed.
+func (l *Live) Unresolved() []Unresolved { return unresolvedIn(l.wanted.Load().references) }
+
 // HasReferences reports whether the result of the last Update depends on a config provider.
 func (l *Live) HasReferences() bool {
 	wanted := l.wanted.Load()

@@ -174,7 +174,7 @@ func (v *Values) Blocked(l Listener) error {
 func (v *Values) blockedListeners() []string {
 	var names []string
 	for _, l := range v.listenersInUse() {
-		if v.refusesAll(l) {
+		if v.Blocked(l) != nil || v.lacksPortsOrBans(v.overrides(), l) {
 			names = append(names, l.Name)
 		}
 	}

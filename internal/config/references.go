@@ -127,12 +127,14 @@ type Unresolved struct {
 	InForce bool
 }
 
-// Unresolved returns the settings whose references could not be resolved by the last update.
-func (v *Values) Unresolved() []Unresolved {
+// Unresolved returns the settings whose references could not be resolved.
+func (v *Values) Unresolved() []Unresolved { return unresolvedIn(v.references) }
+
+func unresolvedIn(bySource map[Source]references) []Unresolved {
 	var list []Unresolved
 	for _, source := range runTimeSources {
-		for _, name := range sortedKeys(v.references[source]) {
-			if r := v.references[source][name]; r.err != nil {
+		for _, name := range sortedKeys(bySource[source]) {
+			if r := bySource[source][name]; r.err != nil {
 				list = append(list, Unresolved{Key: name, Source: source, Cause: r.err, InForce: r.inForce})
 			}
 		}

@@ -84,7 +84,7 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 			Detail:  class + " is unknown, so consumers read from leaders only",
 		})
 	}
-	for _, u := range p.live.Load().Unresolved() {
+	for _, u := range p.live.Unresolved() {
 		report(health.Problem{Kind: health.SettingNotApplied, Subject: u.Key, Detail: "cannot be resolved: " + u.Cause.Error()})
 	}
 	if p.cleanupStale.Load() {

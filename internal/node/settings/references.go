@@ -16,7 +16,7 @@ const retryInterval = 2 * time.Second
 // resolved, and schedules a retry. It logs a reference once for each cause. The caller must hold
 // mu.
 func (p *Dynamic) watchReferences() {
-	unresolved := p.live.Load().Unresolved()
+	unresolved := p.live.Unresolved()
 	reported := map[string]bool{}
 	for _, u := range unresolved {
 		id := u.Key + " " + u.Cause.Error()
@@ -27,7 +27,7 @@ func (p *Dynamic) watchReferences() {
 			p.log.Warn("cannot resolve a setting again; it keeps its value until a restart", "key", u.Key, "error", u.Cause.Error())
 		default:
 			p.log.Error(
-				"cannot resolve a setting; listeners that use it accept no connections until its provider has the value, or it is changed or deleted with kafka-configs",
+				"cannot resolve a setting; listeners that use it may refuse connections until its provider has the value, or it is changed or deleted with kafka-configs",
 				"key", u.Key, "source", u.Source.String(), "error", u.Cause.Error())
 		}
 	}
@@ -47,7 +47,7 @@ func (p *Dynamic) watchReferences() {
 // needsRetry reports whether another answer of a provider may open or close a listener, or give a
 // setting its value.
 func (p *Dynamic) needsRetry() bool {
-	return !p.closed && p.live.HasReferences() && (len(p.reported) > 0 || p.securityError != nil)
+	return !p.closed && (len(p.reported) > 0 || p.securityError != nil && p.live.HasReferences())
 }
 
 func (p *Dynamic) resolveAgain() {
@@ -67,10 +67,10 @@ func (p *Dynamic) resolveAgain() {
 	_ = p.update()
 }
 
-// cleanupUnresolved reports whether a retention or compaction setting has no value, because its
-// config provider reference cannot be resolved.
+// cleanupUnresolved reports whether the reference of a retention or compaction setting cannot be
+// resolved. An earlier value does not help, because the provider's new value may keep more records.
 func (p *Dynamic) cleanupUnresolved() bool {
-	return slices.ContainsFunc(p.live.Load().Unresolved(), func(u config.Unresolved) bool { return !u.InForce && decidesCleanup(u.Key) })
+	return slices.ContainsFunc(p.live.Unresolved(), func(u config.Unresolved) bool { return decidesCleanup(u.Key) })
 }
 
 // Close stops retrying unresolved config provider references. p may be nil.

@@ -115,6 +115,10 @@ func TestHeldBackChangesThatMatterOnlyTogetherBlockTheListener(t *testing.T) {
 func TestRetentionWaitsForAProvidersPolicyBesideAnInvalidSetting(t *testing.T) {
 	for name, prepare := range map[string]func(*nodeWithProvider){
 		"missing": func(n *nodeWithProvider) { n.store("log.cleanup.policy", "${dir:/missing:policy}") },
+		"gone": func(n *nodeWithProvider) {
+			n.store("log.cleanup.policy", n.provide("policy", "delete"))
+			kit.Must(t, os.Remove(filepath.Join(n.dir, "policy")))
+		},
 		"changed": func(n *nodeWithProvider) {
 			n.store("log.cleanup.policy", n.provide("policy", "delete"))
 			n.provide("policy", "compact")
@@ -162,4 +166,19 @@ func TestBrokerWithBansOfItsOwnDoesNotWaitForThoseOfTheCluster(t *testing.T) {
 	n := newNodeWithProvider(t)
 	kit.Must(t, n.live.Update(map[string]string{bans: "${dir:/missing:bans}"}, map[string]string{bans: "192.0.2.1:0"}))
 	n.expect("", "")
+}
+
+func TestAllowListThatCannotBeResolvedBlocksTheListenersAndIsNamed(t *testing.T) {
+	const allowed = "max.connections.per.ip.overrides"
+	n := newNodeWithProvider(t)
+	n.store("max.connections.per.ip", "0", allowed, "192.0.2.1:10")
+	n.store(allowed, "${dir:"+n.dir+":late}:10")
+	n.expect("old", "INNER LOGIN")
+	kit.ExpectProblems(t, n.ReportProblems, "setting_not_applied broker", "setting_not_applied "+allowed)
+	if err := n.CheckStart(); err == nil || !strings.Contains(err.Error(), n.dir) {
+		t.Errorf("a start ends with %v, which does not name the provider's directory", err)
+	}
+	n.provide("late", "192.0.2.2")
+	n.resolveAgain()
+	n.expect("old", "")
 }

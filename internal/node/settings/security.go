@@ -48,7 +48,11 @@ func (p *Dynamic) CheckStart() error {
 	if p.securityError == nil || p.live.Load().Bool(config.AllowFallback) {
 		return nil
 	}
+	var hint string
+	for _, u := range p.live.Unresolved() {
+		hint += fmt.Sprintf("; first repair the provider of %s, which cannot be resolved: %v", u.Key, u.Cause)
+	}
 	return fmt.Errorf("the listeners' settings that kafka-configs has stored do not fit the properties file, "+
-		"which alone may admit other clients: %w; correct the file, or start once with %s=true and correct the stored settings",
-		p.securityError, config.AllowFallback)
+		"which alone may admit other clients: %w%s; correct the file, or start once with %s=true and correct the stored settings",
+		p.securityError, hint, config.AllowFallback)
 }
