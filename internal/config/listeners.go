@@ -218,12 +218,8 @@ func (v *Values) Listeners() (*Listeners, error) {
 	}
 
 	ls := &Listeners{}
-	controllers := v.List("controller.listener.names")
-	isController := func(name string) bool {
-		return slices.ContainsFunc(controllers, func(c string) bool { return strings.EqualFold(c, name) })
-	}
 	for _, l := range all {
-		if isController(l.Name) {
+		if v.IsOfControllers(l.Name) {
 			ls.Controller = append(ls.Controller, l)
 		} else {
 			ls.Broker = append(ls.Broker, l)
@@ -239,7 +235,7 @@ func (v *Values) Listeners() (*Listeners, error) {
 			Reason: "all listeners are in controller.listener.names; a broker also needs one for clients",
 		}
 	}
-	if err := v.advertised(ls, protocols, isController); err != nil {
+	if err := v.advertised(ls, protocols); err != nil {
 		return nil, err
 	}
 	if len(ls.Broker) == 0 {
@@ -266,7 +262,7 @@ func (v *Values) InterBrokerListener() string {
 // advertised parses advertised.listeners. If that setting is absent, the bound listeners are
 // advertised, with this machine's host name in place of an empty host. The same applies to
 // controller listeners that the setting omits.
-func (v *Values) advertised(ls *Listeners, protocols map[string]string, isController func(string) bool) error {
+func (v *Values) advertised(ls *Listeners, protocols map[string]string) error {
 	const key = "advertised.listeners"
 	given, err := v.parseListeners(key, protocols)
 	if err != nil {
@@ -275,7 +271,7 @@ func (v *Values) advertised(ls *Listeners, protocols map[string]string, isContro
 	text, _ := v.Text(key)
 	var forBrokers, forControllers []Listener
 	for _, l := range given {
-		if isController(l.Name) {
+		if v.IsOfControllers(l.Name) {
 			forControllers = append(forControllers, l)
 		} else {
 			forBrokers = append(forBrokers, l)
