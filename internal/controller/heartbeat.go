@@ -62,6 +62,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		delete(m.soft.sessions, b.ID)
 	} else {
 		it := m.soft.renew(b.ID, e.nowMs, req.CurrentMetadataOffset)
+		it.listenerBlocked = logreport.ListenerBlocked(&req.UnknownTags)
 		it.unreached = logreport.UnreachedLeaders(&req.UnknownTags)
 		if next == stateShuttingDown && (next != now || m.leads(b.ID)) {
 			it.shutdownOffset = m.nextOffset() + int64(len(records)) - 1

@@ -61,6 +61,7 @@ type partitionChange struct {
 	news       departureUpdate
 
 	image    *metadata.Image
+	sessions map[int32]*session
 	election election
 	// isLive reports whether a broker is active after this change.
 	isLive func(broker int32) bool
@@ -83,7 +84,7 @@ type partitionChange struct {
 func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	image := m.hard.image
 	c := &partitionChange{
-		topic: at.topic.ID, id: at.id, old: at.p, image: image,
+		topic: at.topic.ID, id: at.id, old: at.p, image: image, sessions: m.soft.sessions,
 		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing,
 		isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none,
 		logOf:  func(broker int32) replicaLog { return m.logOf(e, at, broker) },
@@ -282,16 +283,17 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 	if c.old.IsComingBack() {
 		return c.electAfterTrash()
 	}
-	if c.election == electPreferred && c.isElectable(c.replicas[0]) {
+	if c.election == electPreferred && c.isElectableAndOpen(c.replicas[0]) {
 		return c.replicas[0], false
 	}
 	if c.isElectable(c.old.Leader) {
 		return c.old.Leader, false
 	}
-	for _, id := range c.replicas {
-		if c.isElectable(id) {
-			return id, false
-		}
+	if i := slices.IndexFunc(c.replicas, c.isElectableAndOpen); i >= 0 {
+		return c.replicas[i], false
+	}
+	if i := slices.IndexFunc(c.replicas, c.isElectable); i >= 0 {
+		return c.replicas[i], false
 	}
 	// No member of the ISR or the ELR can lead. First try to choose a leader by comparing the log
 	// ends that the brokers have reported. This keeps every committed record that still exists on
@@ -312,6 +314,13 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 // that is empty, an eligible leader replica.
 func (c *partitionChange) isElectable(id int32) bool {
 	return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)
+}
+
+// isElectableAndOpen is like isElectable, but excludes a broker with a blocked listener. Such a
+// broker stays in sync as a follower, but as a leader it would refuse its clients or followers.
+func (c *partitionChange) isElectableAndOpen(id int32) bool {
+	s := c.sessions[id]
+	return c.isElectable(id) && (s == nil || !s.listenerBlocked)
 }
 
 // setLastKnown records the last leader when the ISR becomes empty, and clears it when there is a

@@ -183,6 +183,8 @@ type session struct {
 	shutdownOffset int64
 	// unreached are the leaders to which the broker cannot connect. See unreached.go.
 	unreached []int32
+	// listenerBlocked is true if one of the broker's listeners refuses all connections.
+	listenerBlocked bool
 }
 
 func newSoftState(image *metadata.Image, nowMs int64) *softState {

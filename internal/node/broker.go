@@ -57,7 +57,8 @@ func (n *Node) newRegistration() {
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs,
 		BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
 		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(), WriteBarrier: n.plane.WriteBarrier,
-		Announced: watch.Features(n.live.Load().Static(), n.storeIdentity()),
+		Announced:          watch.Features(n.live.Load().Static(), n.storeIdentity()),
+		HasBlockedListener: n.listeners.BlocksBrokerListener,
 		UnreachedLeaders: func() []int32 {
 			return n.broker.replicas.UnreachedLeaders(n.live.Load().Millis("broker.session.timeout.ms") / 4)
 		},

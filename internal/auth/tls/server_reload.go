@@ -47,6 +47,13 @@ func (s *Server) refresh(now time.Time) {
 	}
 }
 
+// RefusesAll reports whether the last reload has closed the server to all clients. Unlike Ready, it
+// never waits.
+func (s *Server) RefusesAll() bool {
+	problem := s.refused.Load()
+	return problem != nil && problem.Kind == health.ListenerUnavailable
+}
+
 // TryReload is like Reload, but waits neither for slow files nor for another reload.
 func (s *Server) TryReload() { userfile.TryReload(&s.mu, s.reloadLocked) }
 

@@ -29,6 +29,17 @@ func (s *Set) isBlocked(l config.Listener) bool {
 	return s.o.Live.Blocked(l.Name) || s.mustClose(s.o.Live.Load(), l)
 }
 
+// BlocksBrokerListener reports whether a setting that cannot be resolved or applied blocks a Kafka
+// listener of the broker. It waits for no file, because each heartbeat asks.
+func (s *Set) BlocksBrokerListener() bool {
+	ls, err := s.o.Live.Load().Listeners()
+	blocked := s.o.Live.BlockedListeners()
+	return err == nil && slices.ContainsFunc(ls.Broker, func(l config.Listener) bool {
+		server := s.Security.Server(l)
+		return slices.Contains(blocked, l.Name) || UsesTLS(l) && server != nil && server.RefusesAll()
+	})
+}
+
 // mustClose reports whether the port of l would admit clients that v refuses. Each start opens the
 // ports of the properties file, but a stored setting may have removed a listener, or added it again
 // with another protocol. Only SASL follows that protocol without a new port.

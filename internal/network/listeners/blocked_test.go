@@ -1,7 +1,9 @@
 package listeners
 
 import (
+	"log/slog"
 	"testing"
+	"time"
 
 	"gregor/internal/config"
 	"gregor/test/kit"
@@ -43,5 +45,24 @@ func TestPublicPortIsClosedIfOnlyAPrivateAddressNeedsNoLogin(t *testing.T) {
 	s := &Set{Configured: new(config.Listeners)}
 	if !s.mustClose(v, config.Listener{Name: "PLAINTEXT", Port: 1, Protocol: "SASL_PLAINTEXT"}) {
 		t.Error("the port stays open on all addresses")
+	}
+}
+
+func TestUnusableTrustStoreCountsAsABlockOnlyIfClientsAreRefused(t *testing.T) {
+	for clientAuth, want := range map[string]bool{"required": true, "none": false} {
+		static, _, err := config.ParseBroker(map[string]string{
+			"listeners":         "PLAINTEXT://localhost:1,SSL://localhost:2",
+			"ssl.keystore.type": "PEM", "ssl.keystore.location": kit.NewAuthority(t).Issue("broker", time.Now().Add(time.Hour)),
+		})
+		kit.Must(t, err)
+		live := config.NewLive(static)
+		s := &Set{o: Options{Live: live}, Security: newSecurity(live, slog.New(slog.DiscardHandler))}
+		l := static.ListenersNamed("SSL")[0]
+		kit.Must(t, s.Security.Prepare(l))
+		kit.Must(t, live.Update(nil, map[string]string{"ssl.client.auth": clientAuth, "ssl.truststore.location": "/missing"}))
+		s.Security.Server(l).Reload()
+		if got := s.BlocksBrokerListener(); got != want {
+			t.Errorf("with ssl.client.auth=%s, the broker reports a block: %v", clientAuth, got)
+		}
 	}
 }

@@ -102,6 +102,9 @@ func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHe
 	if g.questions.areOpen() {
 		logreport.AskForMetadataEnd(&req.UnknownTags)
 	}
+	if g.isBlocked != nil && g.isBlocked() {
+		logreport.SetListenerBlocked(&req.UnknownTags)
+	}
 	if g.unreached != nil {
 		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())
 	}

@@ -35,6 +35,8 @@ type RegistrationOptions struct {
 	// UnreachedLeaders returns the leaders that this broker should fetch from, but cannot connect
 	// to.
 	UnreachedLeaders func() []int32
+	// HasBlockedListener reports whether one of this broker's listeners refuses all connections.
+	HasBlockedListener func() bool
 	// Announced lists extra names to add to the supported features in the broker's registration.
 	// They are not real features, and the controller never finalizes a level for them. They only
 	// tell other nodes about this broker.
@@ -57,6 +59,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		soon:          m.heartbeatSoon,
 		obstacle:      o.Obstacle,
 		unreached:     o.UnreachedLeaders,
+		isBlocked:     o.HasBlockedListener,
 		standing:      o.Standing,
 		waits:         m.waits,
 		problems:      m.o.Problems,

@@ -1,0 +1,51 @@
+package security
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
+)
+
+func TestBrokerWithABlockedListenerGetsItsPartitionsBackAfterTheRepair(t *testing.T) {
+	t.Parallel()
+	addr := map[string]string{"CONTROLLER": freeAddr(t), "ADMIN": freeAddr(t), "CLIENTS": freeAddr(t)}
+	s := setup{listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", nil}}}.with("controller.quorum.voters=2@" + addr["CONTROLLER"])
+	ports := "listeners=CONTROLLER://" + addr["CONTROLLER"]
+	s.with("node.id=2", "process.roles=controller", ports, "advertised."+ports).start(t)
+	ports = "listeners=ADMIN://" + freeAddr(t)
+	s.with("node.id=3", "process.roles=broker", ports, "advertised."+ports).start(t)
+	const login = "listener.name.clients.plain.sasl.jaas.config=" + plainModule + " required user_admin="
+	ports = "listeners=ADMIN://" + addr["ADMIN"] + ",CLIENTS://" + addr["CLIENTS"]
+	b := s.with("process.roles=broker", ports, "advertised."+ports, "sasl.enabled.mechanisms=PLAIN", login+`"old";`).start(t)
+	b.addr = addr
+
+	topic := kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 3}}}}
+	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	kit.Must(t, kerr.ErrorForCode(kit.Do[*kmsg.CreateTopicsResponse](b.admin(), create).Topics[0].ErrorCode))
+	kit.Must(t, b.alterAt("CONTROLLER", login+`"${vault:kafka:admin}";`))
+	b.restart()
+	admin := b.admin()
+	kit.Eventually(t, func() error {
+		p := kit.Do[*kmsg.MetadataResponse](admin, &kmsg.MetadataRequest{Version: 12}).Topics[0].Partitions[0]
+		if p.Leader != 3 || len(p.ISR) != 2 {
+			return fmt.Errorf("broker 1 is not yet an in-sync follower: %+v", p)
+		}
+		return nil
+	})
+
+	elect := func() error {
+		req := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 30000}
+		return kerr.ErrorForCode(kit.Do[*kmsg.ElectLeadersResponse](admin, req).Topics[0].Partitions[0].ErrorCode)
+	}
+	if err := elect(); !errors.Is(err, kerr.PreferredLeaderNotAvailable) {
+		t.Fatalf("the election of a broker that refuses its clients ends with %v", err)
+	}
+	kit.Must(t, b.alter(login+`"new";`))
+	kit.Eventually(t, elect)
+}
