@@ -24,6 +24,18 @@ func letOthersRun() {
 	}
 }
 
+// finishMoves completes the running moves without advancing the fake clock, so that no periodic
+// task can hide a bug. Waiting is not enough: a move sleeps if it reaches the switch while the
+// request that has started it still holds futureMu.
+func (d *manyDirs) finishMoves() {
+	const stepsOfTwoMoves = 6
+	for range stepsOfTwoMoves {
+		synctest.Wait()
+		d.manager.moves.step()
+	}
+	synctest.Wait()
+}
+
 // duringSwitch moves a replica to the log directory /b, and runs do() concurrently with the move's
 // last step, which switches to the new log. The int argument selects the file operation of that
 // step at which do() starts, counting from 0.
@@ -52,11 +64,10 @@ func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	if err := d.manager.MoveReplica(p.topic, p.index, d.dirID("/b")); err != nil {
 		d.t.Fatal(err)
 	}
-	// Wait without advancing the fake clock, so that no periodic task can hide a bug in the move.
-	synctest.Wait()
+	d.finishMoves()
 	d.short.Store(nil)
 	doing.Wait()
-	synctest.Wait()
+	d.finishMoves()
 	return began
 }
 
@@ -231,7 +242,7 @@ func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 			return d.dirs.Promote(topic, partition)
 		}
 		move("/b")
-		synctest.Wait()
+		d.finishMoves()
 		d.wantValues(p, 20)
 		if got := d.pathOf(p); got != "/c" {
 			d.t.Errorf("the replica is in %s, want /c", got)
@@ -258,7 +269,7 @@ func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
 			d.short.Store(&hook)
 			d.copyOf(p)
 			d.manager.resumeMove(p)
-			synctest.Wait()
+			d.finishMoves()
 			if _, err := p.Append(batch("x"), AcksLeader, NoEpoch, log.Coordinator); !errors.Is(err, ErrStorage) {
 				d.t.Errorf("an append gets the error %v, want %v", err, ErrStorage)
 			}
