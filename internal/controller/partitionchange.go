@@ -13,7 +13,7 @@ const (
 	// electOnline keeps the leader while it can lead. Otherwise it elects another member of the
 	// ISR.
 	electOnline election = iota
-	// electPreferred elects the first replica if it is in the ISR.
+	// electPreferred elects the first replica if it is a first choice; see isFirstChoice.
 	electPreferred
 	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose
 	// records.
@@ -283,16 +283,13 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 	if c.old.IsComingBack() {
 		return c.electAfterTrash()
 	}
-	if c.election == electPreferred && c.isElectableAndOpen(c.replicas[0]) {
+	if c.election == electPreferred && c.isFirstChoice(c.replicas[0]) {
 		return c.replicas[0], false
 	}
 	if c.isElectable(c.old.Leader) {
 		return c.old.Leader, false
 	}
-	if i := slices.IndexFunc(c.replicas, c.isElectableAndOpen); i >= 0 {
-		return c.replicas[i], false
-	}
-	if i := slices.IndexFunc(c.replicas, c.isElectable); i >= 0 {
+	if i := slices.IndexFunc(c.replicas, c.isFirstChoice); i >= 0 {
 		return c.replicas[i], false
 	}
 	// No member of the ISR or the ELR can lead. First try to choose a leader by comparing the log
@@ -314,6 +311,11 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 // that is empty, an eligible leader replica.
 func (c *partitionChange) isElectable(id int32) bool {
 	return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)
+}
+
+// isFirstChoice reports whether a replica is electable, and no other would serve more clients.
+func (c *partitionChange) isFirstChoice(id int32) bool {
+	return c.isElectableAndOpen(id) || c.isElectable(id) && !slices.ContainsFunc(c.replicas, c.isElectableAndOpen)
 }
 
 // isElectableAndOpen is like isElectable, but excludes a broker with a blocked listener. Such a

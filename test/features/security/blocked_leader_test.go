@@ -1,8 +1,8 @@
 package security
 
 import (
-	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -41,9 +41,10 @@ func TestBrokerWithABlockedListenerGetsItsPartitionsBackAfterTheRepair(t *testin
 
 	elect := func() error {
 		req := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 30000}
-		return kerr.ErrorForCode(kit.Do[*kmsg.ElectLeadersResponse](admin, req).Topics[0].Partitions[0].ErrorCode)
+		answer := kit.Do[*kmsg.ElectLeadersResponse](admin, req).Topics[0].Partitions[0]
+		return errorOf(answer.ErrorCode, answer.ErrorMessage)
 	}
-	if err := elect(); !errors.Is(err, kerr.PreferredLeaderNotAvailable) {
+	if err := elect(); !strings.Contains(fmt.Sprint(err), "listener of broker 1 refuses") {
 		t.Fatalf("the election of a broker that refuses its clients ends with %v", err)
 	}
 	kit.Must(t, b.alter(login+`"new";`))
