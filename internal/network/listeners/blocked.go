@@ -29,9 +29,12 @@ func (s *Set) isBlocked(l config.Listener) bool {
 	return s.o.Live.Blocked(l.Name) || s.mustClose(s.o.Live.Load(), l)
 }
 
-// BlocksBrokerListener reports whether a setting that cannot be resolved or applied blocks a Kafka
+// BlocksBrokerListener reports whether an unusable setting or a lack of protection blocks a Kafka
 // listener of the broker. It waits for no file, because each heartbeat asks.
 func (s *Set) BlocksBrokerListener() bool {
+	if len(s.Protection.latest()) > 0 {
+		return true
+	}
 	ls, err := s.o.Live.Load().Listeners()
 	blocked := s.o.Live.BlockedListeners()
 	return err == nil && slices.ContainsFunc(ls.Broker, func(l config.Listener) bool {

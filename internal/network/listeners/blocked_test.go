@@ -56,7 +56,7 @@ func TestUnusableTrustStoreCountsAsABlockOnlyIfClientsAreRefused(t *testing.T) {
 		})
 		kit.Must(t, err)
 		live := config.NewLive(static)
-		s := &Set{o: Options{Live: live}, Security: newSecurity(live, slog.New(slog.DiscardHandler))}
+		s := kit.MustGet(New(Options{Live: live, Logger: slog.New(slog.DiscardHandler)}))
 		l := static.ListenersNamed("SSL")[0]
 		kit.Must(t, s.Security.Prepare(l))
 		kit.Must(t, live.Update(nil, map[string]string{"ssl.client.auth": clientAuth, "ssl.truststore.location": "/missing"}))

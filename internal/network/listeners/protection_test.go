@@ -56,6 +56,9 @@ func (p *protectedPair) wantBlocked(when string, want bool) {
 	if blocked != want || reported != want {
 		p.t.Errorf("%s: blocked is %v and reported is %v, want %v", when, blocked, reported, want)
 	}
+	if got := p.set.BlocksBrokerListener(); got != want {
+		p.t.Errorf("%s: the heartbeats report a block: %v", when, got)
+	}
 }
 
 var jaasFiles = struct{ equal, stricterInside string }{
