@@ -93,9 +93,9 @@ func (m *machine) elect(e env, name string, id int32, kind int8) (metadata.Recor
 	if r := c.record(); r != nil && r.Leader >= 0 {
 		return r, nil
 	}
-	if id := c.replicas[0]; kind == electionPreferred && c.isElectable(id) && !c.isFirstChoice(id) {
+	if id := c.replicas[0]; kind == electionPreferred && c.isElectable(id) && !c.isElectableAndOpen(id) {
 		return nil, refuse(kerr.PreferredLeaderNotAvailable,
-			"The preferred leader was not available. A listener of broker %d refuses all connections; its log has the cause.", id)
+			"The preferred leader was not available. A listener of broker %d refuses new connections; its log has the cause.", id)
 	}
 	if kind == electionPreferred {
 		return nil, refuse(kerr.PreferredLeaderNotAvailable, "The preferred leader was not available.")

@@ -62,21 +62,24 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		delete(m.soft.sessions, b.ID)
 	} else {
 		it := m.soft.renew(b.ID, e.nowMs, req.CurrentMetadataOffset)
-		it.listenerBlocked = logreport.ListenerBlocked(&req.UnknownTags)
+		it.noteBlock(logreport.ListenerBlocked(&req.UnknownTags), m.hard.image.Offset())
 		it.unreached = logreport.UnreachedLeaders(&req.UnknownTags)
 		if next == stateShuttingDown && (next != now || m.leads(b.ID)) {
 			it.shutdownOffset = m.nextOffset() + int64(len(records)) - 1
 		}
 	}
 	records = append(records, m.dirsOffline(e, b, req.OfflineLogDirs)...)
-	// handleDiskFaults and replaceUnreachedLeaders may change partitions. They do not see the
-	// records collected so far, and could overwrite an earlier change of the same partition. So
-	// each runs only if there are no records yet. Otherwise a later heartbeat runs it.
+	// The next three steps may change partitions. They do not see the records collected so far, and
+	// could overwrite an earlier change of the same partition. So each runs only if there are no
+	// records yet. Otherwise a later heartbeat runs it.
 	if hungDirs && len(records) == 0 {
 		records = m.handleDiskFaults(e, b.ID)
 	}
 	if len(records) == 0 {
 		records = m.replaceUnreachedLeaders(e, b.ID)
+	}
+	if len(records) == 0 {
+		records = m.replaceBlockedLeader(e, b.ID)
 	}
 	if next != stateMayStop {
 		records = append(records, m.cordon(b, req.CordonedLogDirs)...)

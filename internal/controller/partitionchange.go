@@ -13,7 +13,7 @@ const (
 	// electOnline keeps the leader while it can lead. Otherwise it elects another member of the
 	// ISR.
 	electOnline election = iota
-	// electPreferred elects the first replica if it is a first choice; see isFirstChoice.
+	// electPreferred elects the first replica if it is in the ISR, and has no blocked listener.
 	electPreferred
 	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose
 	// records.
@@ -63,6 +63,8 @@ type partitionChange struct {
 	image    *metadata.Image
 	sessions map[int32]*session
 	election election
+	// successor, unless it is none, takes over from a leader that could go on. See blocked.go.
+	successor int32
 	// isLive reports whether a broker is active after this change.
 	isLive func(broker int32) bool
 	// canLead is like isLive, but also requires the replica's log directory to be usable.
@@ -86,7 +88,7 @@ func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	c := &partitionChange{
 		topic: at.topic.ID, id: at.id, old: at.p, image: image, sessions: m.soft.sessions,
 		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing,
-		isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none,
+		isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none, successor: none,
 		logOf:  func(broker int32) replicaLog { return m.logOf(e, at, broker) },
 		isLive: m.hard.isActive, canLead: m.withDir(at.p, m.hard.isActive), defaultDir: m.defaultDir, minISR: at.minISR,
 		hasELR: image.HasELR(), hasDirs: image.HasDirectories(), bumpEpoch: image.HasISRShrinkEpoch(),
@@ -283,13 +285,19 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 	if c.old.IsComingBack() {
 		return c.electAfterTrash()
 	}
-	if c.election == electPreferred && c.isFirstChoice(c.replicas[0]) {
+	if c.election == electPreferred && c.isElectableAndOpen(c.replicas[0]) {
 		return c.replicas[0], false
+	}
+	if c.isElectable(c.successor) {
+		return c.successor, false
 	}
 	if c.isElectable(c.old.Leader) {
 		return c.old.Leader, false
 	}
-	if i := slices.IndexFunc(c.replicas, c.isFirstChoice); i >= 0 {
+	if i := slices.IndexFunc(c.replicas, c.isElectableAndOpen); i >= 0 {
+		return c.replicas[i], false
+	}
+	if i := slices.IndexFunc(c.replicas, c.isElectable); i >= 0 {
 		return c.replicas[i], false
 	}
 	// No member of the ISR or the ELR can lead. First try to choose a leader by comparing the log
@@ -311,18 +319,6 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 // that is empty, an eligible leader replica.
 func (c *partitionChange) isElectable(id int32) bool {
 	return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)
-}
-
-// isFirstChoice reports whether a replica is electable, and no other would serve more clients.
-func (c *partitionChange) isFirstChoice(id int32) bool {
-	return c.isElectableAndOpen(id) || c.isElectable(id) && !slices.ContainsFunc(c.replicas, c.isElectableAndOpen)
-}
-
-// isElectableAndOpen is like isElectable, but excludes a broker with a blocked listener. Such a
-// broker stays in sync as a follower, but as a leader it would refuse its clients or followers.
-func (c *partitionChange) isElectableAndOpen(id int32) bool {
-	s := c.sessions[id]
-	return c.isElectable(id) && (s == nil || !s.listenerBlocked)
 }
 
 // setLastKnown records the last leader when the ISR becomes empty, and clears it when there is a

@@ -48,7 +48,7 @@ func drawPartition(t *rapid.T) drawnPartition {
 func (d drawnPartition) change() *partitionChange {
 	return &partitionChange{
 		topic: metadata.OneUUID, old: d.Partition, replicas: d.Replicas, isr: d.ISR, recovery: d.RecoveryState, unclean: none,
-		notLast: none, staysInISR: true, logOf: func(int32) replicaLog { return replicaLog{state: logNeverReported} },
+		notLast: none, successor: none, staysInISR: true, logOf: func(int32) replicaLog { return replicaLog{state: logNeverReported} },
 		minISR: d.minISR, hasELR: d.hasELR, image: metadata.NewImage("C"),
 		canLead: func(id int32) bool { return slices.Contains(d.alive, id) },
 	}

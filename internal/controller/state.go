@@ -183,8 +183,11 @@ type session struct {
 	shutdownOffset int64
 	// unreached are the leaders to which the broker cannot connect. See unreached.go.
 	unreached []int32
-	// listenerBlocked is true if one of the broker's listeners refuses all connections.
+	// listenerBlocked is true if one of the broker's listeners refuses new connections. See
+	// blocked.go.
 	listenerBlocked bool
+	// blockedAtOffset is the offset of the metadata when the controller learned of that block.
+	blockedAtOffset int64
 }
 
 func newSoftState(image *metadata.Image, nowMs int64) *softState {

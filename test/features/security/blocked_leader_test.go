@@ -11,7 +11,7 @@ import (
 	"gregor/test/kit"
 )
 
-func TestBrokerWithABlockedListenerGetsItsPartitionsBackAfterTheRepair(t *testing.T) {
+func TestBrokerWithABlockedListenerHandsItsPartitionsOverUntilTheRepair(t *testing.T) {
 	t.Parallel()
 	addr := map[string]string{"CONTROLLER": freeAddr(t), "ADMIN": freeAddr(t), "CLIENTS": freeAddr(t)}
 	s := setup{listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", nil}}}.with("controller.quorum.voters=2@" + addr["CONTROLLER"])
@@ -29,15 +29,18 @@ func TestBrokerWithABlockedListenerGetsItsPartitionsBackAfterTheRepair(t *testin
 	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
 	kit.Must(t, kerr.ErrorForCode(kit.Do[*kmsg.CreateTopicsResponse](b.admin(), create).Topics[0].ErrorCode))
 	kit.Must(t, b.alterAt("CONTROLLER", login+`"${vault:kafka:admin}";`))
-	b.restart()
 	admin := b.admin()
-	kit.Eventually(t, func() error {
-		p := kit.Do[*kmsg.MetadataResponse](admin, &kmsg.MetadataRequest{Version: 12}).Topics[0].Partitions[0]
-		if p.Leader != 3 || len(p.ISR) != 2 {
-			return fmt.Errorf("broker 1 is not yet an in-sync follower: %+v", p)
+	follows := func() error {
+		topics := kit.Do[*kmsg.MetadataResponse](admin, &kmsg.MetadataRequest{Version: 12}).Topics
+		if len(topics) == 0 || topics[0].Partitions[0].Leader != 3 || len(topics[0].Partitions[0].ISR) != 2 {
+			return fmt.Errorf("broker 1 is not yet an in-sync follower: %+v", topics)
 		}
 		return nil
-	})
+	}
+	kit.Eventually(t, follows)
+	b.restart()
+	admin = b.admin()
+	kit.Eventually(t, follows)
 
 	elect := func() error {
 		req := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 30000}

@@ -131,7 +131,8 @@ func (r *runner) noteWhatStays() {
 	ready, waiting := electionsDue(r.result.Cluster, r.planner.goal, r.planner.moved)
 	lacking := append(waiting, ready...)
 	if len(lacking) > 0 {
-		r.note("The preferred leader of %s cannot lead yet. Run the command again when it is in sync.", someOf(lacking))
+		r.note("The preferred leader of %s cannot lead yet. Run the command again when it is in sync. "+
+			"If it already is, ask gregor doctor whether one of its listeners is blocked.", someOf(lacking))
 	}
 }
 

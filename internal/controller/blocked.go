@@ -1,0 +1,59 @@
+package controller
+
+import (
+	"slices"
+
+	"gregor/internal/metadata"
+)
+
+// An unusable security setting may block a listener of a running broker, which then refuses new
+// connections. Such a broker stays in sync as a follower, but as a leader it would keep clients
+// away from its partitions. So it reports the block in its heartbeats, is elected last, and hands
+// its partitions over to in-sync replicas that are open.
+//
+// Electing it last would not be enough. The block may begin while the broker leads, and a new
+// controller holds its first elections before any heartbeat has told it of a block.
+//
+// A blocked leader still serves the connections that it has. So no partition moves from one blocked
+// broker to another, not even to the preferred one.
+
+// noteBlock records whether a heartbeat reports a blocked listener. offset is that of the
+// controller's metadata.
+func (s *session) noteBlock(blocked bool, offset int64) {
+	if blocked && !s.listenerBlocked {
+		s.blockedAtOffset = offset
+	}
+	s.listenerBlocked = blocked
+}
+
+// isElectableAndOpen is like isElectable, but excludes a broker that has reported a block.
+func (c *partitionChange) isElectableAndOpen(id int32) bool {
+	s := c.sessions[id]
+	return c.isElectable(id) && (s == nil || !s.listenerBlocked)
+}
+
+// replaceBlockedLeader elects other leaders for the partitions of a broker with a blocked listener.
+// The ISR stays the same, as in a preferred election.
+func (m *machine) replaceBlockedLeader(e env, broker int32) (records []metadata.Record) {
+	blocked := m.soft.sessions[broker]
+	if blocked == nil || !blocked.listenerBlocked || !m.leads(broker) {
+		return nil
+	}
+	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
+		if at.p.Leader != broker {
+			continue
+		}
+		c := m.changeOf(e, at)
+		// One stored setting may block all brokers, and they report that one after the other. So a
+		// successor must have sent a heartbeat since it applied the metadata of that moment.
+		canTakeOver := func(id int32) bool {
+			s := m.soft.sessions[id]
+			return s != nil && s.offset >= blocked.blockedAtOffset && c.isElectableAndOpen(id) && !m.isFull(at.p, id)
+		}
+		if i := slices.IndexFunc(c.replicas, canTakeOver); i >= 0 {
+			c.successor = c.replicas[i]
+			records = c.appendTo(records)
+		}
+	}
+	return records
+}
