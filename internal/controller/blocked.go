@@ -17,13 +17,21 @@ import (
 // A blocked leader still serves the connections that it has. So no partition moves from one blocked
 // broker to another, not even to the preferred one.
 
-// noteBlock records whether a heartbeat reports a blocked listener. offset is that of the
-// controller's metadata.
+// noteBlock records whether the heartbeat that has just renewed s reports a blocked listener.
+// offset is that of the controller's metadata.
 func (s *session) noteBlock(blocked bool, offset int64) {
 	if blocked && !s.listenerBlocked {
+		s.blockedAtMs = s.renewedMs
 		s.blockedAtOffset = offset
 	}
 	s.listenerBlocked = blocked
+}
+
+// isNewerThanBlockOf reports whether the last heartbeat of s came after another broker's block, and
+// after s had applied the metadata of that moment. One setting or one hung mount may block all
+// brokers, and they report that one after the other. So an older heartbeat proves nothing.
+func (s *session) isNewerThanBlockOf(other *session) bool {
+	return s.renewedMs > other.blockedAtMs && s.offset >= other.blockedAtOffset
 }
 
 // isElectableAndOpen is like isElectable, but excludes a broker that has reported a block.
@@ -44,11 +52,9 @@ func (m *machine) replaceBlockedLeader(e env, broker int32) (records []metadata.
 			continue
 		}
 		c := m.changeOf(e, at)
-		// One stored setting may block all brokers, and they report that one after the other. So a
-		// successor must have sent a heartbeat since it applied the metadata of that moment.
 		canTakeOver := func(id int32) bool {
 			s := m.soft.sessions[id]
-			return s != nil && s.offset >= blocked.blockedAtOffset && c.isElectableAndOpen(id) && !m.isFull(at.p, id)
+			return s != nil && s.isNewerThanBlockOf(blocked) && c.isElectableAndOpen(id) && !m.isFull(at.p, id)
 		}
 		if i := slices.IndexFunc(c.replicas, canTakeOver); i >= 0 {
 			c.successor = c.replicas[i]

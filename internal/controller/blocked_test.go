@@ -16,6 +16,7 @@ func (w *logsWorld) reportBlock(ids ...int32) {
 		req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), CurrentMetadataOffset: w.m.hard.image.Offset()}
 		logreport.SetListenerBlocked(&req.UnknownTags)
 		w.ask(req)
+		w.e.nowMs++
 	}
 }
 
@@ -51,8 +52,14 @@ func TestBlockedLeaderThatANewControllerHasElectedHandsOver(t *testing.T) {
 func TestLeaderStaysIfOneSettingBlocksAllBrokers(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
-		w.reportBlock(1, 1, 2, 3, 1)
-		w.wantLeader(1, "when the leader reports the block first")
+		w.unfence(2)
+		w.reportBlock(1, 1)
+		w.wantLeader(1, "while the last heartbeat of broker 2 is older than the block")
+		w.ask(&kmsg.BrokerHeartbeatRequest{BrokerID: 2, BrokerEpoch: w.epoch(2), CurrentMetadataOffset: w.m.hard.image.Offset() - 1})
+		w.reportBlock(1)
+		w.wantLeader(1, "while broker 2 has not applied the setting")
+		w.reportBlock(2, 3, 1)
+		w.wantLeader(1, "when all have reported the block")
 	})
 }
 

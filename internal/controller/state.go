@@ -186,8 +186,9 @@ type session struct {
 	// listenerBlocked is true if one of the broker's listeners refuses new connections. See
 	// blocked.go.
 	listenerBlocked bool
-	// blockedAtOffset is the offset of the metadata when the controller learned of that block.
-	blockedAtOffset int64
+	// blockedAtMs and blockedAtOffset are the time and the offset of the metadata at which the
+	// controller learned of that block.
+	blockedAtMs, blockedAtOffset int64
 }
 
 func newSoftState(image *metadata.Image, nowMs int64) *softState {

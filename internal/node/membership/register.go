@@ -35,7 +35,7 @@ type RegistrationOptions struct {
 	// UnreachedLeaders returns the leaders that this broker should fetch from, but cannot connect
 	// to.
 	UnreachedLeaders func() []int32
-	// HasBlockedListener reports whether one of this broker's listeners refuses all connections.
+	// HasBlockedListener reports whether one of this broker's listeners refuses new connections.
 	HasBlockedListener func() bool
 	// Announced lists extra names to add to the supported features in the broker's registration.
 	// They are not real features, and the controller never finalizes a level for them. They only

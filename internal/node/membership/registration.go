@@ -35,7 +35,7 @@ type Registration struct {
 	// unreached returns the leaders that this broker should fetch from, but cannot connect to. It
 	// may be nil.
 	unreached func() (leaders []int32)
-	isBlocked func() bool // reports whether a listener refuses all connections; may be nil
+	isBlocked func() bool // reports whether a listener refuses new connections; may be nil
 	hung      hungDisks
 	questions endQuestions
 	barriers  *barriers
