@@ -43,6 +43,16 @@ type Broker struct {
 // Broker derives the settings of a broker. If no properties are given at all, they are those of a
 // cluster with a single node.
 func (c *Container) Broker(ctx context.Context) (*Broker, error) {
+	b, err := c.brokerWithoutJava(ctx)
+	if err != nil {
+		return nil, err
+	}
+	config.AddJava(b.Properties, jvm.Read(jvm.Broker, c.getenv))
+	return b, nil
+}
+
+// brokerWithoutJava is like Broker, but leaves out Java's options, which no properties file has.
+func (c *Container) brokerWithoutJava(ctx context.Context) (*Broker, error) {
 	b := &Broker{Settings: c.newSettings()}
 	bitnami, err := b.readProperties(ctx)
 	if err != nil {
@@ -84,7 +94,6 @@ func (c *Container) Broker(ctx context.Context) (*Broker, error) {
 	if err := errors.Join(b.refusePlaintext(), b.checkOtherFiles(images.Broker)); err != nil {
 		return nil, err
 	}
-	config.AddJava(b.Properties, jvm.Read(jvm.Broker, c.getenv))
 	return b, nil
 }
 

@@ -29,7 +29,7 @@ func (c *Container) Configure(ctx context.Context) error {
 	if err := os.RemoveAll(file); err != nil { // forget the edits of an earlier start
 		return err
 	}
-	b, err := c.Broker(ctx)
+	b, err := c.brokerWithoutJava(ctx)
 	if err != nil {
 		return err
 	}

@@ -47,3 +47,15 @@ func TestADefaultFileBesideVariablesIsNotApplied(t *testing.T) {
 	_, err := f.open(t).Broker(t.Context())
 	wantRefusal(t, err, "sets authorizer.class.name")
 }
+
+func TestJavaOptionsStayOutOfTheWrittenFile(t *testing.T) {
+	const key = "java.security.auth.login.config"
+	c := fixture{"KAFKA_OPTS=-D" + key + "=/jaas.conf", images.Volume, pairs{"etc/kafka/secrets/x": "", "opt/kafka/docker/run": ""}}.open(t)
+	if err := c.Configure(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := os.ReadFile(c.path(images.ConfluentFile)); len(text) == 0 || strings.Contains(string(text), "java") {
+		t.Errorf("the written file is %q, want only Kafka's settings", text)
+	}
+	wantSettings(t, brokerOf(t, c).Settings, pairs{key: "/jaas.conf"}, "")
+}
