@@ -2,8 +2,8 @@ package container
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -26,25 +26,43 @@ func singleNode() map[string]string {
 
 // completeSingleNode supplies the defaults of confluent-local and of Bitnami's Kafka 3.4, which are
 // single nodes even if some variables are set. Their containers use listeners named CONTROLLER or
-// PLAINTEXT_HOST without the settings that define them.
+// PLAINTEXT_HOST without the settings that define them, which no other image accepts.
 func (s *Settings) completeSingleNode() {
-	if s.Properties["process.roles"] != "" || s.Properties["zookeeper.connect"] != "" {
+	roles := splitList(cmp.Or(s.Properties["process.roles"], "broker,controller"))
+	if s.Properties["zookeeper.connect"] != "" || !slices.Contains(roles, "broker") || !slices.Contains(roles, "controller") {
 		return
 	}
-	defaults := singleNode()
-	delete(defaults, "advertised.listeners")
-	usesHostListener := strings.Contains(s.Properties["advertised.listeners"], "PLAINTEXT_HOST://")
-	if usesHostListener && s.Properties["listener.security.protocol.map"] == "" {
-		s.setDefault("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT", "")
-		s.setDefault("listeners", "PLAINTEXT://:29092,CONTROLLER://localhost:29093,PLAINTEXT_HOST://:9092", "")
-	}
+	lackedHostListener := s.defineHostListener()
 	controller := regexp.MustCompile(`\bCONTROLLER://([^,]*):(\d+)`).FindStringSubmatch(s.Properties["listeners"])
-	if controller == nil || s.Properties["controller.listener.names"] != "" {
+	if controller == nil || !lackedHostListener && s.Properties["controller.listener.names"] != "" {
+		return
+	}
+	id := cmp.Or(s.Properties["node.id"], s.Properties["broker.id"], "1")
+	s.setDefault("node.id", id, "")
+	s.setDefault("process.roles", "broker,controller", "")
+	s.setDefault("controller.listener.names", "CONTROLLER", "")
+	// A node of a larger cluster must neither elect itself nor keep the offsets only once.
+	if s.Properties["controller.quorum.bootstrap.servers"] != "" || len(splitList(s.Properties["controller.quorum.voters"])) >= 3 {
 		return
 	}
 	host := cmp.Or(strings.TrimPrefix(controller[1], "0.0.0.0"), "localhost")
-	defaults["node.id"] = cmp.Or(s.Properties["node.id"], s.Properties["broker.id"], "1")
-	defaults["controller.quorum.voters"] = defaults["node.id"] + "@" + host + ":" + controller[2]
-	maps.Copy(defaults, s.Properties)
-	s.Properties = defaults
+	s.setDefault("controller.quorum.voters", id+"@"+host+":"+controller[2], "")
+	for key, value := range singleNode() {
+		if key != "advertised.listeners" {
+			s.setDefault(key, value, "")
+		}
+	}
+}
+
+// defineHostListener supplies the listeners of confluent-local, if the container uses that image's
+// listener PLAINTEXT_HOST without any map of protocols. It reports whether that was so.
+func (s *Settings) defineHostListener() bool {
+	used := s.Properties["listeners"] + "," + s.Properties["advertised.listeners"]
+	if !strings.Contains(used, "PLAINTEXT_HOST://") || s.Properties["listener.security.protocol.map"] != "" {
+		return false
+	}
+	s.setDefault("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT", "")
+	s.setDefault("listeners", "PLAINTEXT://:29092,CONTROLLER://localhost:29093,PLAINTEXT_HOST://:9092", "")
+	s.setDefault("advertised.listeners", "PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092", "")
+	return true
 }
