@@ -36,7 +36,10 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	switch {
 	case reference != "":
 	case os.Getenv("GREGOR_INTEROP") != "":
-		reference = kit.Start(t, kit.Options{Apache: true, Extra: []string{"offsets.topic.num.partitions=1"}}).Addr
+		// Kafka's reads see only committed records. With the linger, a scenario that reads before a
+		// commit fails in every run, and not only on a busy machine.
+		extra := []string{"offsets.topic.num.partitions=1", "group.coordinator.append.linger.ms=20"}
+		reference = kit.Start(t, kit.Options{Apache: true, Extra: extra}).Addr
 		// Apache Kafka initializes its group coordinator on the first request, so retry until the
 		// coordinator answers.
 		admin := kadm.NewClient(kit.Client(t, reference))

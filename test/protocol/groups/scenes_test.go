@@ -145,6 +145,7 @@ func noSuchGroup(s *script) {
 
 func badJoins(s *script) {
 	s.do("a", "no protocols", 9, s.join(joinOptions{protocols: []string{}}))
+	s.awaitNewGroup()
 	s.list(5, nil, nil)
 	s.do("a", "no protocol type", 9, func() kmsg.Request { r := s.join(joinOptions{}); r.ProtocolType = ""; return r }())
 	s.do("a", "session too short", 9, s.join(joinOptions{session: 100}))
@@ -366,10 +367,7 @@ func standalone(s *script) {
 
 func leaving(s *script) {
 	r := s.do("a", "invite", 9, s.join(joinOptions{})).(*kmsg.JoinGroupResponse)
-	// Kafka can answer the first JoinGroup before DescribeGroups shows the group.
-	s.until("the new group", func() bool {
-		return quietly[*kmsg.DescribeGroupsResponse](s, 6, s.describe(s.group)).Groups[0].ErrorCode == 0
-	})
+	s.awaitNewGroup()
 	s.do("a", "describe", 6, s.describe(s.group))
 	s.do("a", "an invited member leaves", 5, s.leave(who(r.MemberID, nil)))
 	s.do("a", "it joins after that", 9, s.join(joinOptions{member: r.MemberID}))

@@ -209,6 +209,16 @@ func (s *script) joinWaits(join call) {
 	s.note("b waits: %v", join.waits())
 }
 
+// awaitNewGroup waits until the group that a JoinGroup has created is visible. Kafka answers the
+// JoinGroup before it commits the group, and DescribeGroups and ListGroups see only what is
+// committed.
+func (s *script) awaitNewGroup() {
+	s.t.Helper()
+	s.until("the new group", func() bool {
+		return quietly[*kmsg.DescribeGroupsResponse](s, 6, s.describe(s.group)).Groups[0].ErrorCode == 0
+	})
+}
+
 // state returns the state of the test's group, as DescribeGroups reports it.
 func (s *script) state() string {
 	return quietly[*kmsg.DescribeGroupsResponse](s, 5, s.describe(s.group)).Groups[0].State
