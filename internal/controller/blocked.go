@@ -43,8 +43,8 @@ func (c *partitionChange) isElectableAndOpen(id int32) bool {
 // replaceBlockedLeader elects other leaders for the partitions of a broker with a blocked listener.
 // The ISR stays the same, as in a preferred election.
 func (m *machine) replaceBlockedLeader(e env, broker int32) (records []metadata.Record) {
-	blocked := m.soft.sessions[broker]
-	if blocked == nil || !blocked.listenerBlocked || !m.leads(broker) {
+	successors := m.successorsOf(broker)
+	if len(successors) == 0 {
 		return nil
 	}
 	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
@@ -52,14 +52,42 @@ func (m *machine) replaceBlockedLeader(e env, broker int32) (records []metadata.
 			continue
 		}
 		c := m.changeOf(e, at)
-		canTakeOver := func(id int32) bool {
-			s := m.soft.sessions[id]
-			return s != nil && s.isNewerThanBlockOf(blocked) && c.isElectableAndOpen(id) && !m.isFull(at.p, id)
-		}
+		canTakeOver := func(id int32) bool { return successors[id] && c.isElectable(id) && !m.isFull(at.p, id) }
 		if i := slices.IndexFunc(c.replicas, canTakeOver); i >= 0 {
 			c.successor = c.replicas[i]
 			records = c.appendTo(records)
 		}
 	}
 	return records
+}
+
+// successorsOf returns the brokers that would serve clients better than the given one. There are
+// none unless that broker is a blocked leader.
+func (m *machine) successorsOf(broker int32) map[int32]bool {
+	blocked := m.soft.sessions[broker]
+	if blocked == nil || !blocked.listenerBlocked || !m.leads(broker) {
+		return nil
+	}
+	successors := map[int32]bool{}
+	for id, s := range m.soft.sessions {
+		isOpen := m.hard.isActive(id) && !s.listenerBlocked && s.isNewerThanBlockOf(blocked)
+		// A leader that its followers do not reach is replaced, perhaps by the blocked broker. It
+		// then rejoins the ISR, so without this rule the two would take turns until the repair.
+		hasFailed := s.unreachedAtOffset > blocked.blockedAtOffset
+		if isOpen && !hasFailed && hasListenersOf(m.hard.image.Broker(id), m.hard.image.Broker(broker)) {
+			successors[id] = true
+		}
+	}
+	return successors
+}
+
+// hasListenersOf reports whether b has each listener of other. A client finds a leader only through
+// the listener that it uses, so a move to another broker would cut off clients that are served now.
+func hasListenersOf(b, other *metadata.Broker) bool {
+	for _, endpoint := range other.Endpoints {
+		if _, found := b.Endpoint(endpoint.Name); !found {
+			return false
+		}
+	}
+	return true
 }

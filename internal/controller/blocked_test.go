@@ -13,11 +13,17 @@ import (
 // reportBlock sends one heartbeat for each broker, which says that a listener is blocked.
 func (w *logsWorld) reportBlock(ids ...int32) {
 	for _, id := range ids {
-		req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), CurrentMetadataOffset: w.m.hard.image.Offset()}
-		logreport.SetListenerBlocked(&req.UnknownTags)
-		w.ask(req)
-		w.e.nowMs++
+		w.heartbeatWhileBlocked(id)
 	}
+}
+
+// heartbeatWhileBlocked sends the heartbeat of a blocked broker that cannot reach these leaders.
+func (w *logsWorld) heartbeatWhileBlocked(id int32, unreached ...int32) {
+	req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), CurrentMetadataOffset: w.m.hard.image.Offset()}
+	logreport.SetListenerBlocked(&req.UnknownTags)
+	logreport.SetUnreachedLeaders(&req.UnknownTags, unreached)
+	w.ask(req)
+	w.e.nowMs++
 }
 
 func TestBrokerWithABlockedListenerIsElectedLast(t *testing.T) {
@@ -60,6 +66,49 @@ func TestLeaderStaysIfOneSettingBlocksAllBrokers(t *testing.T) {
 		w.wantLeader(1, "while broker 2 has not applied the setting")
 		w.reportBlock(2, 3, 1)
 		w.wantLeader(1, "when all have reported the block")
+	})
+}
+
+func TestBlockedLeaderDoesNotHandOverAgainToABrokerThatNobodyReached(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2, 3)
+		w.reportBlock(1, 3)
+		w.unfence(2)
+		w.reportBlock(1)
+		w.wantLeader(2, "after the handover")
+		w.heartbeatWhileBlocked(1, 2)
+		w.heartbeatWhileBlocked(3, 2)
+		w.wantLeader(1, "when no follower reaches broker 2")
+		w.tellProgress(0, 10, 1, 2, 3)
+		w.reportBlock(1, 3)
+		w.unfence(2)
+		w.reportBlock(1)
+		w.wantLeader(1, "when broker 2 is in sync again")
+	})
+}
+
+func TestBlockedLeaderHandsOverOnlyToABrokerWithAllItsListeners(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2, 3)
+		for _, id := range []int32{2, 3, 1} {
+			listeners := []string{"INTERNAL", "CLIENTS"}
+			if id == 2 {
+				listeners = listeners[:1]
+			}
+			w.shutDown(id)
+			w.register(id, restart{clean: true, listeners: listeners})
+			w.unfence(id)
+			w.tellProgress(0, 10, 1, 2, 3)
+		}
+		w.ask(&kmsg.ElectLeadersRequest{Version: 2})
+		w.wantLeader(1, "before the block")
+		w.reportBlock(1)
+		w.unfence(2)
+		w.reportBlock(1)
+		w.wantLeader(1, "while only a broker without the listener CLIENTS is known to be open")
+		w.unfence(3)
+		w.reportBlock(1)
+		w.wantLeader(3, "when a broker with both listeners is open")
 	})
 }
 

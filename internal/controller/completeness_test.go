@@ -32,6 +32,8 @@ type restart struct {
 	clean   bool
 	intact  bool
 	newDisk bool
+	// listeners are the names of the listeners that the broker registers.
+	listeners []string
 }
 
 const sessionMs = 9000 // the default of broker.session.timeout.ms
@@ -102,6 +104,9 @@ func (w *logsWorld) tryRegister(id int32, how restart) error {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{
 			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
 		})
+	}
+	for _, name := range how.listeners {
+		req.Listeners = append(req.Listeners, kmsg.BrokerRegistrationRequestListener{Name: name, Host: "localhost", Port: 9092})
 	}
 	intactSince := int64(-1)
 	if how.clean {

@@ -183,6 +183,9 @@ type session struct {
 	shutdownOffset int64
 	// unreached are the leaders to which the broker cannot connect. See unreached.go.
 	unreached []int32
+	// unreachedAtOffset is the offset of the metadata at which the broker last lost a leadership
+	// because its followers did not reach it, or 0.
+	unreachedAtOffset int64
 	// listenerBlocked is true if one of the broker's listeners refuses new connections. See
 	// blocked.go.
 	listenerBlocked bool

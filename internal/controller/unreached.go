@@ -46,6 +46,9 @@ func (m *machine) replaceUnreachedLeaders(e env, follower int32) (records []meta
 			return s == nil || !slices.Contains(s.unreached, leader) || unreached[id] || !c.canLead(id)
 		})
 		if len(witnesses) >= max(2, at.minISR) && containsAll(witnesses, c.isr) {
+			if s := m.soft.sessions[leader]; s != nil {
+				s.unreachedAtOffset = m.nextOffset()
+			}
 			c.unclean = leader
 			records = c.appendTo(records)
 		}

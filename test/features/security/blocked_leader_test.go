@@ -17,11 +17,12 @@ func TestBrokerWithABlockedListenerHandsItsPartitionsOverUntilTheRepair(t *testi
 	s := setup{listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", nil}}}.with("controller.quorum.voters=2@" + addr["CONTROLLER"])
 	ports := "listeners=CONTROLLER://" + addr["CONTROLLER"]
 	s.with("node.id=2", "process.roles=controller", ports, "advertised."+ports).start(t)
-	ports = "listeners=ADMIN://" + freeAddr(t)
-	s.with("node.id=3", "process.roles=broker", ports, "advertised."+ports).start(t)
 	const login = "listener.name.clients.plain.sasl.jaas.config=" + plainModule + " required user_admin="
+	s = s.with("process.roles=broker", "sasl.enabled.mechanisms=PLAIN", login+`"old";`)
+	ports = "listeners=ADMIN://" + freeAddr(t) + ",CLIENTS://" + freeAddr(t)
+	s.with("node.id=3", ports, "advertised."+ports).start(t)
 	ports = "listeners=ADMIN://" + addr["ADMIN"] + ",CLIENTS://" + addr["CLIENTS"]
-	b := s.with("process.roles=broker", ports, "advertised."+ports, "sasl.enabled.mechanisms=PLAIN", login+`"old";`).start(t)
+	b := s.with(ports, "advertised."+ports).start(t)
 	b.addr = addr
 
 	topic := kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
