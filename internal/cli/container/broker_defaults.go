@@ -39,15 +39,19 @@ func (s *Settings) completeSingleNode() {
 	}
 	id := cmp.Or(s.Properties["node.id"], s.Properties["broker.id"], "1")
 	s.setDefault("node.id", id, "")
-	s.setDefault("process.roles", "broker,controller", "")
-	s.setDefault("controller.listener.names", "CONTROLLER", "")
-	// A node of a larger cluster must neither elect itself nor keep the offsets only once.
+	defaults := singleNode()
+	for _, key := range []string{"process.roles", "controller.listener.names"} {
+		s.setDefault(key, defaults[key], "")
+	}
+	// A node of a dynamic quorum, or one of three voters or more, must neither elect itself nor
+	// keep the offsets only once. Two voters do get one replica, as in those images: with Kafka's
+	// default of three replicas, no group could start.
 	if s.Properties["controller.quorum.bootstrap.servers"] != "" || len(splitList(s.Properties["controller.quorum.voters"])) >= 3 {
 		return
 	}
 	host := cmp.Or(strings.TrimPrefix(controller[1], "0.0.0.0"), "localhost")
 	s.setDefault("controller.quorum.voters", id+"@"+host+":"+controller[2], "")
-	for key, value := range singleNode() {
+	for key, value := range defaults {
 		if key != "advertised.listeners" {
 			s.setDefault(key, value, "")
 		}
