@@ -106,6 +106,11 @@ func TestSecuredMixedCluster(t *testing.T) {
 				old.CheckTokens("admin")
 			}
 			mixed(t, controller.Addr, broker.Kill, func() { broker.Restart(t) }, ann...)
+			// Apache Kafka logs this with a stack trace, which would alarm an operator.
+			failure := regexp.MustCompile(`ControllerApis.*Unexpected error handling request.*apiKey=FETCH.*`)
+			if line := failure.FindString(controller.Log()); line != "" {
+				t.Errorf("a request of the broker has failed in the controller: %s", line)
+			}
 		})
 	}
 }

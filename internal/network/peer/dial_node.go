@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/protocol/request"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -55,18 +53,19 @@ func (c *Conn) isAnotherNode(ctx context.Context, clusterID string, nodeID int32
 	return resp.(*kmsg.ApiVersionsResponse).ErrorCode == kerr.RebootstrapRequired.Code, nil
 }
 
-// controlsAnotherCluster asks a controller of Apache Kafka or of an older release for a snapshot of
-// a past epoch. A controller compares the cluster id before it refuses that. DescribeCluster would
-// need the permission Alter, which brokers need not have.
+// controlsAnotherCluster sends a Fetch without topics to a controller of Apache Kafka or of an
+// older release. A controller compares the cluster id before it refuses that. DescribeCluster would
+// need the permission Alter, which brokers need not have, and Kafka 4.4 logs a stack trace when it
+// refuses a FetchSnapshot.
 func (c *Conn) controlsAnotherCluster(ctx context.Context, clusterID string) (bool, error) {
-	req := request.NewFetchSnapshot(-1, 1, kmsg.FetchSnapshotRequestTopicPartition{})
-	req.ClusterID = &clusterID
-	if _, isController := c.Version(req); !isController {
+	if _, isController := c.Version(&kmsg.FetchSnapshotRequest{}); !isController {
 		return false, nil
 	}
+	req := kmsg.NewPtrFetchRequest()
+	req.ClusterID = &clusterID
 	resp, err := c.Do(ctx, req)
 	if err != nil {
 		return false, err
 	}
-	return resp.(*kmsg.FetchSnapshotResponse).ErrorCode == kerr.InconsistentClusterID.Code, nil
+	return resp.(*kmsg.FetchResponse).ErrorCode == kerr.InconsistentClusterID.Code, nil
 }

@@ -75,13 +75,13 @@ func TestConnectionToAnUnconfirmedPeerEndsWhenItsNameHasMoved(t *testing.T) {
 
 func TestOlderPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
 	offered := &kmsg.ApiVersionsResponse{Version: 3, ApiKeys: []kmsg.ApiVersionsResponseApiKey{
-		{ApiKey: int16(kmsg.ApiVersions), MaxVersion: 5}, {ApiKey: int16(kmsg.FetchSnapshot)},
+		{ApiKey: int16(kmsg.ApiVersions), MaxVersion: 5}, {ApiKey: int16(kmsg.FetchSnapshot)}, {ApiKey: int16(kmsg.Fetch), MaxVersion: 12},
 	}}
 	noObjection := &kmsg.ApiVersionsResponse{Version: 5}
 	for name, responses := range map[string][]kmsg.Response{
-		"right":           {offered, noObjection, &kmsg.FetchSnapshotResponse{}},
-		"denied":          {offered, noObjection, &kmsg.FetchSnapshotResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}},
-		"another cluster": {offered, noObjection, &kmsg.FetchSnapshotResponse{ErrorCode: kerr.InconsistentClusterID.Code}},
+		"right":           {offered, noObjection, &kmsg.FetchResponse{Version: 12, ErrorCode: kerr.InvalidRequest.Code}},
+		"denied":          {offered, noObjection, &kmsg.FetchResponse{Version: 12, ErrorCode: kerr.ClusterAuthorizationFailed.Code}},
+		"another cluster": {offered, noObjection, &kmsg.FetchResponse{Version: 12, ErrorCode: kerr.InconsistentClusterID.Code}},
 		"another node":    {offered, &kmsg.ApiVersionsResponse{Version: 5, ErrorCode: kerr.RebootstrapRequired.Code}},
 	} {
 		kit.Bubble(t, func(t *testing.T) {

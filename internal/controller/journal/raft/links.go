@@ -16,7 +16,7 @@ import (
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
-	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -441,10 +441,15 @@ func (l *link) fetch(ctx context.Context, f *download) error {
 
 // partRequest builds a FetchSnapshot request for the bytes from position on (KIP-630).
 func partRequest(node, epoch int32, id journal.SnapshotID, position int64) *kmsg.FetchSnapshotRequest {
+	req := kmsg.NewPtrFetchSnapshotRequest()
+	req.ReplicaID, req.MaxBytes = node, partBytes
 	p := kmsg.NewFetchSnapshotRequestTopicPartition()
 	p.CurrentLeaderEpoch, p.Position = epoch, position
 	p.SnapshotID.EndOffset, p.SnapshotID.Epoch = id.End, id.Epoch
-	return request.NewFetchSnapshot(node, partBytes, p)
+	t := kmsg.NewFetchSnapshotRequestTopic()
+	t.Topic, t.Partitions = ident.MetadataTopic, append(t.Partitions, p)
+	req.Topics = append(req.Topics, t)
+	return req
 }
 
 // partOf returns the bytes in a FetchSnapshot response, and the total size of the snapshot file.
