@@ -20,8 +20,9 @@ import (
 // noteBlock records whether the heartbeat that has just renewed s reports a blocked listener.
 // offset is that of the controller's metadata.
 func (s *session) noteBlock(blocked bool, offset int64) {
+	s.heardMs = s.renewedMs
 	if blocked && !s.listenerBlocked {
-		s.blockedAtMs = s.renewedMs
+		s.blockedAtMs = s.heardMs
 		s.blockedAtOffset = offset
 	}
 	s.listenerBlocked = blocked
@@ -31,7 +32,7 @@ func (s *session) noteBlock(blocked bool, offset int64) {
 // after s had applied the metadata of that moment. One setting or one hung mount may block all
 // brokers, and they report that one after the other. So an older heartbeat proves nothing.
 func (s *session) isNewerThanBlockOf(other *session) bool {
-	return s.renewedMs > other.blockedAtMs && s.offset >= other.blockedAtOffset
+	return s.heardMs > other.blockedAtMs && s.offset >= other.blockedAtOffset
 }
 
 // isElectableAndOpen is like isElectable, but excludes a broker that has reported a block.
@@ -52,7 +53,9 @@ func (m *machine) replaceBlockedLeader(e env, broker int32) (records []metadata.
 			continue
 		}
 		c := m.changeOf(e, at)
-		canTakeOver := func(id int32) bool { return successors[id] && c.isElectable(id) && !m.isFull(at.p, id) }
+		canTakeOver := func(id int32) bool {
+			return successors[id] && c.isElectable(id) && !m.isFull(at.p, id) && m.isReachedByEnough(at, id)
+		}
 		if i := slices.IndexFunc(c.replicas, canTakeOver); i >= 0 {
 			c.successor = c.replicas[i]
 			records = c.appendTo(records)
@@ -79,6 +82,18 @@ func (m *machine) successorsOf(broker int32) map[int32]bool {
 		}
 	}
 	return successors
+}
+
+// isReachedByEnough reports whether a replica, as the leader, would keep a follower and
+// min.insync.replicas. Otherwise the handover would stop the writes that still succeed.
+func (m *machine) isReachedByEnough(at partitionAt, replica int32) bool {
+	inSync := 0
+	for _, id := range at.p.ISR {
+		if s := m.soft.sessions[id]; s == nil || !slices.Contains(s.unreached, replica) {
+			inSync++
+		}
+	}
+	return inSync >= min(max(2, at.minISR), len(at.p.ISR))
 }
 
 // hasListenersOf reports whether b has each listener of other. A client finds a leader only through

@@ -87,6 +87,34 @@ func TestBlockedLeaderDoesNotHandOverAgainToABrokerThatNobodyReached(t *testing.
 	})
 }
 
+func TestBlockedLeaderHandsOverOnlyToABrokerThatEnoughFollowersReach(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2, 3)
+		w.configure("min.insync.replicas", "2")
+		w.reportBlock(1, 3)
+		w.unfence(2)
+		w.heartbeatWhileBlocked(3, 2)
+		w.heartbeatWhileBlocked(1, 2)
+		w.wantLeader(1, "while no follower reaches broker 2")
+		w.heartbeatWhileBlocked(3)
+		w.heartbeatWhileBlocked(1, 2)
+		w.wantLeader(2, "when brokers 2 and 3 can commit without broker 1")
+	})
+}
+
+func TestPauseOfTheControllerDoesNotProveThatABrokerIsOpen(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2)
+		w.m.tick(w.e)
+		w.unfence(2)
+		w.reportBlock(1)
+		w.e.nowMs += sessionMs
+		w.m.tick(w.e)
+		w.reportBlock(1)
+		w.wantLeader(1, "without a heartbeat of broker 2 since the block")
+	})
+}
+
 func TestBlockedLeaderHandsOverOnlyToABrokerWithAllItsListeners(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)

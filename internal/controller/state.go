@@ -174,7 +174,9 @@ type softState struct {
 }
 
 type session struct {
-	renewedMs int64 // time of the last heartbeat
+	// heardMs is the time of the last heartbeat. The session runs from renewedMs, which is later if
+	// the controller itself has caused a delay.
+	heardMs, renewedMs int64
 	// offset is the metadata offset that the broker has reached.
 	offset int64
 	// shutdownOffset is used during the broker's controlled shutdown. It is the end offset of the
