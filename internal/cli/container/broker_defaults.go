@@ -38,10 +38,10 @@ func (s *Settings) completeSingleNode() {
 		return
 	}
 	id := cmp.Or(s.Properties["node.id"], s.Properties["broker.id"], "1")
-	s.setDefault("node.id", id, "")
+	s.fillIn("node.id", id)
 	defaults := singleNode()
 	for _, key := range []string{"process.roles", "controller.listener.names"} {
-		s.setDefault(key, defaults[key], "")
+		s.fillIn(key, defaults[key])
 	}
 	// A node of a dynamic quorum, or one of three voters or more, must neither elect itself nor
 	// keep the offsets only once. Two voters do get one replica, as in those images: with Kafka's
@@ -50,10 +50,10 @@ func (s *Settings) completeSingleNode() {
 		return
 	}
 	host := cmp.Or(strings.TrimPrefix(controller[1], "0.0.0.0"), "localhost")
-	s.setDefault("controller.quorum.voters", id+"@"+host+":"+controller[2], "")
+	s.fillIn("controller.quorum.voters", id+"@"+host+":"+controller[2])
 	for key, value := range defaults {
 		if key != "advertised.listeners" {
-			s.setDefault(key, value, "")
+			s.fillIn(key, value)
 		}
 	}
 }
@@ -65,8 +65,15 @@ func (s *Settings) defineHostListener() bool {
 	if !strings.Contains(used, "PLAINTEXT_HOST://") || s.Properties["listener.security.protocol.map"] != "" {
 		return false
 	}
-	s.setDefault("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT", "")
-	s.setDefault("listeners", "PLAINTEXT://:29092,CONTROLLER://localhost:29093,PLAINTEXT_HOST://:9092", "")
-	s.setDefault("advertised.listeners", "PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092", "")
+	s.fillIn("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT")
+	s.fillIn("listeners", "PLAINTEXT://:29092,CONTROLLER://localhost:29093,PLAINTEXT_HOST://:9092")
+	s.fillIn("advertised.listeners", "PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092")
 	return true
+}
+
+// fillIn is like setDefault, but also replaces an empty value, as the scripts of those images do.
+func (s *Settings) fillIn(key, value string) {
+	if s.Properties[key] == "" {
+		s.set(key, value, "")
+	}
 }

@@ -22,6 +22,10 @@ func TestEachVariableOfConfluentLocalMayBeLeftOut(t *testing.T) {
 		bothRoles + "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://k:29092,PLAINTEXT_HOST://k:9092":      {voters: "1@localhost:29093"},
 		localListeners + hostListener: {"advertised.listeners": "PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092"},
 
+		// Compose passes an empty value for a ${...} that is not set.
+		localListeners + " KAFKA_NODE_ID= KAFKA_PROCESS_ROLES= KAFKA_CONTROLLER_QUORUM_VOTERS=": {voters: "1@k:29093"},
+		localListeners + hostListener + " KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=":                {voters: "1@k:29093"},
+
 		// A node of a larger cluster keeps Kafka's number of replicas, and its own quorum.
 		bothRoles + localListeners + " KAFKA_CONTROLLER_QUORUM_VOTERS=1@k:29093,2@l:29093,3@m:29093": {replicas: ""},
 		bothRoles + localListeners + " KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=l:29093":            {voters: "", replicas: ""},
