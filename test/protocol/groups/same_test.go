@@ -48,8 +48,8 @@ func TestSameAnswersAsKafka(t *testing.T) {
 			return err
 		})
 	default:
-		t.Skipf("run make interop, or set %s to the address of an Apache Kafka 4.4.0 broker with group.initial.rebalance.delay.ms=0",
-			referenceEnv)
+		t.Skipf("run make interop, or set %s to the address of an Apache Kafka 4.4.0 broker with "+
+			"group.initial.rebalance.delay.ms=0 and offsets.topic.num.partitions=1", referenceEnv)
 	}
 	ours := os.Getenv(oursEnv)
 	if ours == "" {

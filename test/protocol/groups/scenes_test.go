@@ -145,7 +145,6 @@ func noSuchGroup(s *script) {
 
 func badJoins(s *script) {
 	s.do("a", "no protocols", 9, s.join(joinOptions{protocols: []string{}}))
-	s.awaitNewGroup()
 	s.list(5, nil, nil)
 	s.do("a", "no protocol type", 9, func() kmsg.Request { r := s.join(joinOptions{}); r.ProtocolType = ""; return r }())
 	s.do("a", "session too short", 9, s.join(joinOptions{session: 100}))
@@ -367,7 +366,6 @@ func standalone(s *script) {
 
 func leaving(s *script) {
 	r := s.do("a", "invite", 9, s.join(joinOptions{})).(*kmsg.JoinGroupResponse)
-	s.awaitNewGroup()
 	s.do("a", "describe", 6, s.describe(s.group))
 	s.do("a", "an invited member leaves", 5, s.leave(who(r.MemberID, nil)))
 	s.do("a", "it joins after that", 9, s.join(joinOptions{member: r.MemberID}))

@@ -31,6 +31,9 @@ func (s *script) as(actor string) *conn {
 
 // do sends a request on the actor's connection, and records the response in the transcript.
 func (s *script) do(actor, what string, version int16, req kmsg.Request) kmsg.Response {
+	if _, isDescribe := req.(*kmsg.DescribeGroupsRequest); isDescribe {
+		s.awaitCommits()
+	}
 	return s.finish(what, s.as(actor).send(version, req))
 }
 
@@ -161,6 +164,7 @@ func (s *script) describe(groups ...string) *kmsg.DescribeGroupsRequest {
 // list sends ListGroups and records the response. It drops all groups but the script's own, because
 // other tests share the broker.
 func (s *script) list(version int16, states, types []string) {
+	s.awaitCommits()
 	req := kmsg.NewPtrListGroupsRequest()
 	req.StatesFilter, req.TypesFilter = states, types
 	r := s.as("lister").send(version, req).reply().(*kmsg.ListGroupsResponse)
@@ -209,14 +213,11 @@ func (s *script) joinWaits(join call) {
 	s.note("b waits: %v", join.waits())
 }
 
-// awaitNewGroup waits until the group that a JoinGroup has created is visible. Kafka answers the
-// JoinGroup before it commits the group, and DescribeGroups and ListGroups see only what is
-// committed.
-func (s *script) awaitNewGroup() {
-	s.t.Helper()
-	s.until("the new group", func() bool {
-		return quietly[*kmsg.DescribeGroupsResponse](s, 6, s.describe(s.group)).Groups[0].ErrorCode == 0
-	})
+// awaitCommits waits until the coordinator has committed its records. Kafka answers a JoinGroup
+// before it commits the new group, and DescribeGroups and ListGroups see only what is committed.
+// A write that changes nothing is answered after all earlier writes to its partition.
+func (s *script) awaitCommits() {
+	quietly[*kmsg.DeleteGroupsResponse](s, 2, s.deleteGroups(s.group+"-none"))
 }
 
 // state returns the state of the test's group, as DescribeGroups reports it.
