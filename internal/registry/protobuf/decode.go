@@ -15,19 +15,30 @@ import (
 // order, with the defaults of unset fields, and without unknown fields and extensions. It stops
 // reading at its first error.
 type decoder struct {
-	symbols *symbols
-	wire    wireReader
-	out     []byte
-	depth   int
-	err     error
+	symbols   *symbols
+	isNatural bool // print values as people write them; see [parsed.DecodeNatural]
+	wire      wireReader
+	out       []byte
+	depth     int
+	err       error
 }
 
 func (p *parsed) Decode(data []byte, indexes []int) ([]byte, error) {
+	return p.decode(data, indexes, false)
+}
+
+// DecodeNatural differs from Decode in that integers of 64 bits are numbers. It also leaves out an
+// unset field that has presence, because encoding the field's default would set the field.
+func (p *parsed) DecodeNatural(data []byte, indexes []int) ([]byte, error) {
+	return p.decode(data, indexes, true)
+}
+
+func (p *parsed) decode(data []byte, indexes []int, isNatural bool) ([]byte, error) {
 	m, err := p.messageAt(indexes)
 	if err != nil {
 		return nil, err
 	}
-	d := decoder{symbols: p.symbols}
+	d := decoder{symbols: p.symbols, isNatural: isNatural}
 	d.message(m, []datum{{bytes: data}})
 	if d.hasFailed() {
 		return nil, d.err
@@ -94,6 +105,9 @@ func (d *decoder) members(m *message, parts []datum) {
 		}
 		if d.hasFailed() {
 			return
+		}
+		if d.isNatural && len(values) == 0 && s.label == optional {
+			continue
 		}
 		d.key(s.jsonName)
 		d.field(s, values)
@@ -166,7 +180,7 @@ func (d *decoder) scalar(s *slot, v datum) {
 		d.writeString(string(v.bytes))
 	case kind.isFloat():
 		d.out = javafloat.AppendJSON(d.out, kind.float(v.raw), kind.bits)
-	case kind.bits == 64:
+	case kind.bits == 64 && !d.isNatural:
 		d.writeString(kind.formatInteger(v.raw))
 	default:
 		d.write(kind.formatInteger(v.raw))

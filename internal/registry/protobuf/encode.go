@@ -23,6 +23,11 @@ type encoder struct {
 	err     error
 }
 
+// EncodeNatural accepts what DecodeNatural prints, and all that Encode accepts.
+func (p *parsed) EncodeNatural(json []byte, message string) (data []byte, indexes []int, err error) {
+	return p.Encode(json, message)
+}
+
 func (p *parsed) Encode(json []byte, message string) (data []byte, indexes []int, err error) {
 	m, indexes, err := p.messageNamed(message)
 	if err != nil {

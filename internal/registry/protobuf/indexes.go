@@ -41,6 +41,16 @@ func (p *parsed) messageAt(indexes []int) (*message, error) {
 	return m, nil
 }
 
+// MessageName returns the full name of the message type that a record's message indexes select, or
+// "" if they select none. Encode takes that name, to write a record of the same type.
+func (p *parsed) MessageName(indexes []int) string {
+	m, err := p.messageAt(indexes)
+	if err != nil {
+		return ""
+	}
+	return m.String()
+}
+
 func itemAt(messages []*message, index int) *message {
 	if index < 0 || index >= len(messages) {
 		return nil
