@@ -94,6 +94,10 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	if err != nil {
 		return nil, nil, err
 	}
+	return dialForLong(ctx, io, c.Bootstrap.Value(), props)
+}
+
+func dialForLong(ctx context.Context, io tool.IO, bootstrap string, props map[string]string) (*kgo.Client, func(), error) {
 	changed := new(changeTracker)
 	warned := &warnings{to: io.Err}
 	io.Err = warned
@@ -102,7 +106,7 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	if 0 < limit && limit < defaultRetryTimeout {
 		opts = append(opts, kgo.RetryTimeout(limit))
 	}
-	client, err := New(io, c.Bootstrap.Value(), LimitEachWait(props), opts...)
+	client, err := New(io, bootstrap, LimitEachWait(props), opts...)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -24,6 +24,7 @@ type Flags struct {
 	byName     map[string]*Flag
 	output     *Flag
 	takesWords bool
+	takesTopic bool
 	lastWins   bool
 }
 
@@ -136,6 +137,12 @@ func (f *Flags) JSON() bool { return f.output != nil && f.output.Value() == "jso
 // TakesWords declares that the tool uses the positional arguments in Rest. Otherwise positional
 // arguments are ignored with a warning.
 func (f *Flags) TakesWords() { f.takesWords = true }
+
+// TakesTopic is like TakesWords, and declares that the first positional argument is a topic.
+func (f *Flags) TakesTopic() {
+	f.takesWords = true
+	f.takesTopic = true
+}
 
 // LastWins allows any option to be repeated, and uses its last value. Kafka's tools that are built
 // on argparse4j behave this way.
