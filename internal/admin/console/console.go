@@ -75,7 +75,7 @@ func New(o Options) (*Console, error) {
 		}
 		c.open = &session{kafka: kafka, schemas: schemas}
 	} else {
-		c.mux.HandleFunc("GET /login", func(w http.ResponseWriter, _ *http.Request) { c.write(w, http.StatusOK, loginPage("", "")) })
+		c.mux.HandleFunc("GET /login", func(w http.ResponseWriter, r *http.Request) { c.write(w, http.StatusOK, loginPage(r, "")) })
 		c.mux.HandleFunc("POST /login", c.login)
 		c.mux.HandleFunc("POST /logout", c.logout)
 	}

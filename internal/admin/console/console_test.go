@@ -84,9 +84,22 @@ func TestEveryPageNeedsALogin(t *testing.T) {
 	c := newConsole(t, "PLAIN")
 	for _, route := range c.routes {
 		for _, method := range []string{"GET", "POST"} {
-			if w := ask(c, method, route.Path, "", "Cookie", c.cookie("").Name+"=guess"); w.Header().Get("Location") != "/login" {
+			w := ask(c, method, route.Path, "", "Cookie", c.cookie("").Name+"=guess")
+			if !strings.HasPrefix(w.Header().Get("Location"), "/login") {
 				t.Errorf("%s %s: status %d without a login", method, route.Path, w.Code)
 			}
+		}
+	}
+}
+
+func TestALoginLeadsOnlyToPagesOfTheConsole(t *testing.T) {
+	c := newConsole(t, "PLAIN")
+	for address, want := range map[string]string{
+		"/topic?name=a%26b": "/topic?name=a%26b", "/topic/records?name=a&export=csv&done=produce": "/topic/records?name=a",
+		"": "/", "/logout": "/", "%": "/", "//other.invalid": "/", `/\other.invalid`: "/", "https://other.invalid/topics": "/topics",
+	} {
+		if got := c.wantedPage(address); got != want {
+			t.Errorf("%q leads to %q, want %q", address, got, want)
 		}
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/pages"
 	"gregor/internal/admin/console/view"
 )
 
@@ -40,8 +43,31 @@ func mechanism(name, user, password string) sasl.Mechanism {
 	return plain.Auth{User: user, Pass: password}.AsMechanism()
 }
 
-func loginPage(user, problem string) *view.Page {
-	form := view.Act("login", "Log in", "Use the name and password of a Kafka user.", view.Input("user", "User", user, ""), view.Password())
+// wantedPage returns the page to open after a login. Anybody can put an address into a link to the
+// login form, so the result is built anew from the path of a route, and never leads to another site.
+func (c *Console) wantedPage(address string) string {
+	wanted, err := url.Parse(address)
+	if err != nil || !slices.ContainsFunc(c.routes, func(r pages.Route) bool { return r.Path == wanted.Path }) {
+		return "/"
+	}
+	// A download would leave the login form on the screen.
+	query := view.Without(wanted.Query(), "download", "export")
+	return strings.TrimSuffix(wanted.Path+view.With(query), "?")
+}
+
+// loginURL returns the address of a login form that leads back to the page of r.
+func (c *Console) loginURL(r *http.Request) string {
+	wanted := c.wantedPage(r.URL.RequestURI())
+	address := view.URL("/login", "next", wanted)
+	if wanted == "/" || len(address) > maxQueryBytes {
+		return "/login"
+	}
+	return address
+}
+
+func loginPage(r *http.Request, problem string) *view.Page {
+	form := view.Act("login", "Log in", "Use the name and password of a Kafka user.",
+		view.Input("user", "User", r.PostForm.Get("user"), ""), view.Password(), view.Hidden("next", r.FormValue("next")))
 	form.Title = ""
 	return &view.Page{Title: "Log in", Problem: problem, Sections: []view.Section{form}}
 }
@@ -81,9 +107,9 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		c.o.Logger.Warn("console login failed", "user", view.Line(user, 100), "from", r.RemoteAddr, "error", view.Line(err.Error(), 500))
 		if errors.Is(err, kerr.SaslAuthenticationFailed) {
-			c.write(w, http.StatusForbidden, loginPage(user, "The name or the password is wrong."))
+			c.write(w, http.StatusForbidden, loginPage(r, "The name or the password is wrong."))
 		} else {
-			c.write(w, http.StatusBadGateway, loginPage(user, "The console cannot reach its broker. The broker's log says why."))
+			c.write(w, http.StatusBadGateway, loginPage(r, "The console cannot reach its broker. The broker's log says why."))
 		}
 		return
 	}
@@ -93,11 +119,11 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	token, ok := c.sessions.add(user, kafka, schemas)
 	if !ok {
 		kafka.Close()
-		c.write(w, http.StatusTooManyRequests, loginPage(user, "Too many users are logged in. Try later, or at another broker."))
+		c.write(w, http.StatusTooManyRequests, loginPage(r, "Too many users are logged in. Try later, or at another broker."))
 		return
 	}
 	http.SetCookie(w, c.cookie(token))
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	http.Redirect(w, r, c.wantedPage(r.FormValue("next")), http.StatusSeeOther)
 }
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {

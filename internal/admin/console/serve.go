@@ -22,7 +22,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		if live {
 			_ = send(w, update{Login: true})
 		} else {
-			http.Redirect(w, r, "/login", http.StatusSeeOther)
+			http.Redirect(w, r, c.loginURL(r), http.StatusSeeOther)
 		}
 		return
 	}

@@ -27,6 +27,7 @@ func TestSecurity(t *testing.T) {
 	b.open("/topics")
 	b.refused("password is wrong", "login", "user=admin", "password=guess")
 	b.submit("login", "password=secret")
+	b.see("h1", "Topics")
 	if cookie := b.eval(`() => document.cookie`); cookie != "" {
 		t.Errorf("scripts can read the cookie %s", cookie)
 	}
@@ -67,6 +68,7 @@ func TestSecurity(t *testing.T) {
 	b.navigateBy(`() => fetch("/logout", {method: "POST"})`)
 
 	b.submit("login", "user=admin", "password=secret")
+	b.see("h1", "Brokers")
 	b.open("/acls")
 	b.follow("Delete")
 	b.destroy("delete-acl", "User:alice")

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"strconv"
 	"strings"
@@ -108,4 +109,13 @@ func With(query url.Values, pairs ...string) string {
 		}
 	}
 	return URL("", append(kept, pairs...)...)
+}
+
+// Without returns a copy of query that lacks the named parameters.
+func Without(query url.Values, names ...string) url.Values {
+	query = maps.Clone(query)
+	for _, name := range names {
+		query.Del(name)
+	}
+	return query
 }

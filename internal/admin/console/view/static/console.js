@@ -56,7 +56,7 @@ function follow(pause, status) {
     events = new EventSource(location.pathname + location.search);
     events.onmessage = event => {
       const update = JSON.parse(event.data);
-      if (update.login) return location.assign("/login");
+      if (update.login) return location.assign(location.pathname + (location.search || "?")); // leads to the login form
       for (const [id, html] of Object.entries(update.sections ?? {})) {
         const section = document.getElementById(id), parsed = document.createElement("template");
         parsed.innerHTML = html; // the server has escaped this HTML, as it does for a full page
