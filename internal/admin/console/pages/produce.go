@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -35,7 +34,7 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 	p.Add(view.Act("produce", "Produce record", note, slices.Concat(
 		formatFields(r, "Key", key, append(slices.Clone(formats), "empty")), []view.Field{view.Area("key", "Key", "null")},
 		formatFields(r, "Value", value, append(formats, "null")), []view.Field{
-			view.Area("value", "Value", ""), view.Area("headers", "Headers, one on each line", "name=value, or only a name for null"),
+			view.Area("value", "Value", ""), view.Area("headers", "Headers, one on each line", "name=value or name: value; only a name for null"),
 			view.Input("partition", "Partition", "", "chosen by the key"),
 		})...))
 	for _, v := range []client.Version{key, value} {
@@ -134,6 +133,22 @@ func typedBytes(ctx context.Context, r *Request, part string) (data []byte, err 
 	return data, nil
 }
 
+// typedHeader parses "name=value", "name: value" or "name:value". A name alone has the value null.
+// In "a:b=c" the colon is part of the name, because no space follows the colon.
+func typedHeader(line string) kgo.RecordHeader {
+	name, value, found := strings.Cut(line, "=")
+	switch {
+	case strings.Contains(name, ": "):
+		name, value, found = strings.Cut(line, ": ")
+	case !found:
+		name, value, found = strings.Cut(line, ":")
+	}
+	if !found {
+		return kgo.RecordHeader{Key: name}
+	}
+	return kgo.RecordHeader{Key: name, Value: []byte(value)}
+}
+
 func produce(ctx context.Context, r *Request) error {
 	t, err := r.topic(ctx, r.name())
 	if err != nil {
@@ -154,8 +169,7 @@ func produce(ctx context.Context, r *Request) error {
 		return err
 	}
 	for _, line := range lines(r.field("headers")) {
-		key, value, _ := bytes.Cut([]byte(line), []byte("="))
-		rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: string(key), Value: value})
+		rec.Headers = append(rec.Headers, typedHeader(line))
 	}
 	if err := r.Kafka.Produce(ctx, rec); err != nil {
 		return err
