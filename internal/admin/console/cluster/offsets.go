@@ -52,6 +52,25 @@ func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition,
 	return offsets
 }
 
+// Starts returns the first offsets of all partitions, which are fetched once per State.
+func (c *Client) Starts(ctx context.Context, s *State) Offsets {
+	starts, _ := s.starts.get(func() (Offsets, error) { return c.Offsets(ctx, s, s.AllPartitions(), request.Earliest), nil })
+	return starts
+}
+
+// CountFrom returns the number of offsets between starts and the ends of the topic's partitions. It
+// returns -1 if an offset of any partition is unknown.
+func (t *Topic) CountFrom(starts Offsets) int64 {
+	var count int64
+	for _, p := range t.Partitions {
+		if p.End < 0 || starts.Of(p) < 0 {
+			return -1
+		}
+		count += max(0, p.End-starts[p])
+	}
+	return count
+}
+
 // CopyLags returns, for each partition, the number of offsets not yet copied to the remote store.
 // The result is empty for a topic without tiered storage, and omits partitions whose leader fails
 // to respond.

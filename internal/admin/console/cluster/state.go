@@ -27,6 +27,7 @@ type State struct {
 	watchedSince time.Time // watchedSince is when tracking of the end offsets began.
 	operations   int32     // operations is the bit set of the user's cluster permissions.
 	sizes        lazy[Sizes]
+	starts       lazy[Offsets]
 	readings     lazy[Readings]
 	byID         map[[16]byte]*Topic
 }

@@ -10,6 +10,8 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -75,14 +77,17 @@ func topicList(ctx context.Context, r *Request, listed []*cluster.Topic) view.Se
 	sizes, sizesErr := r.Kafka.Sizes(ctx, r.state)
 	readings, readingsErr := r.Kafka.Readings(ctx, r.state)
 	section := view.Section{Live: "topics", Problem: cmp.Or(incomplete("sizes", sizesErr), incomplete("groups", readingsErr))}
+	starts := r.Kafka.Starts(ctx, r.state)
+	section.Note = "Records are counted by their offsets, so a topic with compaction or transactions has fewer."
 	if !r.state.May(kmsg.ACLOperationDescribe) {
-		section.Note = "Sizes need the permission Describe on the cluster. You see only the groups that you may describe."
+		section.Note += " Sizes need the permission Describe on the cluster. You see only the groups that you may describe."
 	}
 	listed = slices.SortedStableFunc(slices.Values(listed), func(a, b *cluster.Topic) int { return view.CompareTexts(a.Name, b.Name) })
-	section.Table = view.Paged(r.Query, "topics", "Topic, Partitions, Replicas, Size on disk, Records/s, Read by, Replication", listed,
+	const columns = "Topic, Records, Partitions, Replicas, Size on disk, Records/s, Read by, Replication"
+	section.Table = view.Paged(r.Query, "topics", columns, listed,
 		func(t *cluster.Topic) view.Row {
 			return view.Row{
-				topicLink(t.Name), view.Count(len(t.Partitions)),
+				topicLink(t.Name), view.Count(t.CountFrom(starts)), view.Count(len(t.Partitions)),
 				view.Count(len(t.Partitions[0].Replicas)), view.Bytes(sizes.Of(t.Partitions...)),
 				rateCell(t.Rate, t.Active), readersCell(readings, t.Name), health(t.Offline, t.UnderReplicated, "topic", t.Name),
 			}
@@ -90,8 +95,31 @@ func topicList(ctx context.Context, r *Request, listed []*cluster.Topic) view.Se
 	return section
 }
 
+// isInternal reports whether the brokers or the schema registry keep their own state in t.
+func isInternal(t *cluster.Topic) bool {
+	return t.Internal || t.Name == ident.RemoteLogTopic || t.Name == "_schemas"
+}
+
+// wantedTopics lists the topics. It includes the internal topics only if the user asks for them, or
+// filters the list.
+func wantedTopics(ctx context.Context, r *Request) view.Section {
+	listed := only(r.state.Topics, func(t *cluster.Topic) bool { return !isInternal(t) })
+	internal := len(r.state.Topics) - len(listed)
+	if internal == 0 || r.queried("filter") != "" {
+		return topicList(ctx, r, r.state.Topics)
+	}
+	toggle := view.Link{Text: "Show " + words.Count(internal, "internal topic"), URL: view.With(r.Query, "internal", "true")}
+	if r.Query.Get("internal") == "true" {
+		listed = r.state.Topics
+		toggle = view.Link{Text: "Hide internal topics", URL: view.With(r.Query, "internal", "false")}
+	}
+	section := topicList(ctx, r, listed)
+	section.Links = []view.Link{toggle}
+	return section
+}
+
 func topics(ctx context.Context, r *Request, p *view.Page) error {
-	p.Add(topicList(ctx, r, r.state.Topics),
+	p.Add(wantedTopics(ctx, r),
 		view.Act("create-topic", "Create topic", "",
 			view.Input("name", "Name", "", ""),
 			view.Input("partitions", "Partitions", "", "the broker's default"),
