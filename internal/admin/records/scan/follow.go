@@ -1,0 +1,141 @@
+package scan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/request"
+)
+
+const (
+	// followPause is the time between two looks at a quiet topic. Long polls would show a record a
+	// little sooner, but could not merge the records of different leaders by time.
+	followPause = 100 * time.Millisecond
+	// followPatience limits how long a silent leader holds up the other leaders in one look.
+	followPatience = 2 * time.Second
+	// lookUpPause is the time between two searches for new partitions, and between two requests to
+	// a leader that is silent.
+	lookUpPause = 5 * time.Second
+)
+
+// Follow calls visit with the records that come after the ranges, also in new partitions, until ctx
+// ends or a callback fails. It calls caughtUp before each wait. With Options.Skip it outlasts every
+// outage, and reports each once.
+func (t *Topic) Follow(ctx context.Context, s Selection, after []Range, visit func(*Record) error, caughtUp func() error) error {
+	f := follower{Topic: t, selection: s, next: map[int32]int64{}, outages: map[int32]*outage{}, lookedUp: time.Now()}
+	for _, r := range after {
+		f.next[r.Partition] = r.To
+	}
+	for {
+		if err := caughtUp(); err != nil {
+			return err
+		}
+		if !clock.Sleep(ctx, followPause) {
+			return ctx.Err()
+		}
+		err := f.step(ctx, visit)
+		if errors.Is(err, ErrStop) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+type follower struct {
+	*Topic
+	selection Selection
+	next      map[int32]int64 // next has the next offset of each partition.
+	outages   map[int32]*outage
+	lookedUp  time.Time
+}
+
+// outage is a time in which a partition does not tell its end.
+type outage struct {
+	since, retryAt time.Time
+	isReported     bool
+}
+
+func (f *follower) step(ctx context.Context, visit func(*Record) error) error {
+	ranges, err := f.newRanges(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := f.newScan(ranges, false)
+	if err != nil {
+		return err
+	}
+	err = s.visitInOrder(ctx, visit)
+	for _, c := range s.cursors {
+		f.next[c.unread.Partition] = c.unread.From
+		if c.failed {
+			f.outages[c.unread.Partition] = &outage{retryAt: time.Now().Add(f.options.Patience), isReported: true}
+		}
+	}
+	return err
+}
+
+// newRanges returns the offsets that have been written since the last step.
+func (f *follower) newRanges(ctx context.Context) (ranges []Range, err error) {
+	partitions, err := f.duePartitions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, followPatience)
+	defer cancel()
+	ends, failed := f.offsets(limited, partitions, request.Latest, !f.options.Uncommitted)
+	for _, p := range partitions {
+		switch {
+		case failed[p] != nil:
+			err = f.noteFailure(ctx, p, failed[p])
+		case ends[p] < f.next[p]:
+			// A leader tells its end only when that end cannot go back by a clean election (KIP-207).
+			err = f.skip(ctx, fmt.Errorf("partition %d was truncated from offset %d to %d, so some offsets will repeat", p, f.next[p], ends[p]))
+			f.next[p] = ends[p]
+		default:
+			delete(f.outages, p)
+			ranges = append(ranges, Range{p, f.next[p], ends[p]})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return ranges, nil
+}
+
+func (f *follower) duePartitions(ctx context.Context) ([]int32, error) {
+	age := time.Since(f.lookedUp)
+	if age >= lookUpPause || len(f.outages) > 0 && age >= lookUpPause/10 {
+		limited, cancel := context.WithTimeout(ctx, followPatience)
+		defer cancel()
+		if err := f.refresh(limited); err != nil && limited.Err() == nil {
+			return nil, err
+		}
+		f.lookedUp = time.Now()
+	}
+	partitions, err := f.selected(f.selection)
+	isResting := func(p int32) bool { return f.outages[p] != nil && time.Now().Before(f.outages[p].retryAt) }
+	return slices.DeleteFunc(partitions, isResting), err
+}
+
+// noteFailure reports an outage when it has lasted longer than a change of the leader does.
+func (f *follower) noteFailure(ctx context.Context, partition int32, err error) error {
+	o := f.outages[partition]
+	if o == nil {
+		o = &outage{since: time.Now()}
+		f.outages[partition] = o
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		o.retryAt = time.Now().Add(lookUpPause)
+	}
+	if o.isReported || time.Since(o.since) < lookUpPause {
+		return nil
+	}
+	o.isReported = true
+	return f.skip(ctx, err)
+}

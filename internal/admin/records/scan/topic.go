@@ -1,0 +1,168 @@
+package scan
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var (
+	// ErrStop is returned by a visitor to end a scan after the current record.
+	ErrStop = errors.New("the scan is stopped")
+	// ErrDeleted means that retention or a user has deleted records before the scan reached them.
+	ErrDeleted = errors.New("were deleted before they could be read")
+	// ErrNoTopic means that the topic does not exist, or no longer exists.
+	ErrNoTopic = errors.New("does not exist")
+
+	errNoLeader = request.Transient(errors.New("no broker leads the partition; gregor doctor shows why"))
+)
+
+// Cluster sends requests to any broker, or to a certain one.
+type Cluster interface {
+	kmsg.Requestor
+	At(broker int32) kmsg.Requestor
+}
+
+type clientCluster struct{ *kgo.Client }
+
+func (c clientCluster) At(broker int32) kmsg.Requestor { return c.Broker(int(broker)) }
+
+// Through returns the Cluster that a client is connected to.
+func Through(client *kgo.Client) Cluster { return clientCluster{client} }
+
+// Options adjust the scans of a topic. All fields are optional.
+type Options struct {
+	// Uncommitted includes the records of aborted and open transactions.
+	Uncommitted bool
+	// Keep chooses records by their timestamps before the merge. See [Selection.Includes].
+	Keep func(timestampMs int64) bool
+	// Patience is how long a scan waits for a leader that fails. The default is 30 s.
+	Patience time.Duration
+	// MemoryBytes is about how much a scan holds beside its current batch. The default is 32 MiB.
+	MemoryBytes int
+	// MaxBatchBytes limits the size of a batch after decompression. The default is 1 GiB.
+	MaxBatchBytes int64
+	// Pace is told the size of each response, and of each batch that is decompressed. It may sleep,
+	// and its error ends the scan.
+	Pace func(ctx context.Context, bytes int) error
+	// Progress is told how many more offsets the scan has passed.
+	Progress func(offsets int64)
+	// Skip is told of batches and partitions that cannot be read, and of [ErrDeleted]. The scan
+	// continues without those records. If Skip is nil, the scan ends with the error.
+	Skip func(error)
+}
+
+// Topic is a topic that is open for scans.
+type Topic struct {
+	cluster Cluster
+	options Options
+	topic   request.Topic
+	leaders []int32 // leaders has the leader of each partition, or -1.
+}
+
+// Open looks up a topic and its leaders.
+func Open(ctx context.Context, cluster Cluster, name string, o Options) (*Topic, error) {
+	o.Patience = cmp.Or(o.Patience, 30*time.Second)
+	o.MemoryBytes = cmp.Or(o.MemoryBytes, 32<<20)
+	o.MaxBatchBytes = cmp.Or(o.MaxBatchBytes, 1<<30)
+	t := &Topic{cluster: cluster, options: o, topic: request.Topic{Name: name}}
+	err := request.Retry(ctx, o.Patience, func() error { return t.lookUp(ctx, cluster) })
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// Partitions returns the number of partitions.
+func (t *Topic) Partitions() int { return len(t.leaders) }
+
+func (t *Topic) lookUp(ctx context.Context, broker kmsg.Requestor) error {
+	resp, err := request.Metadata(ctx, broker, t.topic.Name)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 {
+		return request.ErrIncomplete
+	}
+	found := resp.Topics[0]
+	switch {
+	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code:
+		return fmt.Errorf("topic %s %w", t.topic.Name, ErrNoTopic)
+	case found.ErrorCode != 0:
+		return fmt.Errorf("cannot read topic %s: %w", t.topic.Name, request.Answer(found.ErrorCode, nil))
+	case t.leaders != nil && t.topic.ID != found.TopicID:
+		return fmt.Errorf("topic %s was deleted and created again, so the topic that was being read %w", t.topic.Name, ErrNoTopic)
+	}
+	t.topic.ID = found.TopicID
+	for len(t.leaders) < len(found.Partitions) {
+		t.leaders = append(t.leaders, -1)
+	}
+	for _, p := range found.Partitions {
+		if t.checkPartition(p.Partition) == nil {
+			t.leaders[p.Partition] = p.Leader
+		}
+	}
+	return nil
+}
+
+// refresh looks the leaders up again. If no broker answers, the known leaders stay.
+func (t *Topic) refresh(ctx context.Context) error {
+	err := t.lookUp(ctx, request.WithTimeout(t.cluster, t.options.Patience))
+	if request.IsTransient(err) {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (t *Topic) checkPartition(partition int32) error {
+	if partition < 0 || int(partition) >= len(t.leaders) {
+		return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", t.topic.Name, partition, len(t.leaders)-1)
+	}
+	return nil
+}
+
+// leaderError means that a leader has not answered at all, which concerns all of its partitions.
+type leaderError struct{ error }
+
+func (e leaderError) Unwrap() error { return e.error }
+
+// at returns a requestor for a leader, which may be -1. All its errors are transient leaderErrors.
+func (t *Topic) at(leader int32) kmsg.Requestor {
+	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		if leader < 0 {
+			return nil, leaderError{errNoLeader}
+		}
+		resp, err := request.WithTimeout(t.cluster.At(leader), t.options.Patience+fetchWait).Request(ctx, req)
+		if err != nil {
+			return nil, leaderError{fmt.Errorf("the leader, broker %d, does not answer: %w", leader, err)}
+		}
+		return resp, nil
+	})
+}
+
+// skip reports records that cannot be read. It returns nil if the scan may go on without them.
+func (t *Topic) skip(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case t.options.Skip == nil || errors.Is(err, ErrNoTopic) || errors.Is(err, kerr.TopicAuthorizationFailed):
+		return err
+	}
+	t.options.Skip(err)
+	return nil
+}
+
+func (t *Topic) pace(ctx context.Context, bytes int) error {
+	if t.options.Pace == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return t.options.Pace(ctx, bytes)
+}
