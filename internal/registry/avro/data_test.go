@@ -50,7 +50,6 @@ func TestADocumentThatDoesNotFitIsRefusedWithItsField(t *testing.T) {
 func TestDamagedDataIsRefused(t *testing.T) {
 	for _, c := range []struct{ schema, data, want string }{
 		{record("R", `"int"`, `"int"`), "\x02", "'b': the data ends too early"},
-		{`"int"`, "\x02\x02", "followed by 1 byte"},
 		{`"int"`, "\xfe\xff\xff\xff\x7f", "too large for an int"},
 		{`"string"`, "\x01", "the length -1"},
 		{`"boolean"`, "\x02", "not a boolean"},

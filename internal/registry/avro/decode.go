@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"unicode/utf8"
 
 	"gregor/internal/base/javafloat"
 	"gregor/internal/base/words"
@@ -15,21 +14,44 @@ import (
 
 // Decode converts Avro data to Avro's JSON encoding. As in Confluent's serializers, the top-level
 // value has two exceptions: bytes have no length prefix, and a union's value is not wrapped in an
-// object.
+// object. Bytes after the value are ignored, because some producers send their whole buffer.
 func (s *parsed) Decode(data []byte, _ []int) ([]byte, error) {
-	d := decoder{rest: data}
-	switch s.root.kind {
-	case kindBytes:
-		d.bytes(int64(len(data)))
-	case kindUnion:
-		d.value(choose(&d, s.root, s.root.branches), 0)
-	default:
+	d := s.newDecoder(data)
+	if s.root.kind == kindUnion {
+		d.value(choose(d, s.root, s.root.branches), 0)
+	} else {
 		d.value(s.root, 0)
 	}
-	if d.hasRoom(0) && len(d.rest) > 0 {
+	return d.result()
+}
+
+// restOfLongBytes is what remains of a 64-bit integer after a magic byte and a schema id.
+const restOfLongBytes = 3
+
+// DecodeNatural converts Avro data to natural JSON. A value that has no natural form is written so
+// that EncodeNatural restores it.
+//
+// Bytes after the value are ignored, unless the data has exactly three bytes. The callers guess
+// whether a record has a schema, and a plain 64-bit integer above 2^24 looks like a small schema id
+// with three bytes of data. Unread bytes are the only sign that such a guess is wrong.
+func (s *parsed) DecodeNatural(data []byte, _ []int) ([]byte, error) {
+	d := s.newDecoder(data)
+	d.natural = true
+	d.value(s.root, 0)
+	if len(d.rest) > 0 && len(data) == restOfLongBytes {
 		d.fail("the value is followed by %s", words.Count(len(d.rest), "byte"))
 	}
-	if d.err != nil {
+	return d.result()
+}
+
+func (s *parsed) newDecoder(data []byte) *decoder {
+	const bytesPerField = 24 // a usual name, its punctuation, and the growth of a number
+	expectedBytes := min(len(data)+bytesPerField*(1+len(s.root.fields)), 64<<10)
+	return &decoder{rest: data, out: make([]byte, 0, expectedBytes), unprefixed: s.root.kind == kindBytes}
+}
+
+func (d *decoder) result() ([]byte, error) {
+	if !d.hasRoom(0) {
 		return nil, fmt.Errorf("the data cannot be read with its Avro schema: %w", d.err)
 	}
 	return d.out, nil
@@ -43,35 +65,44 @@ type decoder struct {
 	rest []byte
 	out  []byte
 	err  error
+
+	natural    bool
+	unprefixed bool // true if the whole schema is "bytes", which then have no length prefix
 }
 
 // value decodes one value of type n. depth is the number of enclosing objects and arrays in the
 // output.
 func (d *decoder) value(n *node, depth int) {
-	if !d.hasRoom(0) {
-		return
+	switch {
+	case !d.hasRoom(0):
+	case d.natural && n.logical != nil:
+		d.logical(n, depth)
+	default:
+		d.underlying(n, depth)
 	}
+}
+
+// underlying is like value, but ignores the logical type of n.
+func (d *decoder) underlying(n *node, depth int) {
 	switch n.kind {
 	case kindNull:
 		d.out = append(d.out, "null"...)
 	case kindBoolean:
 		d.boolean()
 	case kindInt, kindLong:
-		d.integer(n.kind)
+		d.out = strconv.AppendInt(d.out, d.integer(n.kind), 10)
 	case kindFloat:
 		d.out = javafloat.AppendJSON(d.out, float64(math.Float32frombits(uint32(d.littleEndian(4)))), 32)
 	case kindDouble:
 		d.out = javafloat.AppendJSON(d.out, math.Float64frombits(d.littleEndian(8)), 64)
 	case kindString:
 		d.string()
-	case kindBytes:
-		d.bytes(d.long())
-	case kindFixed:
-		d.bytes(int64(n.size))
+	case kindBytes, kindFixed:
+		d.bytes(d.content(n))
 	case kindEnum:
 		d.out = jsontree.AppendString(d.out, choose(d, n, n.symbols))
 	case kindUnion:
-		d.union(n, depth+1)
+		d.union(n, depth)
 	case kindRecord:
 		d.record(n, depth+1)
 	case kindArray:
@@ -87,8 +118,11 @@ func (d *decoder) union(n *node, depth int) {
 		d.value(branch, depth)
 		return
 	}
-	d.open('{', depth)
-	d.member(branch.name.String(), branch, depth)
+	if d.natural && d.bare(n, branch, depth) {
+		return
+	}
+	d.open('{', depth+1)
+	d.member(branch.name.String(), branch, depth+1)
 	d.close('}')
 }
 
@@ -135,9 +169,13 @@ func (d *decoder) open(bracket byte, depth int) {
 	d.out = append(d.out, bracket)
 }
 
-func (d *decoder) member(key string, typ *node, depth int) {
+func (d *decoder) key(key string) {
 	d.out = jsontree.AppendString(d.out, key)
 	d.out = append(d.out, ':')
+}
+
+func (d *decoder) member(key string, typ *node, depth int) {
+	d.key(key)
 	d.value(typ, depth)
 	d.out = append(d.out, ',')
 }
@@ -158,26 +196,41 @@ func (d *decoder) boolean() {
 	d.out = strconv.AppendBool(d.out, b == 1)
 }
 
-func (d *decoder) integer(k kind) {
+func (d *decoder) integer(k kind) int64 {
 	n := d.long()
-	if k == kindInt && n != int64(int32(n)) {
+	if !k.holds(n) {
 		d.fail("%d is too large for an int", n)
 	}
-	d.out = strconv.AppendInt(d.out, n, 10)
+	return n
 }
 
 func (d *decoder) string() {
-	d.out = jsontree.AppendString(d.out, string(d.take(d.long())))
+	d.out = jsontree.AppendString(d.out, d.take(d.long()))
 }
 
-// bytes converts the given number of input bytes to a JSON string. Each byte becomes one code
-// point: 0xE9 becomes U+00E9.
-func (d *decoder) bytes(size int64) {
-	var text []byte
-	for _, b := range d.take(size) {
-		text = utf8.AppendRune(text, rune(b))
+// content reads a value of the type n, which is bytes or fixed.
+func (d *decoder) content(n *node) []byte {
+	switch {
+	case n.kind == kindFixed:
+		return d.take(int64(n.size))
+	case d.unprefixed:
+		return d.take(int64(len(d.rest)))
 	}
-	d.out = jsontree.AppendString(d.out, string(text))
+	return d.take(d.long())
+}
+
+// bytes writes data as a JSON string. Each byte becomes one code point: 0xE9 becomes U+00E9.
+// Natural JSON also escapes the control characters that JSON allows, so that people see them.
+func (d *decoder) bytes(data []byte) {
+	d.out = append(d.out, '"')
+	for _, b := range data {
+		if d.natural && 0x7F <= b && b <= 0x9F {
+			d.out = jsontree.AppendEscape(d.out, b)
+		} else {
+			d.out = jsontree.AppendRune(d.out, rune(b))
+		}
+	}
+	d.out = append(d.out, '"')
 }
 
 // choose reads an index, and returns the enum symbol or union branch at that index.

@@ -6,5 +6,8 @@
 // text. Every recursive walk of the graph therefore has its own depth limit, and either visits each
 // named type once or charges its work to a schema.Budget.
 //
+// Data is converted to and from two kinds of JSON. Avro's JSON is what Confluent's tools use.
+// Natural JSON differs in logical types (logical.go) and in unions (shape.go).
+//
 // Start reading at [Parse] and the type node.
 package avro

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	stepsPerMismatch = 10 // the cost of trying a union branch that does not match
+	stepsPerMismatch     = 10 // the cost of trying a union branch that does not match
+	stepsPerLogicalValue = 5
 	// stepsPerSlowNumber is charged for a number that has an exponent or is longer than
 	// longestQuickNumber. strconv parses some of these, such as 5e-324, a thousand times more
 	// slowly than usual.
@@ -23,10 +24,20 @@ const (
 	longestQuickNumber = 30
 )
 
-// Encode converts Avro's JSON encoding to Avro data. It accepts two extensions: a field with a
-// default may be omitted, and a union's value needs no wrapper object if it matches only one
-// branch.
+// Encode converts Avro's JSON encoding to Avro data. It accepts three extensions: a field with a
+// default may be omitted, a union's value needs no wrapper object if it matches only one branch,
+// and a decimal may be a number.
 func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
+	return s.encode(json, &encoder{})
+}
+
+// EncodeNatural converts natural JSON to Avro data. It also accepts what Encode accepts, except for
+// a string of bytes that could be a typed decimal, UUID or duration.
+func (s *parsed) EncodeNatural(json []byte, _ string) ([]byte, []int, error) {
+	return s.encode(json, &encoder{natural: true})
+}
+
+func (s *parsed) encode(json []byte, e *encoder) ([]byte, []int, error) {
 	if len(json) > schema.MaxDecodedBytes {
 		return nil, nil, fmt.Errorf("the document is larger than %s", words.Size(schema.MaxDecodedBytes))
 	}
@@ -35,7 +46,8 @@ func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 		return nil, nil, err
 	}
 	// out must not be nil even if nothing is written, because a nil value is a tombstone.
-	e := encoder{out: []byte{}, budget: schema.NewBudget()}
+	e.out = []byte{}
+	e.budget = schema.NewBudget()
 	if err := e.value(s.root, document, place{}); err != nil {
 		return nil, nil, fmt.Errorf("the document does not fit the Avro schema: %w", err)
 	}
@@ -54,6 +66,7 @@ type encoder struct {
 	out       []byte
 	budget    *schema.Budget
 	exhausted bool
+	natural   bool
 }
 
 // place describes the position of a value in the JSON document.
@@ -68,12 +81,24 @@ func (at place) inside() place { return place{at.depth + 1, at.inDefault} }
 
 func (e *encoder) value(n *node, v *jsontree.Value, at place) error {
 	if at.depth > schema.MaxDepth || len(e.out) > schema.MaxDecodedBytes || !e.budget.Spend(stepsFor(v)) {
-		e.exhausted = true
-		return mismatchf("the value is too large, too deep or too costly to encode; write out defaults, and wrap the values of unions")
+		return e.giveUp()
 	}
-	if n.kind == kindUnion {
+	switch {
+	case n.kind == kindUnion:
 		return e.union(n, v, at)
+	case n.logical != nil && !at.inDefault: // a default is always a value of the underlying type
+		return e.logical(n, v, at)
 	}
+	return e.underlying(n, v, at)
+}
+
+func (e *encoder) giveUp() error {
+	e.exhausted = true
+	return mismatchf("the value is too large, too deep or too costly to encode; write out defaults, and wrap the values of unions")
+}
+
+// underlying is like value, but ignores the logical type of n.
+func (e *encoder) underlying(n *node, v *jsontree.Value, at place) error {
 	if !n.kind.acceptsData(v) {
 		return mismatchf("expected %s, but found %s", n, v.Kind)
 	}
@@ -114,7 +139,7 @@ func (e *encoder) union(n *node, v *jsontree.Value, at place) error {
 	if len(v.Members) == 1 && !at.inDefault {
 		wrapper := v.Members[0]
 		e.budget.Spend(len(wrapper.Key) / bytesPerStep)
-		if i, ok := n.branchPositions[nameIn("", wrapper.Key)]; ok {
+		if i, ok := n.branchNamed(wrapper.Key); ok {
 			e.count(i)
 			return e.value(n.branches[i], wrapper.Value, at.inside())
 		}
@@ -123,23 +148,32 @@ func (e *encoder) union(n *node, v *jsontree.Value, at place) error {
 }
 
 // unwrapped encodes a union value that does not name its branch, such as 5 instead of {"int": 5}.
-// The value must match exactly one branch. In a field's default, the first matching branch is used.
+// In natural JSON, the owner of the value's shape is used if it matches. In a field's default, the
+// first matching branch is used. Otherwise the value must match exactly one branch.
 func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
+	var mismatches []error
+	owner := noOwner
+	if e.natural && !at.inDefault {
+		e.spendOnKeys(v)
+		owner = union.ownerOf(v)
+	}
+	if owner != noOwner {
+		err := e.tryBranch(union, owner, v, at)
+		if err == nil || e.exhausted {
+			return err
+		}
+		mismatches = append(mismatches, err)
+	}
 	e.budget.Spend(len(union.branches))
 	var found *node
-	var mismatches []error
 	for i, branch := range union.branches {
-		if !branch.kind.acceptsData(v) {
+		if i == owner || !e.mayFit(union, branch, v) {
 			continue
 		}
-		start := len(e.out)
-		e.count(i)
-		switch err := e.value(branch, v, at); {
+		switch err := e.tryBranch(union, i, v, at); {
 		case e.exhausted || err == nil && at.inDefault:
 			return err
 		case err != nil:
-			e.budget.Spend(stepsPerMismatch)
-			e.out = e.out[:start]
 			mismatches = append(mismatches, err)
 		case found != nil:
 			return mismatchf("the value fits both %s and %s; choose one, as in {%q: VALUE}", found, branch, found.name)
@@ -150,10 +184,34 @@ func (e *encoder) unwrapped(union *node, v *jsontree.Value, at place) error {
 	switch {
 	case found != nil:
 		return nil
-	case len(mismatches) == 1:
+	case len(mismatches) == 1 || owner != noOwner:
 		return mismatches[0]
 	}
 	return mismatchf(`found %s that fits no type of the union; to choose one, write {"TYPE": VALUE} with its full name`, v.Kind)
+}
+
+// mayFit reports whether a branch is worth trying for a bare value. In Avro's JSON, a decimal does
+// not compete for a number with the other branches.
+func (e *encoder) mayFit(union, branch *node, v *jsontree.Value) bool {
+	return branch.kind.acceptsData(v) || branch.logical != nil && !v.Is(jsontree.Null) && (e.natural || union.isOptional())
+}
+
+// tryBranch encodes v as the branch at position i. If v does not match, nothing is written.
+func (e *encoder) tryBranch(union *node, i int, v *jsontree.Value, at place) error {
+	start := len(e.out)
+	e.count(i)
+	err := e.value(union.branches[i], v, at)
+	if err != nil {
+		e.budget.Spend(stepsPerMismatch)
+		e.out = e.out[:start]
+	}
+	return err
+}
+
+func (e *encoder) spendOnKeys(v *jsontree.Value) {
+	for _, m := range v.Members {
+		e.budget.Spend(1 + len(m.Key)/bytesPerStep)
+	}
 }
 
 func (e *encoder) record(n *node, v *jsontree.Value, at place) error {
@@ -220,7 +278,7 @@ func (e *encoder) integer(k kind, v *jsontree.Value) error {
 		n = int64(f)
 		ok = f == math.Trunc(f) && math.Abs(f) < 1<<53
 	}
-	if !ok || k == kindInt && n != int64(int32(n)) {
+	if !ok || !k.holds(n) {
 		return mismatchf("%.100s is not a whole number of %d bits", v.Text, k.bits())
 	}
 	e.out = binary.AppendVarint(e.out, n)

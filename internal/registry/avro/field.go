@@ -3,6 +3,8 @@ package avro
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"gregor/internal/registry/jsontree"
@@ -30,6 +32,7 @@ func (p *parser) fillRecord(n *node, v *jsontree.Value) error {
 			return fmt.Errorf("field %q: %w", written.Text, err)
 		}
 	}
+	n.recordShape = recordShape(slices.Collect(maps.Keys(n.positions)))
 	return nil
 }
 

@@ -59,6 +59,7 @@ func (p *parser) definition(k kind, v *jsontree.Value, space string) (*node, err
 	if err := p.fill(n, v); err != nil {
 		return nil, fmt.Errorf("%.200s: %w", n, err)
 	}
+	n.logical = logicalTypeOf(n)
 	if n != first && !p.allowConflicts && !sameDefinition(first, n) {
 		return nil, fmt.Errorf("the type %q has two different definitions; rename one, or refer to the first by its name", n.name)
 	}

@@ -42,6 +42,7 @@ func (k kind) isPrimitive() bool  { return kindNull <= k && k <= kindString }
 func (k kind) isNumber() bool     { return kindInt <= k && k <= kindDouble }
 func (k kind) isFloating() bool   { return k == kindFloat || k == kindDouble }
 func (k kind) isByteString() bool { return k == kindBytes || k == kindString }
+func (k kind) isBinary() bool     { return k == kindBytes || k == kindFixed }
 func (k kind) isNamed() bool      { return k >= kindRecord }
 
 // bits returns the width of a numeric kind in bits.
@@ -51,6 +52,9 @@ func (k kind) bits() int {
 	}
 	return 64
 }
+
+// holds reports whether an int or long can have the value n.
+func (k kind) holds(n int64) bool { return k != kindInt || n == int64(int32(n)) }
 
 // elementKey returns the JSON attribute that declares the element type of an array or a map.
 func (k kind) elementKey() string {
@@ -79,6 +83,11 @@ type node struct {
 
 	positions       map[string]int // maps a name to its index in node.fields or node.symbols
 	branchPositions map[name]int
+
+	// These fields serve natural JSON.
+	logical     logicalType // nil for most types
+	recordShape shape
+	owners      map[shape]int // maps a shape to its index in node.branches; nil if the union is optional
 }
 
 type field struct {

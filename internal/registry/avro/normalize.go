@@ -1,7 +1,6 @@
 package avro
 
 import (
-	"math"
 	"slices"
 	"strings"
 	"unicode"
@@ -127,7 +126,7 @@ func toLatin1(r rune) rune {
 // library accepts.
 func (n *node) leadingProperties() []string {
 	logical := optionalString(n.properties, "logicalType")
-	if logical == nil || !n.allowsLogicalType(logical.Text) {
+	if logical == nil || n.namesJavaClass() || !n.allowsLogicalType(logical.Text) {
 		return nil
 	}
 	if logical.Text != "decimal" {
@@ -139,36 +138,11 @@ func (n *node) leadingProperties() []string {
 	return []string{"logicalType", "precision", "scale"}
 }
 
-func (n *node) allowsLogicalType(logical string) bool {
+func (n *node) namesJavaClass() bool {
 	for _, key := range [...]string{"avro.java.string", "java-class", "java-key-class", "java-element-class"} {
 		if optionalString(n.properties, key) != nil {
-			return false
+			return true
 		}
 	}
-	switch logical {
-	case "date", "time-millis":
-		return n.kind == kindInt
-	case "time-micros", "timestamp-millis", "timestamp-micros", "timestamp-nanos",
-		"local-timestamp-millis", "local-timestamp-micros", "local-timestamp-nanos":
-		return n.kind == kindLong
-	case "uuid":
-		return n.kind == kindString || n.size == 16
-	case "duration":
-		return n.size == 12
-	case "big-decimal":
-		return n.kind == kindBytes
-	case "decimal":
-		return n.allowsDecimal()
-	}
 	return false
-}
-
-func (n *node) allowsDecimal() bool {
-	precision, hasPrecision := n.properties.Get("precision").Int(32)
-	scale, hasScale := n.properties.Get("scale").Int(32)
-	if !hasPrecision || !hasScale && n.properties.Get("scale") != nil {
-		return false
-	}
-	hasRoom := n.kind == kindBytes || float64(precision) <= math.Log10(2)*(8*float64(n.size)-1)
-	return hasRoom && precision > 0 && 0 <= scale && scale <= precision
 }

@@ -21,12 +21,14 @@ type parser struct {
 	stored     bool // parse leniently; see schema.Source.Stored
 	usedEarly  []*node
 	ownRecords []*node
+	ownUnions  []*node
 }
 
 func (p *parser) document(text string, stored bool) (*node, error) {
 	p.stored = stored
 	p.usedEarly = nil
 	p.ownRecords = nil
+	p.ownUnions = nil
 	tree, err := jsontree.ParseMetered(text, jsontree.Syntax{Comments: true, Trailing: stored}, p.meter)
 	if err != nil {
 		return nil, err
@@ -39,6 +41,9 @@ func (p *parser) document(text string, stored bool) (*node, error) {
 		if n.kind == kindUndefined {
 			return nil, fmt.Errorf("the type %.200q is not defined; define it, or add a reference to the subject that does", n.name)
 		}
+	}
+	for _, n := range p.ownUnions {
+		n.assignOwners()
 	}
 	if stored {
 		return root, nil
@@ -86,6 +91,7 @@ func (p *parser) object(v *jsontree.Value, space string) (*node, error) {
 	}
 	n := unnamed(k)
 	n.properties = propertiesOf(v, k.reserves)
+	n.logical = logicalTypeOf(n)
 	if !k.isPrimitive() {
 		n.element, err = p.typeAt(v, k.elementKey(), space)
 	}
@@ -95,6 +101,7 @@ func (p *parser) object(v *jsontree.Value, space string) (*node, error) {
 func (p *parser) union(items []*jsontree.Value, space string) (*node, error) {
 	n := unnamed(kindUnion)
 	n.branchPositions = map[name]int{}
+	p.ownUnions = append(p.ownUnions, n)
 	for i, item := range items {
 		branch, err := p.anyType(item, space)
 		if err != nil {

@@ -21,18 +21,15 @@ type decimal struct {
 }
 
 func parseDecimal(text string) decimal {
-	mantissa, power, _ := strings.Cut(strings.ToLower(text), "e")
-	whole, fraction, _ := strings.Cut(mantissa, ".")
-	padded := strings.TrimLeft(whole+fraction, "-0")
-	if padded == "" {
+	negative, padded, scale := jsontree.SplitNumber(text)
+	if padded == "0" {
 		return decimal{text: text}
 	}
 	d := decimal{text: text, sign: 1, digits: strings.TrimRight(padded, "0")}
-	if text[0] == '-' {
+	if negative {
 		d.sign = -1
 	}
-	d.exponent, _ = strconv.Atoi(cmp.Or(power, "0")) // cannot fail: jsontree limits exponents to nine digits
-	d.exponent += len(padded) - len(d.digits) - len(fraction)
+	d.exponent = len(padded) - len(d.digits) - scale
 	return d
 }
 

@@ -3,7 +3,9 @@ package jsonschema
 import (
 	"bytes"
 	"cmp"
+	stdjson "encoding/json"
 	"fmt"
+	"unicode/utf8"
 
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
@@ -107,6 +109,21 @@ func (p *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 		return nil, nil, err
 	}
 	return data, nil, nil
+}
+
+// DecodeNatural is like Decode, but keeps numbers and strings as the producer wrote them. It builds
+// no tree for a valid document.
+func (p *parsed) DecodeNatural(data []byte, _ []int) ([]byte, error) {
+	var line bytes.Buffer
+	if len(data) <= schema.MaxDecodedBytes && utf8.Valid(data) && stdjson.Compact(&line, data) == nil {
+		return line.Bytes(), nil
+	}
+	return p.Decode(data, nil) // replaces what is not UTF-8, or says where the error is
+}
+
+// EncodeNatural is the same as Encode, because the data is already JSON as people write it.
+func (p *parsed) EncodeNatural(json []byte, message string) ([]byte, []int, error) {
+	return p.Encode(json, message)
 }
 
 func readDocument(json []byte) (*jsontree.Value, error) {

@@ -1,6 +1,7 @@
 package jsontree
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,15 +24,10 @@ func (v *Value) appendNumber(out []byte, style Style) []byte {
 
 // appendBigDecimal formats a number as Java's BigDecimal.toString does.
 func appendBigDecimal(out []byte, text string) []byte {
-	mantissa, exponent := cutExponent(text)
-	whole, fraction, _ := strings.Cut(mantissa, ".")
-	digits := strings.TrimLeft(whole+fraction, "-0")
-	if digits == "" {
-		digits = "0"
-	} else if text[0] == '-' {
+	negative, digits, scale := SplitNumber(text)
+	if negative {
 		out = append(out, '-')
 	}
-	scale := len(fraction) - exponent
 	point := len(digits) - scale
 	switch {
 	case scale == 0:
@@ -46,8 +42,13 @@ func appendBigDecimal(out []byte, text string) []byte {
 	return fmt.Appendf(out, "%s.%sE%+d", digits[:1], digits[1:], point-1)
 }
 
-func cutExponent(number string) (mantissa string, exponent int) {
-	mantissa, digits, _ := strings.Cut(strings.ToUpper(number), "E")
-	exponent, _ = strconv.Atoi(digits)
-	return mantissa, exponent
+// SplitNumber returns the parts of a finite number, whose magnitude is digits * 10^-scale. The
+// digits keep their trailing zeros, but have no leading ones. Zero is "0", and is never negative.
+// The number's exponent must have at most nine digits, which Parse ensures.
+func SplitNumber(text string) (negative bool, digits string, scale int) {
+	mantissa, power, _ := strings.Cut(strings.ToUpper(text), "E")
+	exponent, _ := strconv.Atoi(cmp.Or(power, "0"))
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	digits = strings.TrimLeft(whole+fraction, "+-0")
+	return digits != "" && text[0] == '-', cmp.Or(digits, "0"), len(fraction) - exponent
 }

@@ -66,19 +66,38 @@ func (v *Value) appendObject(out []byte, style Style) []byte {
 
 // AppendString appends s in quotes. It escapes only what JSON requires. Bytes that are not UTF-8
 // become U+FFFD.
-func AppendString(out []byte, s string) []byte {
-	const hex = "0123456789ABCDEF"
+func AppendString[T string | []byte](out []byte, s T) []byte {
+	plain := 0
+	for plain < len(s) && s[plain] < utf8.RuneSelf && !needsEscape(rune(s[plain])) {
+		plain++
+	}
 	out = append(out, '"')
-	for _, r := range s {
-		if r >= ' ' && r != '"' && r != '\\' {
-			out = utf8.AppendRune(out, r)
-		} else if i := strings.IndexRune("\"\\\b\t\n\f\r", r); i >= 0 {
-			out = append(out, '\\', `"\btnfr`[i])
-		} else {
-			out = append(out, '\\', 'u', '0', '0', hex[r>>4], hex[r&15])
+	out = append(out, s[:plain]...)
+	if plain < len(s) {
+		for _, r := range string(s[plain:]) {
+			out = AppendRune(out, r)
 		}
 	}
 	return append(out, '"')
+}
+
+func needsEscape(r rune) bool { return r < ' ' || r == '"' || r == '\\' }
+
+// AppendRune appends one character of a string, and escapes it if JSON requires that.
+func AppendRune(out []byte, r rune) []byte {
+	if needsEscape(r) {
+		return AppendEscape(out, byte(r))
+	}
+	return utf8.AppendRune(out, r)
+}
+
+// AppendEscape appends the shortest escape sequence for a character from U+0000 to U+00FF.
+func AppendEscape(out []byte, c byte) []byte {
+	const hex = "0123456789ABCDEF"
+	if i := strings.IndexByte("\"\\\b\t\n\f\r", c); i >= 0 {
+		return append(out, '\\', `"\btnfr`[i])
+	}
+	return append(out, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 }
 
 // Sorted returns a copy of members in the order of CompareKeys.

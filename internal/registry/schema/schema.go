@@ -69,6 +69,13 @@ type Parsed interface {
 	// schema. The indexes result is that type's position in the schema. It is nil for Avro and JSON
 	// Schema.
 	Encode(json []byte, message string) (data []byte, indexes []int, err error)
+
+	// DecodeNatural is like Decode, but returns natural JSON, with values as people write them:
+	// a decimal is an exact number, a date is "2024-01-31", and the value of a union names its
+	// branch only where the value alone would be ambiguous.
+	DecodeNatural(data []byte, indexes []int) (json []byte, err error)
+	// EncodeNatural is like Encode, but reads natural JSON. It is the inverse of DecodeNatural.
+	EncodeNatural(json []byte, message string) (data []byte, indexes []int, err error)
 }
 
 // Comparison contains the options for a compatibility check.

@@ -75,6 +75,18 @@ type Decoded struct {
 // Decode converts a key or value to JSON. It returns ErrNoSchema if the data is null or has no
 // schema id. If the registry does not know the id, the error satisfies client.IsNotFound.
 func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
+	return s.decodeWith(ctx, p, schema.Parsed.Decode)
+}
+
+// DecodeNatural is like Decode, but writes values as people do; see schema.Parsed.DecodeNatural.
+func (s *Serde) DecodeNatural(ctx context.Context, p Part) (Decoded, error) {
+	return s.decodeWith(ctx, p, schema.Parsed.DecodeNatural)
+}
+
+// decodeMethod is the method Decode or DecodeNatural of a schema.
+type decodeMethod func(parsed schema.Parsed, data []byte, indexes []int) ([]byte, error)
+
+func (s *Serde) decodeWith(ctx context.Context, p Part, method decodeMethod) (Decoded, error) {
 	framed := p.Data
 	if p.Header != nil {
 		framed = p.Header
@@ -87,7 +99,7 @@ func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 	if found.err != nil {
 		return Decoded{Name: name}, fmt.Errorf("schema %v: %w", name, found.err)
 	}
-	json, err := decode(found.parsed, p, rest)
+	json, err := decode(found.parsed, method, p, rest)
 	if err != nil {
 		err = fmt.Errorf("the data does not fit schema %v: %w", name, err)
 	}
@@ -96,7 +108,7 @@ func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 
 // decode converts a key or value to JSON. The caller has read the schema id or guid from p.Header,
 // or from p.Data if there is no header. The last argument holds the bytes that followed the id.
-func decode(parsed schema.Parsed, p Part, rest []byte) (json []byte, err error) {
+func decode(parsed schema.Parsed, method decodeMethod, p Part, rest []byte) (json []byte, err error) {
 	var indexes []int
 	if parsed.Type() == schema.Protobuf {
 		indexes, rest, err = framing.CutIndexes(rest)
@@ -107,7 +119,7 @@ func decode(parsed schema.Parsed, p Part, rest []byte) (json []byte, err error) 
 	if p.Header != nil {
 		rest = p.Data
 	}
-	return parsed.Decode(rest, indexes)
+	return method(parsed, rest, indexes)
 }
 
 func (s *Serde) find(ctx context.Context, key cacheKey) entry {

@@ -14,6 +14,7 @@ import (
 type EncoderOptions struct {
 	Message  string // the full name of a Protobuf message; defaults to the first message
 	InHeader bool   // write the guid to a header instead of prefixing the data with the id
+	Natural  bool   // read values as people write them; see schema.Parsed.EncodeNatural
 }
 
 // Encoder encodes keys or values with one schema. It is safe for concurrent use, and sends no
@@ -47,7 +48,11 @@ func (s *Serde) Encoder(ctx context.Context, v client.Version, o EncoderOptions)
 // Encode converts a JSON document to a record key or value. If EncoderOptions.InHeader is set,
 // header is the value of the record header that identifies the schema; otherwise it is nil.
 func (e *Encoder) Encode(json []byte) (data, header []byte, err error) {
-	bare, indexes, err := e.parsed.Encode(json, e.options.Message)
+	encode := e.parsed.Encode
+	if e.options.Natural {
+		encode = e.parsed.EncodeNatural
+	}
+	bare, indexes, err := encode(json, e.options.Message)
 	if err != nil {
 		return nil, nil, err
 	}
