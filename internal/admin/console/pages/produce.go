@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/admin/console/codec"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/serde"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/console/cluster"
-	"gregor/internal/admin/console/codec"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/serde"
 )

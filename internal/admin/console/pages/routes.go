@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/admin/console/codec"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/codec"
 )
 
 // Route is one page of the web console, together with the form actions that it accepts.

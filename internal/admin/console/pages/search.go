@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"gregor/internal/admin/console/cluster"
-	"gregor/internal/admin/console/codec"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/serde"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/admin/console/cluster"
-	"gregor/internal/admin/console/codec"
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/protocol/record"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/admin/console/codec"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
 )

@@ -70,13 +70,15 @@ func EncodeNumber(format, text string) ([]byte, error) {
 	return binary.BigEndian.AppendUint64(nil, math.Float64bits(f)), errors.Unwrap(err)
 }
 
+const uuidBytes = 16
+
 // decodeUUID reads 16 bytes, or the text that Kafka's UUIDSerializer writes.
 func decodeUUID(data []byte) (string, error) {
 	if len(data) == 36 {
 		// Invalid hex fails the length check below.
 		data, _ = hex.DecodeString(strings.ReplaceAll(string(data), "-", ""))
 	}
-	if len(data) != 16 {
+	if len(data) != uuidBytes {
 		return "", errors.New("the decoder UUID needs 16 bytes, or a UUID as text")
 	}
 	return fmt.Sprintf("%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:]), nil
@@ -97,7 +99,7 @@ func guessByLength(data []byte) string {
 		return "double"
 	case len(data) == 8:
 		return "long"
-	case len(data) == 16 && data[6]>>4 >= 1 && data[6]>>4 <= 8 && data[8]>>6 == 2:
+	case len(data) == uuidBytes && data[6]>>4 >= 1 && data[6]>>4 <= 8 && data[8]>>6 == 2:
 		// The version and variant bits are valid for a UUID (RFC 9562).
 		return "UUID"
 	}

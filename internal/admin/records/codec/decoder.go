@@ -7,11 +7,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"time"
 
-	"gregor/internal/admin/console/view"
 	"gregor/internal/coordinator/recordjson"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
@@ -20,9 +17,6 @@ import (
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/serde"
 )
-
-// registryTimeout is the total time that one Decoder may spend fetching schemas.
-const registryTimeout = 2500 * time.Millisecond
 
 // Auto names the decoder that guesses the format.
 const Auto = "auto"
@@ -36,64 +30,59 @@ func Choices() []string {
 	return slices.Concat([]string{Auto, "text", "schema"}, Numbers(), []string{"UUID", "hex", "base64", "internal"})
 }
 
-// Part is a decoded record key or value.
-type Part struct {
-	Raw  []byte
-	Text []byte // Text is the decoded text, or Raw if no decoder was used.
-	Used string // Used is the display name of the decoder, or empty.
-	Err  error  // Err is set if the chosen or guessed decoder failed.
-	// Subject and Version identify where the schema is registered, if the registry reports that.
-	Subject string
-	Version int
-}
-
-// Decoder decodes the records of one topic for one page. It is not safe for concurrent use. The
-// caller must call Close.
+// Decoder decodes the records of one topic. It is not safe for concurrent use. The caller must
+// call Close.
 type Decoder struct {
 	topic          string
 	keyAs, valueAs string
 	types          recordjson.Types
-	schemas        *serde.Serde // schemas is nil without a registry.
-
-	// fetching is the context for requests to the registry. Once it is done, only cached schemas
-	// are used.
-	fetching    context.Context
-	stop        context.CancelFunc
-	unavailable error
+	registry
 }
 
 // NewDecoder returns a Decoder for a topic. keyAs and valueAs must each be one of Choices, or empty
 // for Auto.
 func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs string) (*Decoder, error) {
 	d := &Decoder{
-		topic:   topic,
-		keyAs:   cmp.Or(keyAs, Auto),
-		valueAs: cmp.Or(valueAs, Auto),
-		types:   recordjson.TypesOf(topic),
-		schemas: schemas,
+		topic:    topic,
+		keyAs:    cmp.Or(keyAs, Auto),
+		valueAs:  cmp.Or(valueAs, Auto),
+		types:    recordjson.TypesOf(topic),
+		registry: registry{schemas: schemas, ctx: ctx, patience: pagePatience},
 	}
 	for _, choice := range []string{d.keyAs, d.valueAs} {
 		if !slices.Contains(Choices(), choice) {
 			return nil, fmt.Errorf("there is no decoder %q; choose one from the list", choice)
 		}
 	}
-	d.fetching, d.stop = context.WithTimeout(ctx, registryTimeout)
 	return d, nil
 }
 
-// Close releases the decoder's timer.
-func (d *Decoder) Close() { d.stop() }
-
-// GaveUp reports whether the Decoder stopped fetching schemas because the registry was down or
-// slow.
-func (d *Decoder) GaveUp() bool { return d.unavailable != nil }
-
 // Decode decodes the key and value of a record. The results may alias the record's bytes.
 func (d *Decoder) Decode(r record.Record) (key, value Part) {
-	if len(d.types) > 0 || d.topic == ident.RemoteLogTopic {
+	if d.isInternal() {
 		key, value = d.internal(r)
 	}
+	if d.isPlain(r) {
+		return Part{Raw: r.Key, Text: r.Key}, Part{Raw: r.Value, Text: r.Value}
+	}
 	return d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), key), d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), value)
+}
+
+func (d *Decoder) isInternal() bool { return len(d.types) > 0 || d.topic == ident.RemoteLogTopic }
+
+// isPlain quickly recognizes the usual record, in which there is nothing to decode.
+func (d *Decoder) isPlain(r record.Record) bool {
+	return d.keyAs == Auto && d.valueAs == Auto && !d.isInternal() &&
+		needsNoGuess(r.Key) && needsNoGuess(r.Value) && !slices.ContainsFunc(r.Headers, namesSchema)
+}
+
+func needsNoGuess(data []byte) bool {
+	_, _, framed := framing.Cut(data)
+	return !framed && (len(data) > uuidBytes || IsText(data))
+}
+
+func namesSchema(h record.Header) bool {
+	return h.Key == framing.KeyHeader || h.Key == framing.ValueHeader
 }
 
 // part decodes a key or value with the decoder named by choice. For an internal topic such as
@@ -105,6 +94,7 @@ func (d *Decoder) part(choice string, in serde.Part, asInternal Part) (p Part) {
 	case in.Data == nil:
 	case isInternal && (choice == Auto || choice == "internal"):
 		p = asInternal
+		p.Format = "internal"
 	case choice == Auto:
 		p = d.guess(in)
 	case choice == "schema":
@@ -115,6 +105,7 @@ func (d *Decoder) part(choice string, in serde.Part, asInternal Part) (p Part) {
 	p.Raw = in.Data
 	if p.Used == "" {
 		p.Text = in.Data
+		p.Format = ""
 	}
 	return p
 }
@@ -125,7 +116,7 @@ func plain(choice string, data []byte) Part {
 	var err error
 	switch choice {
 	case "text":
-		text = view.Block(string(data), math.MaxInt)
+		return Part{Text: data, Used: choice, Format: choice}
 	case "hex":
 		text = hex.EncodeToString(data)
 	case "base64":
@@ -140,7 +131,7 @@ func plain(choice string, data []byte) Part {
 	if err != nil {
 		return Part{Err: err}
 	}
-	return Part{Text: []byte(text), Used: choice}
+	return Part{Text: []byte(text), Used: choice, Format: choice}
 }
 
 // guess decodes a key or value of unknown format. It tries a registry schema, then text, and then a
@@ -161,7 +152,7 @@ func (d *Decoder) guess(in serde.Part) Part {
 		failed = p.Err
 	}
 	choice := guessByLength(in.Data)
-	if choice == "" || in.Header != nil || view.IsText(in.Data) {
+	if choice == "" || in.Header != nil || IsText(in.Data) {
 		return Part{Err: failed}
 	}
 	p := plain(choice, in.Data)
@@ -170,28 +161,6 @@ func (d *Decoder) guess(in serde.Part) Part {
 		p.Err = failed
 	}
 	return p
-}
-
-// bySchema decodes a key or value with its schema from the schema registry. If a request finds the
-// registry unavailable, this Decoder uses only cached schemas from then on.
-func (d *Decoder) bySchema(in serde.Part) Part {
-	if d.schemas == nil {
-		return Part{Err: ErrNoRegistry}
-	}
-	decoded, err := d.schemas.Decode(d.fetching, in)
-	switch {
-	case err == nil:
-		used := FormatName(decoded.Type) + ", id " + decoded.Name.String()
-		return Part{Text: decoded.JSON, Used: used, Subject: decoded.Subject, Version: decoded.Version}
-	case errors.Is(err, client.ErrUnavailable):
-		d.stop()
-	case errors.Is(err, d.fetching.Err()):
-		err = fmt.Errorf("schema %v: the schema registry is slow; load the page again", decoded.Name)
-	default:
-		return Part{Err: err}
-	}
-	d.unavailable = cmp.Or(d.unavailable, err)
-	return Part{Err: d.unavailable}
 }
 
 // FormatName returns the display name of a schema type.

@@ -38,7 +38,7 @@ func TestADecoderSaysWhatItUsedOrWhyItFailed(t *testing.T) {
 		{Auto, "000000000702", "no schema registry"},
 		{"short", "fffe", "short|-2|<nil>"},
 		{"long", "fffe", "needs 8 bytes, not 2"},
-		{"text", "6100", `text|a\x00|<nil>`},
+		{"text", "6100", "text|a\x00|<nil>"},
 		{"internal", "00", "not one of Kafka's internal topics"},
 	} {
 		data, _ := hex.DecodeString(c.hex)

@@ -1,0 +1,67 @@
+package codec
+
+import (
+	"bytes"
+	"unicode"
+	"unicode/utf8"
+
+	"gregor/internal/registry/framing"
+
+	"github.com/tidwall/gjson"
+)
+
+// Part is a decoded record key or value.
+type Part struct {
+	Raw    []byte
+	Text   []byte // Text is the decoded text, or Raw if no decoder was used.
+	Format string // Format is the one of Choices that was used, or empty.
+	Used   string // Used is the display name of the decoder, or empty.
+	Err    error  // Err is set if the chosen or guessed decoder failed.
+
+	// The other fields are only for the format "schema".
+	Schema  framing.Name
+	Message string // Message is the full name of a Protobuf message.
+	// Subject and Version identify where the schema is registered, if the registry reports that.
+	Subject string
+	Version int
+}
+
+// IsJSON reports whether Text is one JSON value.
+func (p *Part) IsJSON() bool {
+	switch p.Format {
+	case "text", "hex", "base64", "UUID":
+		return false
+	}
+	return isJSON(p.Text)
+}
+
+// maxDepth limits the nesting of JSON, because the check is recursive. Deeper JSON counts as text.
+const maxDepth = 5000
+
+func isJSON(text []byte) bool {
+	return (len(text) <= maxDepth || depthOf(text) <= maxDepth) && gjson.ValidBytes(text) && utf8.Valid(text)
+}
+
+func depthOf(json []byte) (deepest int) {
+	depth, inString := 0, false
+	for i := 0; i < len(json); i++ {
+		switch c := json[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+			deepest = max(deepest, depth)
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return deepest
+}
+
+// IsText reports whether b is valid UTF-8 and has no control characters other than white space.
+func IsText(b []byte) bool {
+	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
+}
