@@ -27,7 +27,7 @@ func main() {
 		releaseProgramPages()
 	}
 	commands := append(cli.ServerCommands(prepareServer), cli.Commands()...)
-	code := cli.Execute(ctx, os.Args, tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, commands)
+	code := cli.Execute(ctx, os.Args, tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv}, commands)
 	runtime.KeepAlive(heap)
 	os.Exit(code)
 }

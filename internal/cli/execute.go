@@ -62,7 +62,7 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 	root.SetIn(io.In)
 	root.SetOut(io.Out)
 	root.SetErr(io.Err)
-	showSwitchesWithoutValues(root)
+	setUsage(root)
 	for _, c := range commands {
 		command := &cobra.Command{
 			Use:                c.Name,
@@ -83,15 +83,17 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 	return root
 }
 
-// showSwitchesWithoutValues makes the usage of root and its commands say "--help", where pflag
-// would write "--help[=true|false]".
-func showSwitchesWithoutValues(root *cobra.Command) {
+// setUsage makes root list its commands in groups. It makes the usage of cobra's own commands say
+// "--help", where pflag would write "--help[=true|false]".
+func setUsage(root *cobra.Command) {
 	usage := root.UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {
-		for _, name := range []string{"help", "version"} {
-			if flag := c.Flags().Lookup(name); flag != nil {
-				flag.Value = switchValue{flag.Value}
-			}
+		if c == root {
+			printUsage(c.OutOrStderr(), c.Commands())
+			return nil
+		}
+		if flag := c.Flags().Lookup("help"); flag != nil {
+			flag.Value = switchValue{flag.Value}
 		}
 		return usage(c)
 	})

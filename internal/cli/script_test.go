@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 
 func runTool() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := cli.Execute(ctx, os.Args, tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, cli.Commands())
+	code := cli.Execute(ctx, os.Args, tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv}, cli.Commands())
 	stop()
 	os.Exit(code)
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/cli/migrate"
 	"gregor/internal/cli/perf"
 	"gregor/internal/cli/pod"
+	"gregor/internal/cli/profile"
 	"gregor/internal/cli/recover"
 	"gregor/internal/cli/replicas"
 	"gregor/internal/cli/runclass"
@@ -35,7 +36,7 @@ import (
 	"gregor/internal/cli/zkshell"
 )
 
-// Commands returns the tools that start no server, in the order in which help lists them.
+// Commands returns the tools that start no server. Each needs a place in helpGroups.
 func Commands() []tool.Command {
 	return []tool.Command{
 		topics.Command(),
@@ -88,6 +89,7 @@ func Commands() []tool.Command {
 		migrate.Command(),
 		tiered.Command(),
 		trash.Command(),
+		profile.Command(),
 		schemas.Command(),
 		cub.Command("cub"),
 		cub.Command("dub"),

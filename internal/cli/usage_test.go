@@ -20,3 +20,17 @@ func TestUsageShowsSwitchesWithoutValues(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpListsEachCommandOnceAndBeginsWithUp(t *testing.T) {
+	var out strings.Builder
+	commands := append(ServerCommands(nil), Commands()...)
+	Execute(t.Context(), []string{"gregor", "--help"}, tool.IO{Out: &out, Err: &out}, commands)
+	if !strings.Contains(out.String(), "gregor [command]\n\nGet started:\n  up ") {
+		t.Errorf("the help does not begin with up:\n%s", &out)
+	}
+	for _, c := range append(commands, tool.Command{Name: "completion"}, tool.Command{Name: "help"}) {
+		if n := strings.Count(out.String(), "\n  "+c.Name+" "); n != 1 {
+			t.Errorf("the help lists %s %d times, want once; see helpGroups", c.Name, n)
+		}
+	}
+}

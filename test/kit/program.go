@@ -3,6 +3,7 @@ package kit
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,6 +18,14 @@ import (
 
 // Root is the directory of the repository.
 func Root() string { return reference.Root() }
+
+// hideProfiles changes the environment that the programs of all tests inherit. They must neither go
+// to the developer's cluster nor touch the developer's profiles. A test that adds profiles names a
+// file of its own.
+var hideProfiles = sync.OnceFunc(func() {
+	os.Unsetenv("GREGOR_BOOTSTRAP_SERVER")
+	os.Setenv("GREGOR_PROFILES_FILE", filepath.Join(os.TempDir(), "gregor-test-"+rand.Text(), "profiles.json"))
+})
 
 var builtPath atomic.Pointer[string]
 
@@ -41,6 +50,7 @@ var built = sync.OnceValues(func() (string, error) {
 // relative to the repository, or else builds the current sources.
 func Binary(t testing.TB) string {
 	t.Helper()
+	hideProfiles()
 	path, err := built()
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +61,7 @@ func Binary(t testing.TB) string {
 // Main runs a package's tests and removes the program that Binary built: func TestMain(m
 // *testing.M) { kit.Main(m) }.
 func Main(m *testing.M) {
+	hideProfiles()
 	code := m.Run()
 	if claim != nil {
 		_ = claim.Close()

@@ -65,6 +65,7 @@ func lines(entries []entry) string {
 // askAndRemove prompts for each resource, and removes its ACLs if the user confirms. It connects
 // after each answer, so that waiting for the user does not count towards default.api.timeout.ms.
 func (f *options) askAndRemove(ctx context.Context, resources []resource) error {
+	f.io.AnnounceOrigin()
 	in := bufio.NewReader(f.io.Input(ctx))
 	for _, r := range resources {
 		if len(r.entries) > 0 {

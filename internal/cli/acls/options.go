@@ -40,7 +40,7 @@ func build(flags *tool.Flags) tool.Action {
 		"kafka-acls.sh --bootstrap-server localhost:9092 --remove --topic orders --force",
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
-	f.zookeeper = declareZooKeeper(flags)
+	f.zookeeper = declareZooKeeper(flags, f.connection)
 	f.add = f.Switch("add", "Add ACLs.")
 	f.remove = f.Switch("remove", "Remove ACLs.")
 	f.list = f.Switch("list", "List ACLs: all, or those of --topic, --group, --cluster, ...")

@@ -12,13 +12,15 @@ import (
 // zooKeeperOptions are the options with which the tool of Kafka 3 wrote ACLs to ZooKeeper.
 type zooKeeperOptions struct{ class, properties, tlsFile *tool.Flag }
 
-func declareZooKeeper(f *tool.Flags) zooKeeperOptions {
-	return zooKeeperOptions{
+func declareZooKeeper(f *tool.Flags, c *client.Connection) zooKeeperOptions {
+	z := zooKeeperOptions{
 		properties: f.String("authorizer-properties", "zookeeper.connect=host:port",
 			"For old scripts: find the brokers in ZooKeeper.").Repeatable(),
 		class:   f.String("authorizer", "class", "For old scripts: one of Kafka's own authorizers.").OneOf(config.ZooKeeperAuthorizers...),
 		tlsFile: zkadmin.TLSFileFlag(f),
 	}
+	c.NotWith(z.properties, z.class, z.tlsFile)
+	return z
 }
 
 func (z zooKeeperOptions) apply(c *client.Connection) error {

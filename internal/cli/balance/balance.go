@@ -15,9 +15,10 @@ import (
 // Command returns the command `gregor balance`.
 func Command() tool.Command {
 	return tool.Command{
-		Name:    "balance",
-		Summary: "Spread replicas and leaders evenly over the brokers and their disks",
-		Build:   buildBalance,
+		Name:             "balance",
+		Summary:          "Spread replicas and leaders evenly over the brokers and their disks",
+		NeedsOnlyCluster: true,
+		Build:            buildBalance,
 	}
 }
 

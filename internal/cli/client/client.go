@@ -15,35 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Connection holds the options that say how a tool reaches a cluster.
-type Connection struct {
-	flags       *tool.Flags
-	Bootstrap   *tool.Flag
-	Controllers *tool.Flag // --bootstrap-controller, nil if the tool does not have it
-	Config      *tool.Flag
-	// Find, if set, gives Dial the addresses in place of --bootstrap-server.
-	Find func(ctx context.Context, io tool.IO, props map[string]string) (string, error)
-}
-
-// NewConnection declares --bootstrap-server and --command-config. configAliases are other names for
-// --command-config, which some of Kafka's tools accept.
-func NewConnection(f *tool.Flags, configAliases ...string) *Connection {
-	c := &Connection{flags: f}
-	c.Bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers to connect to first.")
-	c.Config = f.String("command-config", "file",
-		"A properties file with the client's settings: security.protocol, sasl.*, ssl.*, request.timeout.ms, default.api.timeout.ms, client.id, ...")
-	f.Alias(c.Config, configAliases...)
-	return c
-}
-
-// Properties reads the file that --command-config names.
-func (c *Connection) Properties() (map[string]string, error) {
-	if !c.Config.Seen() {
-		return map[string]string{}, nil
-	}
-	return LoadClient(c.Config.Value())
-}
-
 // Dial creates the client of an administrative tool, and a context that expires after
 // default.api.timeout.ms. The returned function waits until the tool's changes have reached the
 // brokers, closes the client and cancels the context.
@@ -215,6 +186,11 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	connect := observed(dial.DialContext, newWaitReporter(io.Err).observe)
 	if io.DryRun {
 		connect = readOnly(connect)
+	} else if io.HasOrigin() {
+		connect = beforeChanges(connect, func(string) error {
+			io.AnnounceOrigin()
+			return nil
+		})
 	}
 	// These defaults suit a short-lived tool, which should refresh metadata and retry without long
 	// pauses.
@@ -300,6 +276,12 @@ func WithOverrides(props map[string]string, words []string) (map[string]string, 
 	if len(words) == 0 {
 		return props, nil
 	}
+	return ResolveProviders(props)
+}
+
+// ResolveProviders returns a copy of props in which the references to config providers are
+// replaced.
+func ResolveProviders(props map[string]string) (map[string]string, error) {
 	return config.ResolveClient(props, javaOptions())
 }
 

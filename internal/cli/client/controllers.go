@@ -24,6 +24,7 @@ import (
 func (c *Connection) WithControllers() *Connection {
 	c.Controllers = c.flags.String("bootstrap-controller", "host:port,...",
 		"The controllers to connect to first, in place of --bootstrap-server.")
+	c.NotWith(c.Controllers)
 	return c
 }
 

@@ -6,6 +6,10 @@
 // client of an administrative tool, and [Connection.DialCluster] does so for a tool that may talk
 // to the controllers directly (KIP-919). [New] creates all other clients.
 //
+// [Connection.Fill] is the one place that decides whether a profile or GREGOR_BOOTSTRAP_SERVER
+// applies, and [Connection.ForRegistry] whether a registry gets a profile's login. [Target] and
+// [RegistryTarget] add the options for a registry.
+//
 // The package adds three things to the client library:
 //   - Where the library would retry silently, the tool reports the cause or gives up. Close clients
 //     with [Close], which has a time limit.

@@ -28,31 +28,47 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 // Every request passes through a connection, so the check also covers code that is unaware of dry
 // runs.
 func readOnly(dial dialFunc) dialFunc {
+	return beforeChanges(dial, func(request string) error { return &DryRunError{Request: request} })
+}
+
+// beforeChanges wraps dial so that its connections call permit before each request that could
+// change the cluster. If permit fails, the request is not sent.
+func beforeChanges(dial dialFunc, permit func(request string) error) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return readOnlyConn{conn}, nil
+		return guardedConn{conn, permit}, nil
 	}
 }
 
-type readOnlyConn struct{ net.Conn }
+type guardedConn struct {
+	net.Conn
+	permit func(request string) error
+}
 
-// Write sends frame if it is a read-only request. The client library writes exactly one request per
-// call, and Write rejects any other framing.
-func (c readOnlyConn) Write(frame []byte) (int, error) {
+func (c guardedConn) Write(frame []byte) (int, error) {
+	if request, mayChange := changeIn(frame); mayChange {
+		if err := c.permit(request); err != nil {
+			return 0, err
+		}
+	}
+	return c.Conn.Write(frame)
+}
+
+// changeIn names the request in frame, and reports whether it could change the cluster. The client
+// library writes exactly one request per call, so any other framing counts as a change.
+func changeIn(frame []byte) (request string, mayChange bool) {
+	const unknown = "of an unknown kind"
 	if len(frame) < sizeBytes || int(binary.BigEndian.Uint32(frame)) != len(frame)-sizeBytes {
-		return 0, &DryRunError{Request: "of an unknown kind"}
+		return unknown, true
 	}
 	header, body, err := wire.ReadRequestHeader(frame[sizeBytes:])
 	if err != nil {
-		return 0, &DryRunError{Request: "of an unknown kind"}
+		return unknown, true
 	}
-	if !onlyReads(kmsg.Key(header.Key), header.Version, body) {
-		return 0, &DryRunError{Request: kmsg.NameForKey(header.Key)}
-	}
-	return c.Conn.Write(frame)
+	return kmsg.NameForKey(header.Key), !onlyReads(kmsg.Key(header.Key), header.Version, body)
 }
 
 // onlyReads reports whether a request leaves the cluster unchanged. It uses an allow-list, so a new

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 
 	"gregor/internal/cli/tool"
@@ -23,34 +24,38 @@ type Target struct {
 // NewTarget declares the options of [NewConnection], and --registry.
 func NewTarget(f *tool.Flags) *Target {
 	t := &Target{connection: NewConnection(f)}
-	t.registry = f.String("registry", "url,...", "The schema registry. Without this option: "+RegistryURLKey+" of --command-config.")
+	t.connection.isTarget = true
+	t.connection.Bootstrap.Help += " With nothing set: " + defaultBootstrap + "."
+	t.registry = f.String("registry", "url,...", "The schema registry. Without this option: "+RegistryURLKey+
+		" of --command-config, or that of the profile. With nothing set: "+DefaultRegistryURL+".")
 	return t
 }
 
 // Destination is the cluster that a command works on.
 type Destination struct {
 	Bootstrap string
-	Props     map[string]string // the client's settings
+	Props     map[string]string // the settings for the connections to the brokers
+	// IsDefault means that nothing is set. The cluster and the registry are then those of a plain
+	// gregor up, and the registry may not exist.
+	IsDefault bool
 
-	registryURLs string
+	target *Target
 }
 
-// Resolve decides which cluster the command works on. It opens no connection.
+// Resolve returns the cluster that the command works on. It opens no connection.
 func (t *Target) Resolve() (*Destination, error) {
-	props, err := t.connection.Properties()
-	if err != nil {
-		return nil, err
+	c := t.connection
+	props, err := c.Properties()
+	isDefault := !c.Bootstrap.Seen() && !c.Config.Seen() && !t.registry.Seen()
+	return &Destination{Bootstrap: c.address(), Props: props, IsDefault: isDefault, target: t}, err
+}
+
+// address returns the addresses of the brokers, or "" if the tool has none.
+func (c *Connection) address() string {
+	if c.isTarget && !c.Bootstrap.Seen() {
+		return defaultBootstrap
 	}
-	d := &Destination{
-		Bootstrap:    cmp.Or(t.connection.Bootstrap.Value(), props["bootstrap.servers"]),
-		Props:        props,
-		registryURLs: cmp.Or(t.registry.Value(), props[RegistryURLKey]),
-	}
-	if d.Bootstrap == "" && !t.connection.Bootstrap.Seen() {
-		d.Bootstrap = defaultBootstrap
-		d.registryURLs = cmp.Or(d.registryURLs, DefaultRegistryURL)
-	}
-	return d, nil
+	return c.Bootstrap.Value()
 }
 
 // Dial creates a client of the cluster, as [Connection.DialForLong] does.
@@ -61,15 +66,27 @@ func (d *Destination) Dial(ctx context.Context, io tool.IO) (*kgo.Client, func()
 // Registry creates a client of the cluster's schema registry. It returns nil if no registry is
 // known.
 func (d *Destination) Registry(warnings io.Writer) (*registry.Client, error) {
-	if d.registryURLs == "" {
-		return nil, nil
-	}
-	props := tool.Merge(d.Props, map[string]string{RegistryURLKey: d.registryURLs})
-	if IsHTTPS(d.registryURLs) && IsOnHostsOf(d.Bootstrap, d.registryURLs) {
-		props = WithBrokerSecurity(props, d.Props)
+	props, err := d.registrySettings(warnings)
+	if props == nil {
+		return nil, err
 	}
 	return Registry(props, warnings)
 }
 
+func (d *Destination) registrySettings(warnings io.Writer) (map[string]string, error) {
+	if d.IsDefault {
+		return map[string]string{RegistryURLKey: DefaultRegistryURL, "max.retries": "0"}, nil
+	}
+	props, err := d.target.connection.ForRegistry(d.target.registry.Value(), warnings)
+	if err != nil && !errors.Is(err, ErrNoRegistry) {
+		return nil, err
+	}
+	urls := cmp.Or(d.target.registry.Value(), props[RegistryURLKey])
+	if urls == "" {
+		return nil, nil
+	}
+	return inheritSecurity(props, d.Bootstrap, urls, warnings), nil
+}
+
 // Announce names the profile on standard error, if the command uses one.
-func (d *Destination) Announce(tool.IO) {}
+func (d *Destination) Announce(io tool.IO) { io.AnnounceOrigin() }

@@ -18,10 +18,11 @@ import (
 
 func APIVersionsCommand() tool.Command {
 	return tool.Command{
-		Name:    "broker-api-versions",
-		Script:  "kafka-broker-api-versions",
-		Summary: "Show which requests each broker understands.",
-		Build:   buildAPIVersions,
+		Name:             "broker-api-versions",
+		Script:           "kafka-broker-api-versions",
+		Summary:          "Show which requests each broker understands.",
+		NeedsOnlyCluster: true,
+		Build:            buildAPIVersions,
 	}
 }
 

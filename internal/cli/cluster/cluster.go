@@ -42,6 +42,8 @@ func buildCluster(f *tool.Flags) tool.Action {
 	f.Alias(id, "i")
 	fenced := f.Switch("include-fenced-brokers", "With list-endpoints: fenced brokers too.")
 	f.Output()
+	tool.For("unregister unregister-controller", id)
+	tool.For("list-endpoints", fenced)
 	return func(ctx context.Context, io tool.IO) error {
 		if len(f.Rest) != 1 {
 			return tool.Usagef("kafka-cluster: error: give one of %s", strings.Join(f.Words, ", "))

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
@@ -48,6 +49,14 @@ func buildFeatures(flags *tool.Flags) tool.Action {
 	f.unsafe = f.Switch("unsafe", "With downgrade, disable: do it even if metadata is lost.")
 	f.dryRun = f.Switch("dry-run", "With upgrade, downgrade, disable: check whether it would work, but change nothing.")
 	f.Output()
+	f.connection.IsComplete = func() bool {
+		return f.connection.Bootstrap.Seen() || slices.Contains(f.Rest, "version-mapping") || slices.Contains(f.Rest, "feature-dependencies")
+	}
+	tool.For("upgrade downgrade", f.metadata)
+	tool.For("upgrade downgrade version-mapping", f.release)
+	tool.For("upgrade downgrade disable feature-dependencies", f.level)
+	tool.For("downgrade disable", f.unsafe)
+	tool.For("upgrade downgrade disable", f.dryRun)
 	return f.run
 }
 

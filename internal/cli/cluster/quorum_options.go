@@ -46,6 +46,9 @@ func buildQuorum(flags *tool.Flags) tool.Action {
 	f.Alias(f.directoryID, "d")
 	f.dryRun = f.Switch("dry-run", "With add-controller, remove-controller: show what would be done, but change nothing.")
 	f.Output()
+	tool.For("describe", f.status, f.replication, f.humanReadable)
+	tool.For("remove-controller", f.id, f.directoryID)
+	tool.For("add-controller remove-controller", f.dryRun)
 	return f.run
 }
 

@@ -75,6 +75,7 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 		f.short = append(f.short, entityFlag{f.Switch(name, "The default for all "+kind+"."), kind, false})
 	}
 	f.Output()
+	f.connection.NotWith(f.zookeeper)
 	return f.run
 }
 

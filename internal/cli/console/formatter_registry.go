@@ -22,7 +22,7 @@ var errNotSkipped = errors.New("the record stays unread")
 
 // newRegistryFormatter is like newFormatter, but also supports Confluent's formatters and
 // deserializers, which use a schema registry.
-func newRegistryFormatter(ctx context.Context, class string, props map[string]string, kafka kafkaClient, log io.Writer) (formatter, error) {
+func newRegistryFormatter(ctx context.Context, class string, props map[string]string, kafka *client.Connection, log io.Writer) (formatter, error) {
 	isConfluents := typeOfClass(formatterClass, class) != ""
 	if isConfluents {
 		class = "DefaultMessageFormatter"
@@ -38,8 +38,11 @@ func newRegistryFormatter(ctx context.Context, class string, props map[string]st
 			continue
 		}
 		delete(plain, key)
-		own := tool.Merge(props, tool.Below(props, key+"."))
-		column, err := newSchemaColumn(ctx, side, needsSchema, kafka.registrySettings(own), log)
+		settings, err := settingsOfRegistry(kafka, tool.Merge(props, tool.Below(props, key+".")), log)
+		if err != nil {
+			return nil, err
+		}
+		column, err := newSchemaColumn(ctx, side, needsSchema, settings, log)
 		if err != nil {
 			return nil, err
 		}

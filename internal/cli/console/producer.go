@@ -43,7 +43,8 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	reader, err := f.newReader(ctx, io, kafkaClient{f.connection.Bootstrap.Value(), props})
+	io.AnnounceOrigin()
+	reader, err := f.newReader(ctx, io)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ type recordReader interface {
 	Next() (*kgo.Record, error)
 }
 
-func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaClient) (recordReader, error) {
+func (f *producerFlags) newReader(ctx context.Context, io tool.IO) (recordReader, error) {
 	var props map[string]string
 	if f.readerConfig.Seen() {
 		var err error
@@ -90,7 +91,11 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaCl
 	if err != nil {
 		return nil, err
 	}
-	return newEncodingReader(ctx, lines, kind, kafka.registrySettings(props), io.Err)
+	settings, err := settingsOfRegistry(f.connection, props, io.Err)
+	if err != nil {
+		return nil, err
+	}
+	return newEncodingReader(ctx, lines, kind, settings, io.Err)
 }
 
 // prompter returns a function that prints the prompt ">". The function does nothing unless the tool

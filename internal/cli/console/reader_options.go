@@ -63,7 +63,7 @@ func (f *readerFlags) settings() (props map[string]string, group string, err err
 	return props, group, err
 }
 
-func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, kafka kafkaClient) (formatter, error) {
+func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO) (formatter, error) {
 	fromFile := map[string]string{}
 	if f.formatterConfig.Seen() {
 		var err error
@@ -78,13 +78,13 @@ func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, kafka kafkaC
 		}
 	}
 	props := tool.Merge(fromFile, classes, tool.KeyValues(f.formatterProperty.Values()))
-	return newRegistryFormatter(ctx, f.formatter.Value(), props, kafka, io.Err)
+	return newRegistryFormatter(ctx, f.formatter.Value(), props, f.connection, io.Err)
 }
 
 // newConsumer creates a console consumer from the flags. Before using it, the caller must set
 // consoleConsumer.print and call consoleConsumer.connect.
 func (f *readerFlags) newConsumer(ctx context.Context, io tool.IO, props map[string]string) (*consoleConsumer, error) {
-	print, err := f.formatterFor(ctx, io, kafkaClient{f.connection.Bootstrap.Value(), props})
+	print, err := f.formatterFor(ctx, io)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,16 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
+
+// settingsOfRegistry returns the settings for the connection to the schema registry. own has the
+// properties of a message reader or formatter.
+func settingsOfRegistry(c *client.Connection, own map[string]string, warnings io.Writer) (map[string]string, error) {
+	props, err := c.ForRegistry(own[client.RegistryURLKey], warnings)
+	if errors.Is(err, client.ErrNoRegistry) {
+		return nil, fmt.Errorf("%w. Give --property schema.registry.url=URL, or use a profile that has a registry.", err)
+	}
+	return kafkaClient{c.Bootstrap.Value(), props}.registrySettings(own), err
+}
 
 // kafkaClient holds the settings of a tool's connection to the brokers.
 type kafkaClient struct {

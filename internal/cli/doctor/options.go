@@ -26,7 +26,10 @@ const (
 
 // Command returns the command gregor doctor.
 func Command() tool.Command {
-	return tool.Command{Name: "doctor", Summary: "Check a running cluster, and say what to do about each finding.", Build: build}
+	return tool.Command{
+		Name: "doctor", Summary: "Check a running cluster, and say what to do about each finding.",
+		Build: build, NeedsOnlyCluster: true,
+	}
 }
 
 type options struct {

@@ -37,7 +37,8 @@ func buildApplicationReset(flags *tool.Flags) tool.Action {
 	}
 	f := &applicationReset{Flags: flags, connection: client.NewConnection(flags)}
 	f.Alias(f.connection.Bootstrap, "bootstrap-servers").Default("localhost:9092")
-	f.configFile = f.String("config-file", "file", "(DEPRECATED) The same as --command-config.")
+	f.connection.Bootstrap.Help = "The brokers to connect to first."
+	f.configFile = f.connection.DeprecatedConfig("config-file")
 	f.id = f.String("application-id", "id", "The application.id of the application.").Required()
 	f.input = f.String("input-topics", "topic,...", "The topics whose offsets are reset.").Repeatable()
 	f.intermediate = f.String("intermediate-topics", "topic,...",
@@ -83,7 +84,6 @@ func (f *applicationReset) check(io tool.IO) error {
 	if f.configFile.Seen() {
 		fmt.Fprintln(io.Out,
 			"Option --config-file has been deprecated and will be removed in a future version. Use --command-config instead.")
-		f.connection.Config = f.configFile
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ const exitProblems = 2
 func checkCommand() tool.Command {
 	return tool.Command{
 		Name: "migrate check", Summary: "Show what each node runs, what will not work, and the steps that are left.",
+		NeedsOnlyCluster: true,
 		Build: func(f *tool.Flags) tool.Action {
 			f.About = "Checks a cluster with KRaft controllers, or the properties file of one node. It changes nothing.\n" +
 				"Exit codes: 0 the migration can go on; 1 the command failed; 2 problems."
@@ -31,6 +32,7 @@ func checkCommand() tool.Command {
 			o := newOptions(f)
 			file := f.String("config", "file",
 				"Check instead whether gregor starts with this properties file. Run it on the node, as its user.")
+			o.connection.NotWith(file)
 			return func(ctx context.Context, io tool.IO) error {
 				if err := tool.Exclude(file, o.connection.Bootstrap, o.to, o.replace); err != nil {
 					return err

@@ -40,6 +40,7 @@ func runCommand() tool.Command {
 					return err
 				}
 				defer n.close()
+				io.AnnounceOrigin()
 				g.parallel = parallel.Int()
 				r, err := g.check(ctx, n)
 				if err != nil {

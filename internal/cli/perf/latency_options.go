@@ -36,6 +36,7 @@ func buildLatency(flags *tool.Flags) tool.Action {
 func newLatencyFlags(flags *tool.Flags) *latencyFlags {
 	flags.TakesWords()
 	f := &latencyFlags{Flags: flags, connection: client.NewConnection(flags)}
+	f.connection.IsComplete = func() bool { return f.connection.Bootstrap.Seen() || len(f.Rest) > 0 }
 	f.topic = f.String("topic", "topic", "REQUIRED: The topic. If it does not exist, it is created with one partition and one replica.")
 	f.records = f.Int("num-records", "count", "REQUIRED: How many records to send.")
 	f.acks = f.String("producer-acks", "1|all", "REQUIRED: Which replicas must have a record before it is acknowledged.")

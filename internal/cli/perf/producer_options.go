@@ -2,6 +2,7 @@ package perf
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/client"
@@ -18,9 +19,10 @@ func ProducerCommand() tool.Command {
 // producerPerfFlags are the options of kafka-producer-perf-test.
 type producerPerfFlags struct {
 	*tool.Flags
-	bootstrap, topic, records, throughput          *tool.Flag
+	connection                                     *client.Connection
+	topic, records, throughput                     *tool.Flag
 	recordSize, payloadFile, delimiter, monotonic  *tool.Flag
-	props, property, config, commandConfig         *tool.Flag
+	props, property, config                        *tool.Flag
 	printMetrics, transactionalID, transactionTime *tool.Flag
 	warmup, interval                               *tool.Flag
 }
@@ -34,9 +36,14 @@ func buildProducerPerf(flags *tool.Flags) tool.Action {
 	}
 	flags.TakesWords() // --producer-props takes several arguments.
 	flags.LastWins()
-	f := &producerPerfFlags{Flags: flags}
-	f.bootstrap = f.String("bootstrap-server", "host:port,...",
-		"The brokers to connect to first. It wins over bootstrap.servers among the properties.")
+	c := client.NewConnection(flags)
+	f := &producerPerfFlags{Flags: flags, connection: c}
+	c.Bootstrap.Help += " It wins over bootstrap.servers among the properties."
+	c.AllowsEmptyConfig = true
+	c.IsComplete = func() bool { return c.Bootstrap.Seen() || c.Sets(client.BootstrapKey) }
+	// These options take several key=value arguments. The parser assigns only the first to the
+	// option, and leaves the others in Rest.
+	c.Overrides = func() []string { return slices.Concat(f.property.Values(), f.props.Values(), f.Rest) }
 	f.topic = f.String("topic", "topic", "Produce records to this topic.").Required()
 	f.records = f.Long("num-records", "number", "How many records to produce.").Required()
 	f.throughput = f.Float("throughput", "records/s", "Produce about this many records a second; -1 for no limit.").Required()
@@ -48,8 +55,7 @@ func buildProducerPerf(flags *tool.Flags) tool.Action {
 	f.property = f.String("command-property", "name=value ...",
 		"Settings of the producer, like linger.ms=10 batch.size=32768. They win over the file's.").Repeatable()
 	f.props = f.String("producer-props", "name=value ...", "(DEPRECATED) The same as --command-property.").Repeatable()
-	f.commandConfig = f.String("command-config", "file", "A properties file with settings of the producer.")
-	f.config = f.String("producer.config", "file", "(DEPRECATED) The same as --command-config.")
+	f.config = c.DeprecatedConfig("producer.config")
 	f.printMetrics = f.Switch("print-metrics", "Print metrics at the end.")
 	f.transactionalID = f.String("transactional-id", "id", "Produce in transactions, with this id.")
 	f.transactionTime = f.Long("transaction-duration-ms",
@@ -63,12 +69,13 @@ func buildProducerPerf(flags *tool.Flags) tool.Action {
 // properties merges the properties file, --command-property and --bootstrap-server. Later sources
 // win.
 func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
+	c := f.connection
 	switch {
 	case f.property.Seen() && f.props.Seen():
 		return nil, tool.Usagef("--command-property and --producer-props cannot be specified together.")
-	case f.commandConfig.Seen() && f.config.Seen():
+	case c.Config.Seen() && f.config.Seen():
 		return nil, tool.Usagef("--command-config and --producer.config cannot be specified together.")
-	case !f.bootstrap.Seen() && !f.property.Seen() && !f.props.Seen() && !f.config.Seen() && !f.commandConfig.Seen():
+	case !c.Bootstrap.Seen() && !f.property.Seen() && !f.props.Seen() && !f.config.Seen() && !c.Config.Seen():
 		return nil, tool.Usagef(
 			"At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
 	}
@@ -80,27 +87,22 @@ func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 		fmt.Fprintln(io.Out,
 			"Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.")
 	}
-	props := map[string]string{}
-	if file := f.commandConfig.Value() + f.config.Value(); file != "" {
-		var err error
-		if props, err = client.LoadClient(file); err != nil {
-			return nil, err
-		}
+	props, err := c.Properties()
+	if err != nil {
+		return nil, err
 	}
-	// These options take several key=value arguments. The parser assigns only the first to the
-	// option, and leaves the others in Rest.
-	words := append(append(f.property.Values(), f.props.Values()...), f.Rest...)
+	words := c.Overrides()
 	for _, word := range words {
 		if strings.Count(word, "=") != 1 || strings.HasPrefix(word, "=") {
 			return nil, tool.Usagef("Invalid property: %s", tool.HideSecret(word))
 		}
 	}
-	props, err := client.WithOverrides(props, words)
+	props, err = client.WithOverrides(props, words)
 	if err != nil {
 		return nil, err
 	}
-	if f.bootstrap.Seen() {
-		props["bootstrap.servers"] = f.bootstrap.Value()
+	if c.Bootstrap.Seen() {
+		props["bootstrap.servers"] = c.Bootstrap.Value()
 	}
 	for key, value := range map[string]string{
 		"client.id":         "perf-producer-client",

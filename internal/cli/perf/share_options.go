@@ -36,7 +36,7 @@ func buildSharePerf(flags *tool.Flags) tool.Action {
 		"kafka-share-consumer-perf-test.sh --bootstrap-server localhost:9092 --topic orders --num-records 1000000 --threads 4",
 	}
 	f := &sharePerfFlags{Flags: flags, connection: client.NewConnection(flags)}
-	f.oldConfig = f.String("consumer.config", "file", "(DEPRECATED) The same as --command-config.")
+	f.oldConfig = f.connection.DeprecatedConfig("consumer.config")
 	f.property = f.String("command-property", "key=value",
 		"A setting of the consumers. It wins over --command-config. May be repeated.").Repeatable()
 	f.topic = f.String("topic", "topic", "REQUIRED: The topic to consume from.")
@@ -77,7 +77,6 @@ func (f *sharePerfFlags) check(io tool.IO) error {
 	}
 	if f.oldConfig.Seen() {
 		fmt.Fprintln(io.Out, "Warning: --consumer.config is deprecated. Use --command-config instead.")
-		f.connection.Config = f.oldConfig
 	}
 	return nil
 }

@@ -64,6 +64,7 @@ func build(flags *tool.Flags) tool.Action {
 		"Write what this stopped node knows to a new file, for --from on another machine. It changes nothing else.")
 	o.removeSetAside = o.Switch("remove-set-aside", "Remove what this node has set aside. The node may run.")
 	o.connection = client.NewConnection(flags)
+	o.connection.NotWith(o.config, o.override, o.from, o.export, o.removeSetAside)
 	o.topic = o.String("topic", "name", "With --bootstrap-server: only this topic.")
 	o.partition = o.Int("partition", "number", "With --topic: only this partition.")
 	o.execute = o.Switch("execute", "Do it. Without this option nothing is changed.")

@@ -97,7 +97,7 @@ func (f *reassignFlags) check() error {
 		if err := tool.Require(rule.required...); err != nil {
 			return err
 		}
-		allowed := slices.Concat([]*tool.Flag{action, c.Bootstrap, c.Config, f.Lookup("output")}, rule.required, rule.allowed)
+		allowed := slices.Concat([]*tool.Flag{action, c.Bootstrap, c.Config, c.Profile, f.Lookup("output")}, rule.required, rule.allowed)
 		for _, g := range f.All() {
 			if g.Seen() && !slices.Contains(allowed, g) {
 				return tool.Usagef("Option %q can't be used with action %q", g.String(), action.String())

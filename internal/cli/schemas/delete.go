@@ -49,7 +49,7 @@ type deletion struct {
 }
 
 func (s *session) deleteSoftly(ctx context.Context, version int) error {
-	deleted, err := s.registry.Delete(ctx, s.subject, version, false)
+	deleted, err := s.changing().Delete(ctx, s.subject, version, false)
 	if err != nil {
 		return err
 	}
@@ -68,11 +68,11 @@ func (s *session) deletePermanently(ctx context.Context, version int, execute bo
 			"unless another subject has the same schema.\nNothing was changed. Add --execute to delete.")
 	}
 	if slices.ContainsFunc(versions, func(v registry.Version) bool { return !v.Deleted }) {
-		if _, err := s.registry.Delete(ctx, s.subject, version, false); err != nil {
+		if _, err := s.changing().Delete(ctx, s.subject, version, false); err != nil {
 			return err
 		}
 	}
-	deleted, err := s.registry.Delete(ctx, s.subject, version, true)
+	deleted, err := s.changing().Delete(ctx, s.subject, version, true)
 	if err != nil {
 		return fmt.Errorf("the soft deletion is done, but the permanent one has failed: %w", err)
 	}

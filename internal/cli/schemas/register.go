@@ -28,7 +28,7 @@ func buildRegister(f *tool.Flags) tool.Action {
 		if err != nil {
 			return err
 		}
-		v, err := s.registry.Register(ctx, s.subject, given, file.normalize.Seen())
+		v, err := s.changing().Register(ctx, s.subject, given, file.normalize.Seen())
 		if err != nil {
 			return fmt.Errorf("%s: %w", file.file.Value(), err)
 		}

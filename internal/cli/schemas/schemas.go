@@ -30,17 +30,15 @@ func commands() []tool.Command {
 
 // options contains the options that all subcommands share.
 type options struct {
-	flags                          *tool.Flags
-	subject, url, config, property *tool.Flag
+	flags   *tool.Flags
+	subject *tool.Flag
+	target  *client.RegistryTarget
 }
 
 func newOptions(f *tool.Flags, subjectHelp string) *options {
 	o := &options{flags: f}
 	o.subject = f.String("subject", "name", subjectHelp)
-	o.url = f.String("url", "url,...", "The registry. Without this option: "+client.RegistryURLKey+", or "+client.DefaultRegistryURL+".")
-	o.config = f.String("command-config", "file", "A properties file with the settings of Confluent's clients: "+
-		client.RegistryURLKey+", basic.auth.*, bearer.auth.*, schema.registry.ssl.*.")
-	o.property = f.String("command-property", "key=value", "One such setting. It wins over --command-config. May be repeated.").Repeatable()
+	o.target = client.NewRegistryTarget(f)
 	f.Output()
 	f.TakesWords()
 	return o
@@ -58,7 +56,7 @@ func (o *options) action(do func(context.Context, *session) error) tool.Action {
 		if err := o.check(); err != nil {
 			return err
 		}
-		c, err := o.connect(streams.Err)
+		c, err := o.target.Connect(streams.Err)
 		if err != nil {
 			return err
 		}
@@ -86,6 +84,12 @@ func (o *options) check() error {
 		}
 	}
 	return nil
+}
+
+// changing returns the client for a request that changes the registry.
+func (s *session) changing() *registry.Client {
+	s.AnnounceOrigin()
+	return s.registry
 }
 
 // say prints one line of text output. With --output json it prints nothing.

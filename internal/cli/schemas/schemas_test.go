@@ -1,7 +1,6 @@
 package schemas
 
 import (
-	"strings"
 	"testing"
 
 	registry "gregor/internal/registry/client"
@@ -17,28 +16,6 @@ func TestReferenceMayHaveColonsInItsNameAndSubject(t *testing.T) {
 	} {
 		if got, err := parseReference(text); got != want {
 			t.Errorf("%s gives %+v, %v; want %+v", text, got, err, want)
-		}
-	}
-}
-
-func TestLoginOfTheBrokersGoesOnlyToTheirHosts(t *testing.T) {
-	for _, test := range []struct {
-		bootstrap, urls string
-		want            bool
-	}{
-		{"a:9092,b:9092", "https://b:8081", true},
-		{"a:9092", "https://other", false},
-		{"a:9092", "https://a,https://other", false},
-		{"", "https://other", true},
-	} {
-		var warnings strings.Builder
-		props, err := inheritSecurity(map[string]string{
-			"bootstrap.servers": test.bootstrap, "schema.registry.url": test.urls,
-			"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN",
-		}, &warnings)
-		isSent := props["basic.auth.credentials.source"] != ""
-		if err != nil || isSent != test.want || isSent != (warnings.Len() == 0) {
-			t.Errorf("%+v: got %v, %v and the warnings %q", test, props, err, &warnings)
 		}
 	}
 }

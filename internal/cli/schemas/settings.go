@@ -20,9 +20,9 @@ func buildConfig(f *tool.Flags) tool.Action {
 		switch {
 		case err != nil:
 		case set.Seen():
-			err = s.registry.SetLevel(ctx, s.subject, strings.ToUpper(set.Value()))
+			err = s.changing().SetLevel(ctx, s.subject, strings.ToUpper(set.Value()))
 		case reset.Seen():
-			err = s.registry.ResetConfig(ctx, s.subject)
+			err = s.changing().ResetConfig(ctx, s.subject)
 		}
 		if err != nil {
 			return err
@@ -43,9 +43,9 @@ func buildMode(f *tool.Flags) tool.Action {
 		switch {
 		case err != nil:
 		case set.Seen():
-			err = s.registry.SetMode(ctx, s.subject, strings.ToUpper(set.Value()), force.Seen())
+			err = s.changing().SetMode(ctx, s.subject, strings.ToUpper(set.Value()), force.Seen())
 		case reset.Seen():
-			err = s.registry.ResetMode(ctx, s.subject)
+			err = s.changing().ResetMode(ctx, s.subject)
 		}
 		if err != nil {
 			return err

@@ -26,9 +26,12 @@ func Command() tool.Command {
 
 func commands() []tool.Command {
 	return []tool.Command{
-		{Name: "tiered check", Summary: "List missing and orphaned objects", Build: buildCheck},
+		{Name: "tiered check", Summary: "List missing and orphaned objects", Build: buildCheck, NeedsOnlyCluster: true},
 		{Name: "tiered restore", Summary: "Recreate the topics of the store in a new cluster", Build: buildRestore},
-		{Name: "tiered generations", Summary: "List the times to which a restore can go back", Build: buildGenerations},
+		{
+			Name: "tiered generations", Summary: "List the times to which a restore can go back",
+			Build: buildGenerations, NeedsOnlyCluster: true,
+		},
 		{Name: "tiered claim", Summary: "Make a cluster the owner of its prefix, and restore nothing", Build: buildClaim},
 	}
 }

@@ -61,7 +61,10 @@ func (f *options) check() error {
 	if !tool.ExactlyOne(f.create, f.renew, f.expire, f.describe) {
 		return tool.Usagef("Command must include exactly one action: --create, --renew, --expire or --describe")
 	}
-	required := []*tool.Flag{f.connection.Bootstrap, f.connection.Config}
+	required := []*tool.Flag{f.connection.Bootstrap}
+	if !f.connection.UsesProfile() {
+		required = append(required, f.connection.Config)
+	}
 	switch {
 	case f.create.Seen():
 		required = append(required, f.lifetime)

@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,11 +18,16 @@ const KafkaVersion = "4.4.0"
 type IO struct {
 	In       io.Reader
 	Out, Err io.Writer
+	// Env returns the variables that lead to the user's cluster and profiles. Without it there are
+	// none, so a test that calls a tool never sees those of the developer.
+	Env func(name string) string
 
 	JSONOnly bool // Out gets JSON and nothing else
 	// DryRun means that the tool must change nothing. Its clients refuse to send modifying
 	// requests.
 	DryRun bool
+
+	announce func()
 }
 
 // Failures returns the stream for errors from the cluster. As in Kafka's tools that is standard
@@ -53,6 +59,8 @@ type Command struct {
 	// NoArgs lets the command run without arguments. Other commands print their help in that case,
 	// as Kafka's tools do.
 	NoArgs bool
+	// NeedsOnlyCluster is like NoArgs, but applies only if the environment names a cluster.
+	NeedsOnlyCluster bool
 	// Run replaces Build for a command that parses its own arguments. Words returns the options of
 	// such a command, for shell completion.
 	Run   func(ctx context.Context, args []string, io IO) int
@@ -90,23 +98,33 @@ func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 	}
 	f := newFlags(c)
 	action := c.Build(f)
-	if len(args) == 0 && !c.NoArgs {
+	err := f.parse(args)
+	needsArgs := len(args) == 0 && !c.NoArgs
+	if err == nil && (!needsArgs || c.NeedsOnlyCluster) {
+		io, err = f.fill(io)
+	}
+	if err == nil && needsArgs && !io.HasOrigin() {
 		f.PrintHelp(io.Err)
 		return 1
 	}
-	err := f.Parse(args)
-	if err == nil {
-		err = f.checkDryRun(args)
+	if err := cmp.Or(err, f.checkRequired(), f.checkDryRun(args)); err != nil {
+		return Report(err, f, io)
 	}
-	if err == nil {
-		for _, warning := range f.warnings() {
-			fmt.Fprintln(io.Err, warning)
-		}
-		io.JSONOnly = f.JSON()
-		io.DryRun = f.isDryRun()
-		err = action(ctx, io)
+	for _, warning := range f.warnings() {
+		fmt.Fprintln(io.Err, warning)
 	}
-	return Report(err, f, io)
+	io.JSONOnly = f.JSON()
+	io.DryRun = f.isDryRun()
+	if execute := f.Lookup("execute"); execute != nil && execute.Seen() {
+		io.AnnounceOrigin()
+	}
+	err = action(ctx, io)
+	code := Report(err, f, io)
+	// The command may have failed because the user has forgotten which cluster it goes to.
+	if code == 1 && !errors.As(err, new(*UsageError)) {
+		io.AnnounceOrigin()
+	}
+	return code
 }
 
 // Lookup finds the command that a word names: `topics`, `kafka-topics`, `/path/kafka-topics.sh`.

@@ -19,12 +19,13 @@ type Flags struct {
 	Words    []string // the tool's subcommands, for completion
 	Rest     []string // arguments that are not options
 	Given    []*Flag  // the options in command line order, including repetitions
+	Defaults Defaults // nil if the command line is the only source of options
 
 	list       []*Flag
 	byName     map[string]*Flag
 	output     *Flag
 	takesWords bool
-	takesTopic bool
+	wordKind   NameKind
 	lastWins   bool
 }
 
@@ -52,6 +53,7 @@ type Flag struct {
 	kind        kind
 	fallback    string
 	choices     []string
+	subcommands []string // nil if all subcommands use the option
 
 	count  int
 	values []string
@@ -138,12 +140,6 @@ func (f *Flags) JSON() bool { return f.output != nil && f.output.Value() == "jso
 // arguments are ignored with a warning.
 func (f *Flags) TakesWords() { f.takesWords = true }
 
-// TakesTopic is like TakesWords, and declares that the first positional argument is a topic.
-func (f *Flags) TakesTopic() {
-	f.takesWords = true
-	f.takesTopic = true
-}
-
 // LastWins allows any option to be repeated, and uses its last value. Kafka's tools that are built
 // on argparse4j behave this way.
 func (f *Flags) LastWins() { f.lastWins = true }
@@ -211,49 +207,18 @@ func (f *Flags) Lookup(name string) *Flag { return f.byName[name] }
 
 // Parse reads the arguments. It may be called once.
 func (f *Flags) Parse(args []string) error {
+	if err := f.parse(args); err != nil {
+		return err
+	}
+	return f.checkRequired()
+}
+
+func (f *Flags) parse(args []string) (err error) {
 	for len(args) > 0 {
-		word := args[0]
-		args = args[1:]
-		if word == "--" {
-			f.Rest = append(f.Rest, args...)
-			break
-		}
-		if err := checkDash(word); err != nil {
+		args, err = f.parseNext(args[0], args[1:])
+		if err != nil {
 			return err
 		}
-		if len(word) < 2 || word[0] != '-' {
-			f.Rest = append(f.Rest, word)
-			continue
-		}
-		name, value, hasValue := strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
-		g := f.byName[name]
-		if g == nil && name == "h" {
-			g = f.byName["help"]
-		}
-		if g == nil {
-			return Usagef("%s is not a recognized option%s", name, f.hint(name))
-		}
-		g.count++
-		f.Given = append(f.Given, g)
-		if g.Arg == "" {
-			if hasValue {
-				return Usagef("Option %s does not take a value, but %q was given", name, value)
-			}
-			continue
-		}
-		if !hasValue {
-			switch {
-			case g.optionalArg && (len(args) == 0 || strings.HasPrefix(args[0], "-")):
-				continue
-			case len(args) == 0:
-				return Usagef("Option %s requires an argument", g.Name())
-			}
-			value, args = args[0], args[1:]
-		}
-		if err := g.check(value); err != nil {
-			return err
-		}
-		g.values = append(g.values, value)
 	}
 	switch {
 	case f.byName["help"].Seen():
@@ -261,10 +226,46 @@ func (f *Flags) Parse(args []string) error {
 	case f.byName["version"].Seen() && f.byName["version"].Arg == "":
 		return ErrVersion
 	}
-	if err := f.checkRepeated(); err != nil {
-		return err
+	return f.checkRepeated()
+}
+
+// parseNext reads one word, and takes its value from args if it needs one. It returns the arguments
+// that are left, also after an error.
+func (f *Flags) parseNext(word string, args []string) ([]string, error) {
+	if word == "--" {
+		f.Rest = append(f.Rest, args...)
+		return nil, nil
 	}
-	return f.checkRequired()
+	if err := checkDash(word); err != nil {
+		return args, err
+	}
+	if len(word) < 2 || word[0] != '-' {
+		f.Rest = append(f.Rest, word)
+		return args, nil
+	}
+	name, value, hasValue := strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
+	g := f.byName[name]
+	if g == nil && name == "h" {
+		g = f.byName["help"]
+	}
+	if g == nil {
+		return args, Usagef("%s is not a recognized option%s", name, f.hint(name))
+	}
+	g.count++
+	f.Given = append(f.Given, g)
+	switch {
+	case g.Arg == "" && hasValue:
+		return args, Usagef("Option %s does not take a value, but %q was given", name, value)
+	case hasValue:
+	case g.Arg == "", g.optionalArg && (len(args) == 0 || strings.HasPrefix(args[0], "-")):
+		return args, nil
+	case len(args) == 0:
+		return args, Usagef("Option %s requires an argument", g.Name())
+	default:
+		value, args = args[0], args[1:]
+	}
+	g.values = append(g.values, value)
+	return args, g.check(value)
 }
 
 // checkRepeated rejects a single-valued option that is given twice, because the user probably

@@ -46,7 +46,9 @@ func isControl(r rune) bool {
 }
 
 // plain returns streams that escape control characters in the output.
-func (i IO) plain() IO { return IO{In: i.In, Out: plainWriter{i.Out}, Err: plainWriter{i.Err}} }
+func (i IO) plain() IO {
+	return IO{In: i.In, Out: plainWriter{i.Out}, Err: plainWriter{i.Err}, Env: i.Env}
+}
 
 // AsIs unwraps w so that control characters are no longer escaped, for output that a program reads.
 func AsIs(w io.Writer) io.Writer {

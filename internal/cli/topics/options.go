@@ -68,6 +68,7 @@ func buildTopics(flags *tool.Flags) tool.Action {
 	f.excludeInternal = f.Switch("exclude-internal", "With --list, --describe: leave internal topics out.")
 	f.size = f.Int("partition-size-limit-per-response", "number", "With --describe: ask for at most this many partitions at a time.")
 	f.Output()
+	f.connection.NotWith(f.zookeeper)
 	return f.run
 }
 

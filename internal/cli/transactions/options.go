@@ -63,6 +63,12 @@ func buildTransactions(flags *tool.Flags) tool.Action {
 	f.epoch = f.Int("producer-epoch", "number", "With --producer-id: the producer's epoch.")
 	f.coordinatorEpoch = f.Int("coordinator-epoch", "number", "With --producer-id: the epoch of the transaction coordinator.")
 	f.Output()
+	tool.For("list", f.duration, f.pattern)
+	tool.For("describe forceTerminateTransaction force-terminate", f.id)
+	tool.For("describe-producers find-hanging", f.broker)
+	tool.For("describe-producers find-hanging abort", f.topic, f.partition)
+	tool.For("find-hanging", f.maxTimeout)
+	tool.For("abort", f.start, f.producer, f.epoch, f.coordinatorEpoch)
 	return f.run
 }
 

@@ -21,7 +21,7 @@ import (
 func Command() tool.Command {
 	return tool.Family("trash", "List deleted topics, restore them, or remove them for good", func() []tool.Command {
 		return []tool.Command{
-			{Name: "trash list", Summary: "List the deleted topics that can be restored", Build: buildList},
+			{Name: "trash list", Summary: "List the deleted topics that can be restored", Build: buildList, NeedsOnlyCluster: true},
 			{Name: "trash restore", Summary: "Bring a deleted topic back", Build: buildRestore},
 			{Name: "trash empty", Summary: "Remove deleted topics for good", Build: buildEmpty},
 		}

@@ -19,7 +19,7 @@ func newOptions(flags *tool.Flags, role string) options {
 	flags.LastWins()
 	f := options{Flags: flags, role: role, connection: client.NewConnection(flags)}
 	f.Alias(f.connection.Bootstrap, "broker-list")
-	f.oldConfig = f.String(role+".config", "file", "(DEPRECATED) The same as --command-config.")
+	f.oldConfig = f.connection.DeprecatedConfig(role + ".config")
 	f.topic = f.String("topic", "topic", "REQUIRED: The topic.")
 	f.maxMessages = f.Int("max-messages", "count", "End after this many records. With -1 the tool runs until it is stopped.").Default("-1")
 	return f
@@ -44,7 +44,6 @@ func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]str
 	if f.oldConfig.Seen() {
 		fmt.Fprintf(io.Out, "Option --%s has been deprecated and will be removed in a future version. Use --command-config instead.\n",
 			f.oldConfig.Name())
-		f.connection.Config = f.oldConfig
 	}
 	return f.connection.Properties()
 }

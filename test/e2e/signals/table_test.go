@@ -117,7 +117,9 @@ var rows = []row{
 
 // withoutServer lists the tools that never connect to a server. TestBlockedToolEnds in internal/cli
 // tests interrupting a tool that is blocked on a file.
-var withoutServer = []string{"check", "dump-log", "links", "metadata-shell", "storage", "version"}
+var withoutServer = []string{
+	"check", "dump-log", "links", "metadata-shell", "profile add", "profile list", "profile remove", "profile use", "storage", "version",
+}
 
 // inputFiles holds the contents of the files that the tested command lines refer to, by file name.
 var inputFiles = map[string]string{
