@@ -2,7 +2,6 @@ package protobuf
 
 import (
 	"fmt"
-	"slices"
 
 	"gregor/internal/registry/schema"
 )
@@ -18,7 +17,7 @@ func (r *wireReader) readAggregate(m *message, parts []datum, depth int) (value,
 	result := aggregate()
 	for _, f := range m.fields {
 		values := valuesOf(found, f.number)
-		if len(values) == 0 {
+		if len(values) == 0 || !f.isStored() {
 			continue
 		}
 		read := r.readSingle
@@ -36,10 +35,14 @@ func (r *wireReader) readAggregate(m *message, parts []datum, depth int) (value,
 	return result, nil
 }
 
+// isStored reports whether a field of descriptor.proto is kept when a schema is converted from or
+// to a descriptor.
+func (f *field) isStored() bool { return !f.options.standard("records_only").isTrue() }
+
 func (r *wireReader) readList(f *field, values []datum, depth int) (value, error) {
 	var items []value
-	for one := range slices.Chunk(values, 1) {
-		item, err := r.readSingle(f, one, depth)
+	for one := range itemsOf(values) {
+		item, err := r.readSingle(f, []datum{one}, depth)
 		if err != nil {
 			return value{}, err
 		}

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"fmt"
+	"slices"
 
 	"gregor/internal/registry/schema"
 )
@@ -11,8 +12,11 @@ import (
 // Messages are matched by name, and fields by number.
 type comparer struct {
 	schema.Comparison
-	reasons []string
-	seen    map[messagePair]bool
+	// includesGroups is true if one schema is an edition, where a delimited message takes the place
+	// of a group. Confluent's registry ignores groups.
+	includesGroups bool
+	reasons        []string
+	seen           map[messagePair]bool
 	// queue contains the pairs of imported message types that fields refer to. They are compared in
 	// a loop and not recursively, because a chain of such types may be long.
 	queue []usedPair
@@ -41,11 +45,11 @@ func (p place) String() string {
 
 func (p *parsed) Incompatibilities(writer schema.Parsed, comparison schema.Comparison) ([]string, error) {
 	r, w := p.file, writer.(*parsed).file
-	c := &comparer{Comparison: comparison, seen: map[messagePair]bool{}}
+	c := &comparer{Comparison: comparison, includesGroups: r.isEdition || w.isEdition, seen: map[messagePair]bool{}}
 	if r.pkg != w.pkg {
 		c.refuse("PACKAGE_CHANGED", "the package is %q in the %s schema, but %q in the %s schema", r.pkg, c.Reader, w.pkg, c.Writer)
 	}
-	c.scopes(&r.scope, &w.scope)
+	c.scopes(r.messages, w.messages)
 	for i := 0; i < len(c.queue); i++ {
 		used := c.queue[i]
 		before := len(c.reasons)
@@ -93,13 +97,13 @@ func byNumber(fields []*field) map[int]*field {
 	return indexBy(fields, func(f *field) int { return f.number })
 }
 
-func (c *comparer) scopes(r, w *scope) {
-	if !c.proceed(len(r.messages) + len(w.messages)) {
+func (c *comparer) scopes(r, w []*message) {
+	if !c.proceed(len(r) + len(w)) {
 		return
 	}
 	name := func(m *message) string { return m.name }
-	readers, writers := indexBy(r.messages, name), indexBy(w.messages, name)
-	for _, written := range w.messages {
+	readers, writers := indexBy(r, name), indexBy(w, name)
+	for _, written := range w {
 		switch read := readers[written.name]; {
 		case writers[written.name] != written:
 		case read != nil:
@@ -116,11 +120,22 @@ func (c *comparer) messages(r, w *message) {
 		return
 	}
 	c.seen[pair] = true
-	writers := byNumber(w.fields)
+	writers := byNumber(c.fieldsOf(w.members))
 	c.movesIntoOneofs(r, w, writers)
 	c.oneofs(r, w)
 	c.plainFields(r, w, writers)
-	c.scopes(&r.scope, &w.scope)
+	if c.includesGroups {
+		c.scopes(r.nestedTypes(), w.nestedTypes())
+	} else {
+		c.scopes(r.messages, w.messages)
+	}
+}
+
+func (c *comparer) fieldsOf(m members) []*field {
+	if c.includesGroups {
+		return slices.Concat(m.fields, m.groups)
+	}
+	return m.fields
 }
 
 func (m *message) size() int { return len(m.oneofs) + len(m.allFields()) }
@@ -134,13 +149,13 @@ func (m *message) size() int { return len(m.oneofs) + len(m.allFields()) }
 func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
 	wasInOneof := map[int]bool{}
 	for _, o := range w.oneofs {
-		for _, f := range o.fields {
+		for _, f := range c.fieldsOf(o.members) {
 			wasInOneof[f.number] = true
 		}
 	}
 	for _, o := range r.oneofs {
 		var moved, stayed []place
-		for _, f := range o.fields {
+		for _, f := range c.fieldsOf(o.members) {
 			if wasInOneof[f.number] {
 				stayed = append(stayed, place{r, f})
 			} else if plain[f.number] != nil {
@@ -166,8 +181,8 @@ func (c *comparer) oneofs(r, w *message) {
 		if readOneofs[o.name] == nil || writtenOneofs[o.name] != o {
 			continue
 		}
-		readers, writers := byNumber(readOneofs[o.name].fields), byNumber(o.fields)
-		for _, written := range o.fields {
+		readers, writers := byNumber(c.fieldsOf(readOneofs[o.name].members)), byNumber(c.fieldsOf(o.members))
+		for _, written := range c.fieldsOf(o.members) {
 			switch read := readers[written.number]; {
 			case writers[written.number] != written:
 			case read != nil:
@@ -182,18 +197,18 @@ func (c *comparer) oneofs(r, w *message) {
 
 func (c *comparer) plainFields(r, w *message, writers map[int]*field) {
 	const format = "the required field %s of the %s schema is missing in the %s schema"
-	readers := byNumber(r.fields)
-	for _, read := range r.fields {
+	readers := byNumber(c.fieldsOf(r.members))
+	for _, read := range c.fieldsOf(r.members) {
 		switch written := writers[read.number]; {
 		case readers[read.number] != read:
 		case written != nil:
 			c.fields(place{r, read}, written)
-		case read.label == required:
+		case read.presence == required:
 			c.refuse("REQUIRED_FIELD_ADDED", format, place{r, read}, c.Reader, c.Writer)
 		}
 	}
-	for _, written := range w.fields {
-		if written.label == required && writers[written.number] == written && readers[written.number] == nil {
+	for _, written := range c.fieldsOf(w.members) {
+		if written.presence == required && writers[written.number] == written && readers[written.number] == nil {
 			c.refuse("REQUIRED_FIELD_REMOVED", format, place{w, written}, c.Writer, c.Reader)
 		}
 	}

@@ -11,8 +11,8 @@ func (c *comparer) fields(at place, w *field) {
 		return
 	}
 	// A proto3 field without a label is compatible with every label.
-	if r.isPackable() && r.label != w.label && r.label != "" && w.label != "" {
-		c.refuse("FIELD_NUMERIC_LABEL_CHANGED", format, at, r.label, c.Reader, w.label, c.Writer)
+	if r.isPackable() && r.presence != w.presence && r.presence != "" && w.presence != "" {
+		c.refuse("FIELD_NUMERIC_LABEL_CHANGED", format, at, r.presence, c.Reader, w.presence, c.Writer)
 	}
 }
 
@@ -20,6 +20,8 @@ func (c *comparer) fields(at place, w *field) {
 // name for the incompatibility, such as "FIELD_KIND_CHANGED".
 func (c *comparer) fieldTypes(at place, r, w *field) string {
 	switch {
+	case r.isDelimited != w.isDelimited:
+		return "FIELD_KIND_CHANGED"
 	case r.entry == nil && w.entry == nil:
 		return c.types(at, &r.typ, &w.typ)
 	case r.entry == nil || w.entry == nil:
@@ -70,6 +72,8 @@ func (d describedType) String() string {
 	switch f := d.of; {
 	case f.entry != nil:
 		return "a map from " + describedType{f.entry.fields[0]}.String() + " to " + describedType{f.entry.fields[1]}.String()
+	case f.isDelimited:
+		return "the delimited message " + f.typ.fullName[1:]
 	case f.typ.message != nil:
 		return "the message " + f.typ.fullName[1:]
 	case f.typ.enum != nil:

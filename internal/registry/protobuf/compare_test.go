@@ -32,6 +32,9 @@ func in3(body string) string { return `syntax = "proto3"; ` + in2(body) }
 
 func TestIncompatibleChangesReportTheirErrorTypes(t *testing.T) {
 	const same = "the same"
+	const isRequired = " [features.field_presence = LEGACY_REQUIRED];"
+	const isDelimited = " [features.message_encoding = DELIMITED];"
+	group := in2("optional group G = 1 { optional int32 a = 2; }")
 	withReference := func(body string) string { return in3("r.R a = 1;") + "\n== r\npackage r; " + body }
 	for _, c := range []struct{ old, new, backward, forward string }{
 		{in3("int32 a = 1;"), in2("optional E b = 1;"), "", same},
@@ -43,6 +46,14 @@ func TestIncompatibleChangesReportTheirErrorTypes(t *testing.T) {
 		{in3("N a = 1;"), in3("N a = 1; message N {}"), "FIELD_NAMED_TYPE_CHANGED", "FIELD_NAMED_TYPE_CHANGED MESSAGE_REMOVED"},
 		{in3("optional E a = 1;"), in3("repeated E a = 1;"), "FIELD_NUMERIC_LABEL_CHANGED", same},
 		{in2(""), in2("required N a = 1;"), "REQUIRED_FIELD_ADDED", "REQUIRED_FIELD_REMOVED"},
+		{in2("required E a = 1; optional E b = 2;"), inEdition("E a = 1" + isRequired + "E b = 2;"), "", same},
+		{in3("E a = 1; repeated E b = 2;"), inEdition("E a = 1; repeated E b = 2;"), "", same},
+		{inEdition(""), inEdition("N a = 1" + isRequired), "REQUIRED_FIELD_ADDED", "REQUIRED_FIELD_REMOVED"},
+		{inEdition("E a = 1;"), inEdition("repeated E a = 1;"), "FIELD_NUMERIC_LABEL_CHANGED", same},
+		{in3("N a = 1;"), inEdition("N a = 1" + isDelimited), "FIELD_KIND_CHANGED", same},
+		{group, inEdition("message G { int32 a = 2; } G g = 1" + isDelimited), "", same},
+		{group, inEdition("message G { bytes a = 2; } G g = 1" + isDelimited), "FIELD_SCALAR_KIND_CHANGED", same},
+		{group, inEdition("message G { int32 a = 2; } G g = 1;"), "FIELD_KIND_CHANGED", same},
 		{"package a;", "", "PACKAGE_CHANGED", same},
 		{in3("map<int32, N> a = 1;"), in3("map<string, N> a = 1;"), "FIELD_SCALAR_KIND_CHANGED", same},
 		{in3("map<int32, N> a = 1;"), in3("repeated N a = 1;"), "FIELD_KIND_CHANGED", same},

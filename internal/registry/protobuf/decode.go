@@ -3,7 +3,6 @@ package protobuf
 import (
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"unicode/utf8"
 
 	"gregor/internal/base/javafloat"
@@ -27,19 +26,13 @@ func (p *parsed) Decode(data []byte, indexes []int) ([]byte, error) {
 	return p.decode(data, indexes, false)
 }
 
-// DecodeNatural differs from Decode in that integers of 64 bits are numbers. It also leaves out an
-// unset field that has presence, because encoding the field's default would set the field.
-func (p *parsed) DecodeNatural(data []byte, indexes []int) ([]byte, error) {
-	return p.decode(data, indexes, true)
-}
-
 func (p *parsed) decode(data []byte, indexes []int, isNatural bool) ([]byte, error) {
-	m, err := p.messageAt(indexes)
+	m, err := p.messageOf(indexes, data)
 	if err != nil {
 		return nil, err
 	}
-	d := decoder{symbols: p.symbols, isNatural: isNatural}
-	d.message(m, []datum{{bytes: data}})
+	d := decoder{symbols: p.symbols, isNatural: isNatural, out: make([]byte, 0, min(2*len(data)+32, schema.MaxDecodedBytes))}
+	d.message(m, naturalFormOf(m, nil), []datum{{bytes: data}})
 	if d.hasFailed() {
 		return nil, d.err
 	}
@@ -82,34 +75,53 @@ func (d *decoder) key(name string) {
 	d.write(":")
 }
 
-func (d *decoder) message(m *message, parts []datum) {
+// message prints a value of m. form is the natural form of m, or nil.
+func (d *decoder) message(m *message, form naturalForm, parts []datum) {
 	d.depth++
-	if special := wellKnown(m); special != nil {
+	switch special := wellKnown(m); {
+	case d.isNatural && form != nil:
+		d.natural(m, form, parts)
+	case special != nil:
 		d.wellKnown(special, d.split(special, parts))
-	} else {
-		d.write("{")
-		d.members(m, parts)
-		d.write("}")
+	default:
+		d.object(m, parts)
 	}
 	d.depth--
 }
 
+func (d *decoder) object(m *message, parts []datum) {
+	d.write("{")
+	d.members(m, parts)
+	d.write("}")
+}
+
+// members prints the fields that are set, merged by number with those that are always shown.
 func (d *decoder) members(m *message, parts []datum) {
-	found := d.split(m, parts)
-	shown := slices.AppendSeq(slices.Clone(m.layout().alwaysShown), slotsOf(found))
-	slices.SortFunc(shown, compareSlots)
-	for _, s := range slices.Compact(shown) {
-		values := valuesOf(found, s.number)
-		if s.label == required && len(values) == 0 {
-			d.failf("the data lacks the required field %s", place{m, s.field})
+	found, shown := d.split(m, parts), m.layout().alwaysShown
+	for len(found)+len(shown) > 0 && !d.hasFailed() {
+		var s *slot
+		if len(found) == 0 || len(shown) > 0 && shown[0].number <= found[0].slot.number {
+			s, shown = shown[0], shown[1:]
+		} else {
+			s = found[0].slot
 		}
-		if d.hasFailed() {
-			return
+		count := 0
+		for count < len(found) && found[count].slot == s {
+			count++
 		}
-		if d.isNatural && len(values) == 0 && s.label == optional {
-			continue
-		}
-		d.key(s.jsonName)
+		d.member(m, s, found[:count])
+		found = found[count:]
+	}
+}
+
+func (d *decoder) member(m *message, s *slot, values []datum) {
+	switch {
+	case len(values) == 0 && s.presence == required:
+		d.failf("the data lacks the required field %s", place{m, s.field})
+	case len(values) == 0 && s.presence == optional && d.isNatural:
+	default:
+		d.separate()
+		d.out = append(d.out, s.key...)
 		d.field(s, values)
 	}
 }
@@ -120,9 +132,9 @@ func (d *decoder) field(s *slot, values []datum) {
 		d.entries(s.entry, values)
 	case s.isRepeated():
 		d.write("[")
-		for one := range slices.Chunk(values, 1) {
+		for one := range itemsOf(values) {
 			d.separate()
-			d.single(s, one)
+			d.single(s, []datum{one})
 		}
 		d.write("]")
 	default:
@@ -133,21 +145,24 @@ func (d *decoder) field(s *slot, values []datum) {
 // entries writes a map field as a JSON object, in the order of the data. If a key occurs twice, the
 // last value wins.
 func (d *decoder) entries(entry *message, values []datum) {
-	var all [][]datum
-	for one := range slices.Chunk(values, 1) {
-		all = append(all, d.split(entry, one))
-	}
-	keyOf := func(found []datum) string {
-		key := lastOf(valuesOf(found, 1))
+	var keys []string
+	latest := map[string][]datum{}
+	for one := range itemsOf(values) {
+		found := d.split(entry, []datum{one})
+		written := lastOf(valuesOf(found, 1))
+		key := string(written.bytes)
 		if s := entry.fields[0].typ.scalar(); s.encoding != asBytes {
-			return s.formatInteger(key.raw)
+			key = s.formatInteger(written.raw)
 		}
-		return string(key.bytes)
+		if _, isKnown := latest[key]; !isKnown {
+			keys = append(keys, key)
+		}
+		latest[key] = valuesOf(found, 2)
 	}
 	d.write("{")
-	for _, same := range groupBy(all, keyOf) {
-		d.key(keyOf(same[0]))
-		d.single(entry.layout().byNumber[2], valuesOf(same[len(same)-1], 2))
+	for _, key := range keys {
+		d.key(key)
+		d.single(entry.layout().byNumber[2], latest[key])
 	}
 	d.write("}")
 }
@@ -156,7 +171,7 @@ func (d *decoder) single(s *slot, values []datum) {
 	switch {
 	case d.hasFailed():
 	case s.typ.message != nil:
-		d.message(s.typ.message, values)
+		d.message(s.typ.message, s.form, values)
 	case len(values) == 0:
 		d.scalar(s, s.defaultValue)
 	default:
@@ -183,6 +198,6 @@ func (d *decoder) scalar(s *slot, v datum) {
 	case kind.bits == 64 && !d.isNatural:
 		d.writeString(kind.formatInteger(v.raw))
 	default:
-		d.write(kind.formatInteger(v.raw))
+		d.out = kind.appendInteger(d.out, v.raw)
 	}
 }

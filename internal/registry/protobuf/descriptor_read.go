@@ -11,8 +11,9 @@ import (
 )
 
 // descriptorReader converts a FileDescriptorProto to a syntax tree as Confluent's registry does: a
-// map stays a repeated message, a group becomes a message, and a file with an edition becomes
-// proto2. Only the options declared in builtin.txt are kept, in the order of that file.
+// map stays a repeated message, a group becomes a message, and an edition is left out (see
+// [file.resolveFeatures]). Only the options declared in builtin.txt are kept, in the order of that
+// file.
 type descriptorReader struct {
 	isProto3 bool
 	err      error
@@ -110,7 +111,7 @@ func (r *descriptorReader) field(d value) *field {
 	}
 	if v := d.get("default_value"); v.isPresent() && !r.isProto3 {
 		if f.typ.written == "bytes" {
-			v.text = string(appendUnescaped(nil, v.text))
+			v.text = string(asConfluent.appendUnescaped(nil, v.text))
 		}
 		f.options = append(f.options, option{name: "default", value: v})
 	}

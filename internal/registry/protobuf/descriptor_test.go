@@ -128,3 +128,20 @@ func TestTheBuiltinFilesHaveNoUnknownType(t *testing.T) {
 		check(t, err)
 	}
 }
+
+func TestTheBuiltinDescriptorHasEveryFieldOfGoogles(t *testing.T) {
+	googles := mustParse(t, descriptorOf(t, descriptorpb.File_google_protobuf_descriptor_proto))
+	googles.(*parsed).file.eachMessage(func(m *message) {
+		for number, want := range m.layout().byNumber {
+			got := googleMessage(m.localName()).layout().byNumber[number]
+			if got == nil || got.name != want.name || got.features != want.features || got.defaultValue.raw != want.defaultValue.raw {
+				t.Errorf("%s: got %+v, want %+v", place{m, want.field}, got, want)
+			}
+		}
+	})
+}
+
+func TestANormalizedEnumWithANegativeConstantIsServedWithZeroFirst(t *testing.T) {
+	loaded := load(t, normalize(t, mustParse(t, header+"enum E { ZERO = 0; NEGATIVE = -1; }")))
+	wantEqual(t, "the first constant", string(loaded.Enums().Get(0).Values().Get(0).Name()), "ZERO")
+}

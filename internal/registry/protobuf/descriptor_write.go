@@ -1,8 +1,10 @@
 package protobuf
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -18,12 +20,16 @@ type descriptorWriter struct {
 
 func (p *parsed) serialized() (string, error) {
 	w := descriptorWriter{file: p.file}
-	d := named("default", "FileOptions", p.file.options)
+	d := w.named("default", "FileOptions", p.file.options)
 	if p.file.pkg != "" {
 		d.add("package", quoted(p.file.pkg))
 	}
 	if p.file.syntax != "" {
 		d.add("syntax", quoted(p.file.syntax))
+	}
+	if p.file.isEdition {
+		d.add("syntax", quoted("editions"))
+		d.add("edition", word("EDITION_"+cmp.Or(p.file.edition, edition2023)))
 	}
 	w.addScope(&d, "message_type", &p.file.scope)
 	d.add("service", list(convert(p.file.services, w.service)))
@@ -47,21 +53,23 @@ func (w *descriptorWriter) addDependencies(d *value, known *symbols) {
 }
 
 // named returns a new descriptor with the given name and options.
-func named(name, optionsType string, all options) value {
+func (w *descriptorWriter) named(name, optionsType string, all options) value {
 	d := aggregate(entry{"name", quoted(name)})
-	if described := describeOptions(optionsType, all); len(described.entries) > 0 {
+	if described := w.describeOptions(optionsType, all); len(described.entries) > 0 {
 		d.add("options", described)
 	}
 	return d
 }
 
 // describeOptions converts options to the descriptor message optionsType, such as FieldOptions. It
-// drops options that builtin.txt does not declare in that message.
-func describeOptions(optionsType string, all options) value {
+// drops options that builtin.txt does not declare in that message. Libraries load features only in
+// an edition.
+func (w *descriptorWriter) describeOptions(optionsType string, all options) value {
 	d := aggregate()
 	for _, same := range groupBy(all, func(o option) string { return strings.TrimPrefix(o.name, ".") }) {
 		switch s := googleMessage(optionsType).layout().byName[strings.TrimPrefix(same[0].name, ".")]; {
-		case s == nil:
+		case s == nil || !s.isStored() || s.name == featuresOption:
+		case same[0].isCustom && !strings.HasPrefix(s.name, confluentPrefix):
 		case s.isRepeated():
 			for _, o := range same {
 				d.add(s.name, o.value)
@@ -70,12 +78,15 @@ func describeOptions(optionsType string, all options) value {
 			d.add(s.name, options(same).merged())
 		}
 	}
+	if set := all.features(); w.file.isEdition && (len(set) > 0 || all.standard(featuresOption).kind == aggregateValue) {
+		d.add(featuresOption, aggregate(set...))
+	}
 	return d
 }
 
 func (w *descriptorWriter) addScope(d *value, messagesKey string, s *scope) {
 	d.add(messagesKey, list(convert(s.messages, w.message)))
-	d.add("enum_type", list(convert(s.enums, describeEnum)))
+	d.add("enum_type", list(convert(s.enums, w.describeEnum)))
 	for _, e := range s.extends {
 		for _, f := range e.fields {
 			extension := w.field(f)
@@ -88,7 +99,8 @@ func (w *descriptorWriter) addScope(d *value, messagesKey string, s *scope) {
 // message returns the descriptor of a message. The generated types for map entries and groups come
 // after the declared nested messages, so that the declared messages keep their indexes.
 func (w *descriptorWriter) message(m *message) value {
-	d := named(m.name, "MessageOptions", m.options)
+	d := w.named(m.name, "MessageOptions", m.options)
+	d.add("visibility", describeVisibility(m.visibility))
 	w.addScope(&d, "nested_type", &m.scope)
 	oneofIndexes := map[*oneof]int{}
 	for _, f := range m.allFields() {
@@ -99,7 +111,7 @@ func (w *descriptorWriter) message(m *message) value {
 			described.add("proto3_optional", word("true"))
 		}
 		if o != nil {
-			described.add("oneof_index", integer(declareOneof(&d, oneofIndexes, o)))
+			described.add("oneof_index", integer(w.declareOneof(&d, oneofIndexes, o)))
 		}
 		d.add("field", described)
 		if f.isGroup || f.keyType != "" {
@@ -108,7 +120,7 @@ func (w *descriptorWriter) message(m *message) value {
 	}
 	addReserved(&d, m.reserved, exclusiveEnd)
 	for _, r := range m.extensions {
-		shared := describeOptions("ExtensionRangeOptions", r.options)
+		shared := w.describeOptions("ExtensionRangeOptions", r.options)
 		for _, s := range r.spans {
 			described := describeSpan(s, exclusiveEnd)
 			described.add("options", shared)
@@ -120,20 +132,20 @@ func (w *descriptorWriter) message(m *message) value {
 
 // declareOneof adds a oneof to the message descriptor d, unless it was added before, and returns
 // its index.
-func declareOneof(d *value, indexes map[*oneof]int, o *oneof) int {
+func (w *descriptorWriter) declareOneof(d *value, indexes map[*oneof]int, o *oneof) int {
 	index, isDeclared := indexes[o]
 	if !isDeclared {
 		index = len(indexes)
 		indexes[o] = index
-		d.add("oneof_decl", aggregate(entry{"name", quoted(o.name)}, entry{"options", describeOptions("OneofOptions", o.options)}))
+		d.add("oneof_decl", aggregate(entry{"name", quoted(o.name)}, entry{"options", w.describeOptions("OneofOptions", o.options)}))
 	}
 	return index
 }
 
 func (w *descriptorWriter) field(f *field) value {
-	d := named(f.name, "FieldOptions", f.options)
+	d := w.named(f.name, "FieldOptions", w.fieldOptions(f))
 	d.add("number", integer(f.number))
-	d.add("label", describeLabel(f))
+	d.add("label", w.describeLabel(f))
 	d.add("type", describeType(f))
 	switch {
 	case f.keyType != "":
@@ -143,9 +155,34 @@ func (w *descriptorWriter) field(f *field) value {
 	case !isScalar(f.typ.written):
 		d.add("type_name", w.typeName(&f.typ))
 	}
-	d.add("default_value", describeDefault(f))
-	d.add("json_name", f.options.get("json_name"))
+	d.add("default_value", w.describeDefault(f))
+	d.add("json_name", f.options.standard("json_name"))
 	return d
+}
+
+// fieldOptions returns the options of a field, with the presence that an edition needs to load.
+func (w *descriptorWriter) fieldOptions(f *field) options {
+	var presence string
+	switch {
+	case !w.file.isEdition:
+		return f.options
+	case f.label == required:
+		presence = "LEGACY_REQUIRED"
+	case f.label == optional && f.presence == "" && f.typ.enum != nil && !f.typ.enum.isOpen:
+		// A field without presence needs an open enum. But an imported edition that came as a
+		// descriptor without features is stored as proto2, whose enums are closed.
+		presence = "EXPLICIT"
+	default:
+		return f.options
+	}
+	return append(slices.Clip(f.options), option{name: featuresOption + ".field_presence", value: word(presence)})
+}
+
+func describeVisibility(keyword string) value {
+	if keyword == "" {
+		return value{}
+	}
+	return word("VISIBILITY_" + strings.ToUpper(keyword))
 }
 
 // typeName returns the fully qualified name of a type. Relative names are avoided, because
@@ -160,13 +197,13 @@ func (w *descriptorWriter) typeName(t *typeName) value {
 	return quoted(t.fullName)
 }
 
-func describeLabel(f *field) value {
+func (w *descriptorWriter) describeLabel(f *field) value {
 	switch {
 	case f.isRepeated():
 		return word("LABEL_REPEATED")
-	case f.label == required:
+	case f.label == required && !w.file.isEdition:
 		return word("LABEL_REQUIRED")
-	case f.label == optional || f.oneof != nil:
+	case f.label == optional || f.oneof != nil || w.file.isEdition:
 		return word("LABEL_OPTIONAL")
 	}
 	return value{}
@@ -188,12 +225,12 @@ func describeType(f *field) value {
 
 // describeDefault returns a field's default in the form that descriptor.proto requires: integers in
 // decimal, and bytes with escapes.
-func describeDefault(f *field) value {
-	v := f.options.get("default")
+func (w *descriptorWriter) describeDefault(f *field) value {
+	v := f.options.standard("default")
 	switch s := f.typ.scalar(); {
 	case v.isPresent() && f.typ.written == "bytes":
 		var escaped []byte
-		for _, c := range defaultBytes(v.text) {
+		for _, c := range w.file.dialect.bytesOf(v.text) {
 			if c < ' ' || c > '~' || c == '\\' || c == '"' {
 				escaped = fmt.Appendf(escaped, `\%03o`, c)
 			} else {
@@ -208,6 +245,9 @@ func describeDefault(f *field) value {
 }
 
 func describeSpan(s span, pastLast int) value {
+	if s.first > s.last && s.last == maxFieldNumber {
+		s.last = math.MaxInt32 - pastLast // "max" is higher for constants than for fields
+	}
 	return aggregate(entry{"start", integer(s.first)}, entry{"end", integer(s.last + pastLast)})
 }
 
@@ -223,10 +263,17 @@ func addReserved(d *value, all []*ranges, pastLast int) {
 	}
 }
 
-func describeEnum(e *enum) value {
-	d := named(e.name, "EnumOptions", e.options)
-	for _, c := range e.constants {
-		described := named(c.name, "EnumValueOptions", c.options)
+func (w *descriptorWriter) describeEnum(e *enum) value {
+	d := w.named(e.name, "EnumOptions", e.options)
+	d.add("visibility", describeVisibility(e.visibility))
+	constants := slices.Clone(e.constants)
+	if len(constants) > 0 {
+		// Libraries refuse an open enum that does not begin with 0.
+		first := slices.Index(constants, e.first())
+		constants = slices.Insert(slices.Delete(constants, first, first+1), 0, e.first())
+	}
+	for _, c := range constants {
+		described := w.named(c.name, "EnumValueOptions", c.options)
 		described.add("number", integer(c.number))
 		d.add("value", described)
 	}
@@ -235,9 +282,9 @@ func describeEnum(e *enum) value {
 }
 
 func (w *descriptorWriter) service(s *service) value {
-	d := named(s.name, "ServiceOptions", s.options)
+	d := w.named(s.name, "ServiceOptions", s.options)
 	for _, m := range s.methods {
-		described := named(m.name, "MethodOptions", m.options)
+		described := w.named(m.name, "MethodOptions", m.options)
 		described.add("input_type", w.typeName(&m.request.typ))
 		described.add("output_type", w.typeName(&m.response.typ))
 		described.add("client_streaming", word(fmt.Sprint(m.request.isStream)))

@@ -10,6 +10,10 @@
 // stored text is the tree printed exactly as Confluent's registry prints it. The built-in files, in
 // builtin.txt, are the standard imports that need no reference.
 //
+// An id stands for a stored text, so an input that was accepted once must give the same text
+// forever, even where protoc reads that input differently. Only the text of an edition, which
+// Confluent's registry refuses, is read as protoc reads it (see dialect).
+//
 // The parser limits the depth of a tree to schema.MaxDepth, so the other code may walk trees
 // recursively.
 package protobuf

@@ -17,18 +17,18 @@ import (
 // encoder converts JSON to Protobuf data, with the fields in number order. It records only its
 // first error.
 type encoder struct {
-	symbols *symbols
-	path    []string // the keys and indexes that lead to the current value
-	depth   int
-	err     error
-}
-
-// EncodeNatural accepts what DecodeNatural prints, and all that Encode accepts.
-func (p *parsed) EncodeNatural(json []byte, message string) (data []byte, indexes []int, err error) {
-	return p.Encode(json, message)
+	symbols   *symbols
+	isNatural bool
+	path      []string // the keys and indexes that lead to the current value
+	depth     int
+	err       error
 }
 
 func (p *parsed) Encode(json []byte, message string) (data []byte, indexes []int, err error) {
+	return p.encode(json, message, false)
+}
+
+func (p *parsed) encode(json []byte, message string, isNatural bool) (data []byte, indexes []int, err error) {
 	m, indexes, err := p.messageNamed(message)
 	if err != nil {
 		return nil, nil, err
@@ -40,8 +40,8 @@ func (p *parsed) Encode(json []byte, message string) (data []byte, indexes []int
 	if err != nil {
 		return nil, nil, fmt.Errorf("the record is not JSON: %w", err)
 	}
-	e := encoder{symbols: p.symbols, path: []string{m.String()}}
-	data = e.message(m, document)
+	e := encoder{symbols: p.symbols, isNatural: isNatural, path: []string{m.String()}}
+	data = e.message(m, naturalFormOf(m, nil), document)
 	if e.err != nil {
 		return nil, nil, e.err
 	}
@@ -79,11 +79,15 @@ func (e *encoder) at(step string, encode func()) {
 	}
 }
 
-func (e *encoder) message(m *message, v *jsontree.Value) []byte {
+// message encodes a value of m. form is the natural form of m, or nil.
+func (e *encoder) message(m *message, form naturalForm, v *jsontree.Value) []byte {
 	e.depth++
 	defer func() { e.depth-- }()
 	if e.depth > schema.MaxDepth {
 		e.failf("the data is nested deeper than %d levels", schema.MaxDepth)
+	}
+	if e.isNatural && form != nil {
+		return e.natural(m, form, v)
 	}
 	if special := wellKnown(m); special != nil {
 		return e.wellKnown(special, v)
@@ -135,7 +139,7 @@ func (e *encoder) appendField(out []byte, s *slot, v *jsontree.Value) []byte {
 	case s.isRepeated():
 		return e.appendItems(out, s, v)
 	}
-	return s.appendSingle(out, e.single(s.field, v))
+	return s.appendSingle(out, e.single(s, v))
 }
 
 func (s *slot) appendSingle(out []byte, d datum) []byte {
@@ -147,7 +151,7 @@ func (s *slot) appendSingle(out []byte, d datum) []byte {
 
 func (e *encoder) appendEntries(out []byte, s *slot, v *jsontree.Value) []byte {
 	e.expect(jsontree.Object, v)
-	key, value := s.entry.fields[0], s.entry.fields[1]
+	key, value := s.entry.layout().byNumber[1], s.entry.layout().byNumber[2]
 	for _, member := range v.Members {
 		e.at(member.Key, func() {
 			entry := key.appendTo(nil, e.single(key, jsontree.NewString(member.Key)))
@@ -163,7 +167,7 @@ func (e *encoder) appendItems(out []byte, s *slot, v *jsontree.Value) []byte {
 	var packed []byte
 	for i, item := range v.Items {
 		e.at(strconv.Itoa(i), func() {
-			d := e.single(s.field, item)
+			d := e.single(s, item)
 			if s.isPacked {
 				packed = s.appendValue(packed, d)
 			} else {
@@ -177,29 +181,35 @@ func (e *encoder) appendItems(out []byte, s *slot, v *jsontree.Value) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(out, protowire.Number(s.number), protowire.BytesType), packed)
 }
 
-func (e *encoder) single(f *field, v *jsontree.Value) datum {
+func (e *encoder) single(f *slot, v *jsontree.Value) datum {
 	switch {
 	case f.typ.message != nil:
-		return datum{bytes: e.message(f.typ.message, v)}
+		return datum{bytes: e.message(f.typ.message, f.form, v)}
 	case f.typ.fullName == nullValueName && v.Is(jsontree.Null):
 		return datum{}
 	case f.typ.written == "string":
-		e.expect(jsontree.String, v)
-		return datum{bytes: []byte(v.Text)}
+		// Like Confluent's producer, take a number or a boolean as its text.
+		if !v.Is(jsontree.Number) && !v.Is(jsontree.Bool) {
+			e.expect(jsontree.String, v)
+		}
+		return datum{bytes: []byte(textOf(v))}
 	case f.typ.written == "bytes":
 		return datum{bytes: e.bytes(v)}
 	case !f.isPackable():
 		e.failf("the field has the unknown type %s", f.typ.written)
 	}
-	text := v.Text
-	if v.Is(jsontree.Bool) {
-		text = strconv.FormatBool(v.Bool)
-	}
-	raw, ok := f.typ.parse(text, 10)
+	raw, ok := f.typ.parse(textOf(v), 10)
 	if !ok {
-		e.failExpecting("a value of "+describedType{f}.String(), v)
+		e.failExpecting("a value of "+describedType{f.field}.String(), v)
 	}
 	return datum{raw: raw}
+}
+
+func textOf(v *jsontree.Value) string {
+	if v.Is(jsontree.Bool) {
+		return strconv.FormatBool(v.Bool)
+	}
+	return v.Text
 }
 
 // bytes decodes a base64 string. It accepts the standard and the URL-safe alphabet, with or without

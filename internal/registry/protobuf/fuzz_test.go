@@ -9,7 +9,7 @@ import (
 )
 
 var seedSchemas = []string{
-	allKinds, oldKinds, withGroup,
+	allKinds, oldKinds, withGroup, editionKinds, newestKinds, spellings, quirks, naturalKinds,
 	in3(`option (confluent.message_meta).tags = "a\x01"; option (x).(y).z = {a: [1.5, {}] [b] {c: D} a: 2}; oneof o { N a = 1; }`),
 	in3("repeated X a = 1; message X { option map_entry = true; int64 key = 1; R value = 2; }") + "\n== r\nmessage R { optional R r = 1; }",
 }
@@ -70,6 +70,7 @@ func FuzzRecord(f *testing.F) {
 	for _, text := range seedSchemas {
 		f.Add(text, []byte("\x08\x01\x0b\x10\x01\x0c\x0a\x02\x08\x01"), "")
 	}
+	f.Add(naturalKinds, []byte(`{"any":-1.5e3,"price":"2.5","text":1,"date":"2024-01-31","time":"14:30","for":"1h"}`), "")
 	for _, record := range wellKnownRecords {
 		data, _, err := mustParse(f, allKinds).Encode([]byte(record), "Known")
 		check(f, err)
@@ -84,6 +85,13 @@ func FuzzRecord(f *testing.F) {
 		_, indexes, _ := p.(*parsed).messageNamed(message)
 		if decoded, err := p.Decode(input, indexes); err == nil && !json.Valid(decoded) {
 			t.Fatalf("%s is not JSON", decoded)
+		}
+		if decoded, err := p.DecodeNatural(input, indexes); err == nil && !json.Valid(decoded) {
+			t.Fatalf("%s is not JSON", decoded)
+		}
+		if data, _, err := p.EncodeNatural(input, message); err == nil {
+			_, err = p.DecodeNatural(data, indexes)
+			check(t, err)
 		}
 		if data, _, err := p.Encode(input, message); err == nil {
 			_, err = p.Decode(data, indexes)

@@ -78,16 +78,77 @@ func (m *message) nestedAt(index int) *message {
 	// Subtract all generated types to get the first declared message that the index could mean. It
 	// could also mean any later one. So return a message only if this first candidate is the last
 	// declared message.
-	earliest := index
-	for _, f := range m.allFields() {
-		if f.keyType != "" || f.isGroup {
-			earliest--
-		}
-	}
+	earliest := index - m.generatedTypes()
 	if last := len(m.messages) - 1; max(earliest, 0) == last {
 		return m.messages[last]
 	}
 	return nil
+}
+
+// generatedTypes returns the number of nested types that a compiler adds for maps and groups.
+func (m *message) generatedTypes() (count int) {
+	for _, f := range m.allFields() {
+		if f.keyType != "" || f.isGroup {
+			count++
+		}
+	}
+	return count
+}
+
+// messageOf is like messageAt, but lets the data decide if the indexes are ambiguous. Python's
+// serializer counts generated types and Java's does not, and a text with map<K, V> does not say
+// where these types were. Another message than that of messageAt is chosen only if the data does
+// not fit that one, and fits exactly one of the others.
+func (p *parsed) messageOf(indexes []int, data []byte) (*message, error) {
+	m, err := p.messageAt(indexes)
+	if len(indexes) < 2 || err == nil && m.fits(data) {
+		return m, err
+	}
+	fitting := slices.DeleteFunc(p.candidatesAt(indexes), func(m *message) bool { return m.isMapEntry || !m.fits(data) })
+	if len(fitting) == 1 {
+		return fitting[0], nil
+	}
+	return m, err
+}
+
+// candidatesAt returns the messages that the indexes can mean if they count generated types. It
+// returns none if there are too many to try.
+func (p *parsed) candidatesAt(indexes []int) []*message {
+	const maxCandidates = 32
+	outermost := itemAt(p.recordFile().messages, indexes[0])
+	if outermost == nil {
+		return nil
+	}
+	candidates := []*message{outermost}
+	for _, index := range indexes[1:] {
+		var nested []*message
+		for _, m := range candidates {
+			for before := range m.generatedTypes() + 1 {
+				if candidate := itemAt(m.messages, index-before); candidate != nil {
+					nested = append(nested, candidate)
+				}
+			}
+		}
+		if len(nested) > maxCandidates {
+			return nil
+		}
+		candidates = nested
+	}
+	return candidates
+}
+
+// fits reports whether each field in data has a number and a wire type that m allows.
+func (m *message) fits(data []byte) bool {
+	for len(data) > 0 {
+		number, wireType, _, size := consumeField(data)
+		s := m.layout().byNumber[int(number)]
+		mayBeExtension := s == nil && len(m.extensions) > 0
+		if size < 0 || !s.accepts(wireType) && !mayBeExtension {
+			return false
+		}
+		data = data[size:]
+	}
+	return true
 }
 
 // messageNamed returns a message type and its indexes. The name may omit the package, and ""

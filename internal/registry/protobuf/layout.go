@@ -1,6 +1,11 @@
 package protobuf
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+
+	"gregor/internal/registry/jsontree"
+)
 
 // layout indexes the fields of a message for encoding and decoding, so that the work depends on the
 // size of the data and not on the number of declared fields.
@@ -8,7 +13,7 @@ type layout struct {
 	byNumber map[int]*slot
 	byName   map[string]*slot // keyed by both the field name and the JSON name
 	// alwaysShown lists the fields that appear in the JSON even if they are unset, and the required
-	// fields.
+	// fields, by number.
 	alwaysShown []*slot
 	required    []*slot
 }
@@ -17,11 +22,10 @@ type layout struct {
 // syntax.
 type slot struct {
 	*field
-	jsonName     string
+	key          []byte // the JSON name in quotes, and a colon
 	defaultValue datum
-	isPacked     bool
+	form         naturalForm // nil unless the type of the field has one
 	omitsZero    bool
-	needsUTF8    bool
 }
 
 // layout returns the layout of m, which is built on first use. It omits fields that cannot occur in
@@ -34,6 +38,7 @@ func (m *message) layout() *layout {
 				l.add(m, f)
 			}
 		}
+		slices.SortFunc(l.alwaysShown, compareSlots)
 		m.lazyLayout = l
 	})
 	return m.lazyLayout
@@ -41,56 +46,52 @@ func (m *message) layout() *layout {
 
 func (l *layout) add(m *message, f *field) {
 	isProto3 := m.file.syntax == proto3
-	packed := f.options.get("packed")
+	jsonName := cmp.Or(f.options.standard("json_name").text, camelCase(f.name))
 	s := &slot{
 		field:        f,
-		jsonName:     cmp.Or(f.options.get("json_name").text, camelCase(f.name)),
-		defaultValue: f.parseDefault(),
-		isPacked:     f.isPackable() && (packed.isTrue() || isProto3 && !packed.isPresent()),
-		omitsZero:    f.label == "" && f.oneof == nil && f.typ.message == nil && !m.isMapEntry,
-		needsUTF8:    isProto3,
+		key:          append(jsontree.AppendString(nil, jsonName), ':'),
+		defaultValue: f.parseDefault(m.file),
+		omitsZero:    f.presence == "" && f.oneof == nil && f.typ.message == nil && !m.isMapEntry,
 	}
-	if isProto3 {
+	if isProto3 || s.omitsZero {
 		s.defaultValue = datum{}
 	}
+	if f.typ.message != nil {
+		s.form = naturalFormOf(f.typ.message, f.options)
+	}
 	l.byNumber[f.number] = s
-	l.byName[s.jsonName] = s
+	l.byName[jsonName] = s
 	l.byName[f.name] = cmp.Or(l.byName[f.name], s)
 	hasPresence := f.oneof != nil || f.typ.scalar().encoding == notScalar || isProto3 && f.label == optional
-	if !hasPresence || f.isRepeated() || f.label == required {
+	if !hasPresence || f.isRepeated() || f.presence == required {
 		l.alwaysShown = append(l.alwaysShown, s)
 	}
-	if f.label == required {
+	if f.presence == required {
 		l.required = append(l.required, s)
 	}
 }
 
-func (f *field) parseDefault() datum {
-	text := f.options.get("default").text
+func (f *field) parseDefault(of *file) datum {
+	text := f.options.standard("default").text
 	switch {
 	case f.typ.written == "string":
 		return datum{bytes: []byte(text)}
 	case f.typ.written == "bytes":
-		return datum{bytes: defaultBytes(text)}
+		return datum{bytes: of.dialect.bytesOf(text)}
 	case text == "" && f.typ.enum != nil && len(f.typ.enum.constants) > 0:
-		return datum{raw: uint64(f.typ.enum.constants[0].number)}
+		return datum{raw: uint64(f.typ.enum.first().number)}
 	}
 	raw, _ := f.typ.parse(text, 0)
 	return datum{raw: raw}
 }
 
-// defaultBytes converts the default of a bytes field to bytes. The scanner has decoded escapes such
-// as \xFF as code points, so each code point up to 0xFF becomes one byte.
-func defaultBytes(text string) []byte {
-	var out []byte
-	for _, r := range text {
-		if r <= 0xFF {
-			out = append(out, byte(r))
-		} else {
-			out = append(out, string(r)...)
-		}
+// first returns the constant that is the default of an enum, which must have constants. That is 0
+// in an open enum, even if normalization has sorted a negative constant before it.
+func (e *enum) first() *constant {
+	if zero := e.byNumber[0]; e.isOpen && zero != nil {
+		return zero
 	}
-	return out
+	return e.constants[0]
 }
 
 // camelCase turns a_b into aB.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -90,5 +91,20 @@ func TestHostileDataIsRefused(t *testing.T) {
 	} {
 		_, err := mustParse(t, in3(c.body)).Decode([]byte(c.data), nil)
 		wantError(t, c.body, err, c.want)
+	}
+}
+
+func TestALongListNeedsLittleMoreMemoryThanItsJSON(t *testing.T) {
+	const count = 900_000
+	p := mustParse(t, in3("repeated int32 v = 1;"))
+	for _, data := range [][]byte{nestedData(1, 1, []byte(strings.Repeat("\x07", count))), []byte(strings.Repeat("\x08\x07", count))} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		json, err := p.Decode(data, nil)
+		runtime.ReadMemStats(&after)
+		check(t, err)
+		if got, used := strings.Count(string(json), "7"), after.TotalAlloc-before.TotalAlloc; got != count || used > 16<<20 {
+			t.Errorf("decoded %d numbers with %d bytes of memory, want %d with at most 16 MiB", got, used, count)
+		}
 	}
 }

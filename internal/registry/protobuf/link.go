@@ -63,6 +63,9 @@ type linker struct {
 	budget   *schema.Budget
 	tooLarge error
 	invalid  error // the first unknown type, not counting imported files
+	// avoidsGroups makes a name mean a group only if it can mean nothing else. Confluent's registry
+	// does not know groups as types, and the ids of normalized texts depend on what it finds.
+	avoidsGroups bool
 }
 
 func newLinker(s *symbols) *linker { return &linker{symbols: s, budget: schema.NewBudget()} }
@@ -106,25 +109,24 @@ func (l *linker) declareFile(f *file) {
 	if f.pkg != "" {
 		f.fullName = l.join("", f.pkg)
 	}
-	l.declare(f, &f.scope)
+	l.declare(f, &f.scope, f.messages)
 }
 
-func (l *linker) declare(f *file, s *scope) {
-	for _, m := range s.messages {
+func (l *linker) declare(f *file, s *scope, messages []*message) {
+	for _, m := range messages {
 		m.fullName = l.join(s.fullName, m.name)
-		l.types[m.fullName] = definition{fullName: m.fullName, file: f, message: m}
-		l.declare(f, &m.scope)
+		if !m.isGroup || l.types[m.fullName].file == nil {
+			l.types[m.fullName] = definition{fullName: m.fullName, file: f, message: m}
+		}
+		l.declare(f, &m.scope, m.nestedTypes())
 	}
 	for _, e := range s.enums {
 		fullName := l.join(s.fullName, e.name)
 		l.types[fullName] = definition{fullName: fullName, file: f, enum: e}
+		e.isOpen = f.featuresWith(e.options).isOpenEnum
 		e.index()
 	}
-	for _, e := range s.extends {
-		for _, extension := range e.fields {
-			l.extensions[l.join(s.fullName, extension.name)] = extension
-		}
-	}
+	s.eachExtension(func(extension *field) { l.extensions[l.join(s.fullName, extension.name)] = extension })
 }
 
 // index builds byName and byNumber. If several constants have the same number, the first wins.
@@ -154,13 +156,19 @@ func (l *linker) candidates(in *scope, name string) iter.Seq[string] {
 
 func (l *linker) resolve(in *scope, t *typeName) bool {
 	for fullName := range l.candidates(in, t.written) {
-		if found := l.definition(fullName); found.file != nil {
-			t.definition = found
-			return true
+		found := l.definition(fullName)
+		if found.file == nil {
+			continue
+		}
+		t.definition = found
+		if !l.avoidsGroups || !found.isGroup() {
+			break
 		}
 	}
-	return false
+	return t.file != nil
 }
+
+func (d definition) isGroup() bool { return d.message != nil && d.message.isGroup }
 
 // require resolves the type name t. If the type is unknown and f is the main schema, not an
 // imported file, require records an error. The user argument names the field or method that has the
@@ -174,9 +182,12 @@ func (l *linker) require(f *file, in *scope, t *typeName, user string) {
 
 func (l *linker) resolveFile(f *file) {
 	l.resolveExtends(f, &f.scope)
-	f.eachMessage(func(m *message) {
+	eachType(f.messages, func(m *message) {
 		l.resolveExtends(f, &m.scope)
 		l.resolveFields(f, &m.scope, m.allFields())
+		for _, member := range m.allFields() {
+			member.resolveFeatures(f, m.isMapEntry)
+		}
 	})
 	for _, s := range f.services {
 		for _, m := range s.methods {
@@ -193,6 +204,7 @@ func (l *linker) resolveExtends(f *file, in *scope) {
 			l.resolveFields(f, in, e.fields)
 		}
 	}
+	in.eachExtension(func(extension *field) { extension.presence = cmp.Or(extension.label, optional) })
 }
 
 func (l *linker) resolveFields(of *file, in *scope, fields []*field) {
@@ -200,9 +212,7 @@ func (l *linker) resolveFields(of *file, in *scope, fields []*field) {
 		switch {
 		case f.isGroup:
 			body := f.typ.message
-			body.fullName = l.join(in.fullName, body.name)
 			f.typ.definition = definition{fullName: body.fullName, file: of, message: body}
-			l.resolveFields(of, &body.scope, body.allFields())
 		case f.keyType != "":
 			l.resolveMap(of, in, f)
 		case !isScalar(f.typ.written):
@@ -226,6 +236,13 @@ func (l *linker) resolveMap(of *file, in *scope, f *field) {
 	f.entry.fields = []*field{
 		{name: "key", number: 1, typ: typeName{written: f.keyType}},
 		{name: "value", number: 2, typ: f.typ},
+	}
+	inherited := f.options.features()
+	for _, member := range f.entry.fields {
+		if len(inherited) > 0 {
+			member.options = options{{name: featuresOption, value: aggregate(inherited...)}}
+		}
+		member.resolveFeatures(of, true)
 	}
 }
 

@@ -19,8 +19,13 @@ func (p *parsed) Normalized() (string, error) {
 		// table, because p.symbols is shared and must not be modified.
 		newLinker(newSymbols(nil)).declareFile(f)
 		l := newLinker(p.symbols)
+		l.avoidsGroups = f.dialect == asConfluent
 		l.resolveFile(f)
-		f.rewriteOptions(l.normalizeOptions)
+		if f.dialect == asProtoc {
+			f.rewriteOptions(l.sortOptions)
+		} else {
+			f.rewriteOptions(l.normalizeOptions)
+		}
 		if err := cmp.Or(l.tooLarge, l.invalid); err != nil {
 			return err
 		}
@@ -35,7 +40,8 @@ func normalizeFile(f *file) {
 	}
 	f.imports = slices.Compact(slices.Sorted(slices.Values(f.imports)))
 	f.publicImports = slices.Compact(slices.Sorted(slices.Values(f.publicImports)))
-	normalizeScope(&f.scope)
+	f.optionImports = slices.Compact(slices.Sorted(slices.Values(f.optionImports)))
+	normalizeScope(&f.scope, f.dialect)
 	for _, s := range f.services {
 		for _, m := range s.methods {
 			m.request.typ.qualify()
@@ -44,18 +50,31 @@ func normalizeFile(f *file) {
 	}
 }
 
-func (t *typeName) qualify() { t.written = cmp.Or(t.fullName, t.written) }
+func (t *typeName) qualify() {
+	if !t.isGroup() {
+		t.written = cmp.Or(t.fullName, t.written)
+	}
+}
 
-func normalizeScope(s *scope) {
+// sortConstants sorts the constants of an enum by number. In protoc's dialect the order keeps its
+// meaning: the first constant is the default, and the first of several aliases is the name in JSON.
+func sortConstants(all []*constant, d dialect) {
+	compare := func(a, b *constant) int { return cmp.Compare(a.number, b.number) }
+	if d == asConfluent {
+		slices.SortStableFunc(all, func(a, b *constant) int { return cmp.Or(compare(a, b), cmp.Compare(a.name, b.name)) })
+	} else if len(all) > 0 {
+		slices.SortStableFunc(all[1:], compare)
+	}
+}
+
+func normalizeScope(s *scope, d dialect) {
 	s.messages = slices.DeleteFunc(s.messages, func(m *message) bool { return m.isMapEntry })
 	for _, m := range s.messages {
 		normalizeMessage(m)
 	}
 	for _, e := range s.enums {
 		e.reserved = normalizeRanges(e.reserved)
-		slices.SortStableFunc(e.constants, func(a, b *constant) int {
-			return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.name, b.name))
-		})
+		sortConstants(e.constants, d)
 	}
 	s.extends = slices.DeleteFunc(s.extends, func(e *extend) bool { return len(e.fields) == 0 })
 	for _, e := range s.extends {
@@ -90,7 +109,7 @@ func normalizeMessage(m *message) {
 		normalizeFields(o.groups)
 	}
 	slices.SortStableFunc(m.oneofs, func(a, b *oneof) int { return compareNumbers(a.fields[0], b.fields[0]) })
-	normalizeScope(&m.scope)
+	normalizeScope(&m.scope, m.file.dialect)
 }
 
 func compareNumbers(a, b *field) int { return cmp.Compare(a.number, b.number) }

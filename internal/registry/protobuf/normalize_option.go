@@ -19,6 +19,18 @@ func (l *linker) findExtension(in *scope, name string) (fullName string, ok bool
 	return "", false
 }
 
+// sortOptions sorts options by name, and qualifies the names of known custom options. Unlike
+// normalizeOptions, which rounds numbers, it leaves their values alone.
+func (l *linker) sortOptions(in *scope, all options) options {
+	for i, o := range all {
+		if fullName, ok := l.findExtension(in, o.name); ok && o.isCustom {
+			all[i].name = "." + fullName
+		}
+	}
+	slices.SortStableFunc(all, func(a, b option) int { return cmp.Compare(a.name, b.name) })
+	return all
+}
+
 // normalizeOptions sorts Protobuf options by name. If a custom option's definition is known, its
 // name becomes fully qualified. Several values for that option are merged into one, unless the
 // option is a repeated field.

@@ -141,6 +141,17 @@ func (all options) get(name string) value {
 	return named.merged()
 }
 
+// standard returns the last value of one of Protobuf's own options. Unlike get, it ignores a custom
+// option of the same name.
+func (all options) standard(name string) value {
+	for _, o := range slices.Backward(all) {
+		if !o.isCustom && o.name == name {
+			return o.value
+		}
+	}
+	return value{}
+}
+
 // merged returns the effective value of an option that is set several times. Aggregate values are
 // combined; for other values, the last wins.
 func (all options) merged() value {
@@ -187,16 +198,26 @@ func (f *file) rewriteOptions(rewrite func(in *scope, all options) options) {
 		}
 	}
 	f.eachOptions(visit)
-	f.eachMessage(func(m *message) {
+	eachType(f.messages, func(m *message) {
 		in = &m.scope
 		m.eachOptions(visit)
-		eachField(m.allFields(), func(f *field) { visit(&f.options) })
+		for _, f := range m.allFields() {
+			visit(&f.options)
+		}
 		for _, o := range m.oneofs {
 			visit(&o.options)
 		}
 		for _, r := range m.extensions {
 			visit(&r.options)
 		}
+	})
+}
+
+// visitOptions calls visit for every list of options in a file that is not yet shared.
+func (f *file) visitOptions(visit func(options)) {
+	f.rewriteOptions(func(_ *scope, all options) options {
+		visit(all)
+		return all
 	})
 }
 
@@ -209,7 +230,5 @@ func (s *scope) eachOptions(visit func(*options)) {
 			visit(&c.options)
 		}
 	}
-	for _, e := range s.extends {
-		eachField(e.fields, func(f *field) { visit(&f.options) })
-	}
+	s.eachExtension(func(f *field) { visit(&f.options) })
 }

@@ -15,13 +15,16 @@ type parser struct {
 }
 
 func parseText(text string, meter *schema.Meter) (*file, error) {
-	p := parser{scanner: scanner{text: text, meter: meter}, file: &file{}}
+	p := parser{scanner: scanner{text: strings.TrimPrefix(text, "\uFEFF"), meter: meter}, file: &file{}}
 	if p.acceptWord("syntax") {
 		p.syntax()
+	} else if p.acceptWord("edition") {
+		p.edition()
 	}
 	for !p.atEnd() {
 		p.topLevel()
 	}
+	p.file.resolveFeatures()
 	return p.file, p.err
 }
 
@@ -34,20 +37,29 @@ func (p *parser) syntax() {
 	p.expect(';')
 }
 
+func (p *parser) edition() {
+	p.dialect = asProtoc
+	p.file.dialect = asProtoc
+	p.expect('=')
+	p.file.edition = p.quoted()
+	if p.file.edition != edition2023 && p.file.edition != edition2024 {
+		p.failf(`the edition must be "2023" or "2024", not %.20q`, p.file.edition)
+	}
+	p.expect(';')
+}
+
 func (p *parser) topLevel() {
 	switch {
 	case p.accept(';'), p.acceptDeclaration(&p.file.scope):
 	case p.acceptWord("package"):
-		p.file.pkg = p.word("the name of the package")
+		p.file.pkg = p.dottedName("the name of the package", false)
 		p.expect(';')
 	case p.acceptWord("import"):
 		p.importStatement()
 	case p.acceptWord("service"):
 		p.file.services = append(p.file.services, p.service())
-	case p.peekWord() == "syntax":
-		p.failf("the syntax must be the first statement")
-	case p.peekWord() == "edition":
-		p.failf(`editions are not supported; use syntax = "proto2" or "proto3"`)
+	case p.peekWord() == "syntax" || p.peekWord() == "edition":
+		p.failf("the %s must be the first statement", p.peekWord())
 	default:
 		p.failExpecting("package, import, option, message, enum, extend or service")
 	}
@@ -56,7 +68,12 @@ func (p *parser) topLevel() {
 func (p *parser) importStatement() {
 	switch {
 	case p.acceptWord("weak"):
-		p.importPath() // weak imports are dropped from the stored text
+		// Confluent's registry drops weak imports from the stored text.
+		if path := p.importPath(); p.dialect == asProtoc {
+			p.file.imports = append(p.file.imports, path)
+		}
+	case p.file.edition == edition2024 && p.acceptWord("option"):
+		p.file.optionImports = append(p.file.optionImports, p.importPath())
 	case p.acceptWord("public"):
 		p.file.publicImports = append(p.file.publicImports, p.importPath())
 	default:
@@ -85,17 +102,34 @@ func cleanPath(path string) string {
 // acceptDeclaration parses a declaration that is allowed both in a file and in a message, and
 // reports whether it found one.
 func (p *parser) acceptDeclaration(s *scope) bool {
-	switch {
+	switch visibility := p.visibility(); {
 	case p.acceptWord("message"):
-		s.messages = append(s.messages, p.message())
+		s.messages = append(s.messages, p.message(visibility))
 	case p.acceptWord("enum"):
-		s.enums = append(s.enums, p.enum())
-	case p.acceptWord("extend"):
+		s.enums = append(s.enums, p.enum(visibility))
+	case p.acceptExtend():
 		s.extends = append(s.extends, p.extend())
 	default:
 		return p.acceptOption(&s.options)
 	}
 	return true
+}
+
+// visibility reads "export" or "local" before a message or an enum, and otherwise returns "".
+func (p *parser) visibility() string {
+	isModifier := func() bool {
+		return (p.acceptWord("export") || p.acceptWord("local")) && (p.acceptWord("message") || p.acceptWord("enum")) && !p.sees('=')
+	}
+	if p.file.edition != edition2024 || !p.lookAhead(isModifier) {
+		return ""
+	}
+	return p.word("export or local")
+}
+
+// acceptExtend accepts the keyword "extend", but not a field whose type is in a package "extend".
+func (p *parser) acceptExtend() bool {
+	isField := func() bool { return p.skipWord() && p.seesWordBefore('=') }
+	return p.acceptWord("extend") || strings.HasPrefix(p.peekWord(), "extend.") && !p.lookAhead(isField) && p.acceptKeyword("extend")
 }
 
 // block parses a block in braces, and calls statement for each non-empty statement.
@@ -107,8 +141,15 @@ func (p *parser) block(statement func()) {
 	})
 }
 
-func (p *parser) message() *message {
-	m := &message{name: p.word("the name of the message"), file: p.file}
+func (p *parser) message(visibility string) *message {
+	m := &message{name: p.word("the name of the message"), visibility: visibility, file: p.file}
+	p.body(m)
+	m.isMapEntry = m.options.get("map_entry").isTrue() && hasFieldsOfMapEntry(m)
+	return m
+}
+
+// body parses the statements of a message or a group.
+func (p *parser) body(m *message) {
 	p.block(func() {
 		switch {
 		case p.acceptDeclaration(&m.scope):
@@ -122,8 +163,6 @@ func (p *parser) message() *message {
 			m.add(p.labelledField())
 		}
 	})
-	m.isMapEntry = m.options.get("map_entry").isTrue() && hasFieldsOfMapEntry(m)
-	return m
 }
 
 func hasFieldsOfMapEntry(m *message) bool {
@@ -157,8 +196,8 @@ func (p *parser) extend() *extend {
 	return e
 }
 
-func (p *parser) enum() *enum {
-	e := &enum{name: p.word("the name of the enum")}
+func (p *parser) enum(visibility string) *enum {
+	e := &enum{name: p.word("the name of the enum"), visibility: visibility}
 	p.block(func() {
 		switch {
 		case p.acceptOption(&e.options):

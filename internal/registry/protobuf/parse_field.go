@@ -5,18 +5,31 @@ import (
 	"strings"
 )
 
-func (p *parser) typeName() typeName { return typeName{written: p.word("a type")} }
+func (p *parser) typeName() typeName { return typeName{written: p.dottedName("a type", true)} }
 
 func (p *parser) labelledField() *field {
-	switch first := p.peekWord(); {
-	case first == required && p.file.syntax == proto3:
+	label := p.label()
+	switch {
+	case label == required && p.file.syntax == proto3:
 		p.failf("proto3 has no required fields")
-	case first == required || first == optional || first == repeated:
-		return p.field(p.word("a label"))
-	case first != "map" && p.file.syntax != proto3:
+	case p.file.edition != "" && (label == required || label == optional):
+		p.failf("editions have no label %s; remove it, and set features.field_presence if necessary", label)
+	case label == "" && p.peekWord() != "map" && p.file.syntax != proto3 && p.file.edition == "":
 		p.failExpecting(`optional, required or repeated (a field needs a label unless the text begins with syntax = "proto3")`)
 	}
-	return p.field("")
+	return p.field(label)
+}
+
+// label reads the label of a field, if it has one. For "repeated.a.B" in proto3, see
+// [splitKeywords].
+func (p *parser) label() string {
+	for _, label := range []string{optional, repeated, required} {
+		if p.acceptWord(label) || p.file.syntax != proto3 && p.acceptKeyword(label) {
+			p.count(1)
+			return label
+		}
+	}
+	return ""
 }
 
 func (p *parser) field(label string) *field {
@@ -25,7 +38,7 @@ func (p *parser) field(label string) *field {
 	case p.acceptWord("group"):
 		p.group(f)
 		return f
-	case p.acceptWord("map"):
+	case p.seesWordBefore('<') && p.acceptWord("map"):
 		p.mapTypes(f)
 	default:
 		f.typ = p.typeName()
@@ -34,7 +47,7 @@ func (p *parser) field(label string) *field {
 	p.expect('=')
 	f.number = p.integer()
 	f.options = p.trailingOptions()
-	p.moveToEnd(f, "default", f.typ.written == "string")
+	p.moveToEnd(f, "default", f.typ.written == "string" || f.typ.written == "bytes" && p.dialect == asProtoc)
 	p.moveToEnd(f, "json_name", true)
 	return f
 }
@@ -57,13 +70,17 @@ func (p *parser) mapTypes(f *field) {
 }
 
 func (p *parser) group(f *field) {
-	body := &message{name: p.word("the name of the group"), file: p.file}
+	if p.file.edition != "" {
+		p.failf("editions have no groups; use a message with features.message_encoding = DELIMITED")
+	}
+	body := &message{name: p.word("the name of the group"), file: p.file, isGroup: true}
 	f.isGroup = true
 	f.name = strings.ToLower(body.name)
 	f.typ = typeName{written: body.name, definition: definition{message: body}}
 	p.expect('=')
 	f.number = p.integer()
-	p.block(func() { body.add(p.labelledField()) })
+	f.options = p.bracketedOptions()
+	p.body(body)
 }
 
 // moveToEnd moves the named option, "default" or "json_name", to the end of a field's options. It
@@ -71,7 +88,12 @@ func (p *parser) group(f *field) {
 // and other types, including bytes, do not. As an exception, a value keeps its quotes if it could
 // not be parsed without them.
 func (p *parser) moveToEnd(f *field, name string, isString bool) {
+	// Confluent's registry takes a custom option of the same name for the standard one.
 	v := f.options.get(name)
+	includesCustom := p.dialect == asConfluent && v.isScalar()
+	if !includesCustom {
+		v = f.options.standard(name)
+	}
 	switch {
 	case !v.isPresent():
 		return
@@ -82,16 +104,19 @@ func (p *parser) moveToEnd(f *field, name string, isString bool) {
 	default:
 		v.kind = wordValue
 	}
-	f.options = slices.DeleteFunc(f.options, func(o option) bool { return o.isNamed(name) })
+	f.options = slices.DeleteFunc(f.options, func(o option) bool { return o.isNamed(name) && (includesCustom || !o.isCustom) })
 	f.options = append(f.options, option{name: name, value: v})
 }
 
 func (p *parser) reserved() *ranges {
 	r := &ranges{}
 	for more := true; more; more = p.accept(',') {
-		if p.seesString() {
+		switch {
+		case p.file.edition == "" && p.seesString():
 			r.spans = append(r.spans, span{name: p.quoted(), isName: true})
-		} else {
+		case p.file.edition != "" && !isNumber(p.peekWord()):
+			r.spans = append(r.spans, span{name: p.word("a number, or a name without quotes"), isName: true})
+		default:
 			r.spans = append(r.spans, p.numbers())
 		}
 	}
@@ -111,7 +136,7 @@ func (p *parser) extensions() *ranges {
 func (p *parser) numbers() span {
 	first := p.integer()
 	switch {
-	case !p.acceptWord("to"):
+	case !p.acceptKeyword("to"):
 		return span{first: first, last: first}
 	case p.acceptWord("max"):
 		return span{first: first, last: maxFieldNumber, isRange: true}

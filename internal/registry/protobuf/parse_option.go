@@ -15,6 +15,12 @@ func (p *parser) acceptOption(all *options) bool {
 // trailingOptions reads the end of a statement: its options in brackets, if it has any, and the
 // semicolon.
 func (p *parser) trailingOptions() options {
+	all := p.bracketedOptions()
+	p.expect(';')
+	return all
+}
+
+func (p *parser) bracketedOptions() options {
 	var all options
 	if p.accept('[') {
 		for more := true; more; more = p.accept(',') {
@@ -22,15 +28,21 @@ func (p *parser) trailingOptions() options {
 		}
 		p.expect(']')
 	}
-	p.expect(';')
 	return all
 }
 
 func (p *parser) option() option {
 	var o option
-	o.name, o.isCustom = p.optionName('(', ')')
-	for o.isCustom && p.accept('.') {
-		if part, isCustom := p.optionName('(', ')'); isCustom {
+	o.name, o.isCustom = p.optionName()
+	// The dot in "a.(b)" is read as the end of the word before it.
+	part, isCustom := o.name, o.isCustom
+	continues := func() bool { return !isCustom && len(part) > 1 && strings.HasSuffix(part, ".") && p.sees('(') }
+	if continues() {
+		o.name = strings.TrimSuffix(o.name, ".")
+	}
+	for continues() || p.accept('.') {
+		part, isCustom = p.optionName()
+		if isCustom {
 			o.path = append(o.path, "("+part+")")
 		} else {
 			o.path = append(o.path, strings.FieldsFunc(part, func(r rune) bool { return r == '.' })...)
@@ -42,28 +54,49 @@ func (p *parser) option() option {
 	p.descend(len(o.path))
 	o.value = p.value()
 	p.depth -= len(o.path)
+	if p.file.edition != "" {
+		if err := (options{o}).checkFeatures(); err != nil {
+			p.failf("%w", err)
+		}
+	}
 	return o
 }
 
-func (p *parser) optionName(opening, closing byte) (name string, isEnclosed bool) {
-	isEnclosed = p.accept(opening)
-	name = p.word("the name of an option")
-	if isEnclosed {
-		p.expect(closing)
+// optionName reads a name in parentheses, or plain names with the dots between and after them.
+func (p *parser) optionName() (name string, isCustom bool) {
+	isCustom = p.accept('(')
+	name = p.dottedName("the name of an option", false)
+	if isCustom {
+		p.expect(')')
 	}
-	return name, isEnclosed
+	return name, isCustom
+}
+
+// key reads the key of an entry: a field, or in brackets an extension or the type URL of an Any.
+func (p *parser) key() string {
+	if !p.accept('[') {
+		return p.word("the name of an option")
+	}
+	var parts []string
+	for more := true; more; more = p.accept('/') {
+		parts = append(parts, p.dottedName("the name of an option", false))
+	}
+	p.expect(']')
+	return "[" + strings.Join(parts, "/") + "]"
 }
 
 func (p *parser) value() value {
 	switch {
 	case p.sees('{'):
-		return p.aggregate()
+		return p.aggregate('{', '}')
+	case p.sees('<'):
+		return p.aggregate('<', '>')
 	case p.sees('['):
 		return p.list()
 	case p.seesString():
 		return quoted(p.quoted())
 	}
-	return word(p.word("a value"))
+	return word(p.constantWord())
 }
 
 func (p *parser) list() value {
@@ -77,14 +110,11 @@ func (p *parser) list() value {
 	return list(items)
 }
 
-func (p *parser) aggregate() value {
+func (p *parser) aggregate(opening, closing byte) value {
 	var entries []entry
-	p.between('{', '}', func() {
-		key, isExtension := p.optionName('[', ']')
-		if isExtension {
-			key = "[" + key + "]"
-		}
-		if !p.sees('{') {
+	p.between(opening, closing, func() {
+		key := p.key()
+		if !p.sees('{') && !p.sees('<') && !p.sees('[') {
 			p.expect(':')
 		}
 		entries = append(entries, entry{key, p.value()})

@@ -13,6 +13,7 @@ import (
 // nested message.
 type printer struct {
 	out      strings.Builder
+	dialect  dialect
 	level    int
 	isInLine bool
 }
@@ -20,7 +21,7 @@ type printer struct {
 // printFile formats f as the text that the registry stores. Indentation and fully qualified names
 // can make that text much longer than the input, so printFile fails if it grows too large.
 func printFile(f *file) (string, error) {
-	var p printer
+	p := printer{dialect: f.dialect}
 	p.file(f)
 	if p.isFull() {
 		return "", fmt.Errorf("%w: as the registry prints it, it has more than %d bytes", schema.ErrTooLarge, schema.MaxBytes)
@@ -79,21 +80,34 @@ func each[T any](items []T, print func(T)) statements {
 
 func (p *printer) file(f *file) {
 	if f.syntax != "" {
-		p.endLine("syntax = ", quote(f.syntax), ";")
+		p.endLine("syntax = ", p.dialect.quote(f.syntax), ";")
+	}
+	if f.edition != "" {
+		p.endLine("edition = ", p.dialect.quote(f.edition), ";")
 	}
 	if f.pkg != "" {
 		p.endLine("package ", f.pkg, ";")
 	}
-	p.paragraph(0,
-		each(f.imports, func(path string) { p.endLine("import ", quote(path), ";") }),
-		each(f.publicImports, func(path string) { p.endLine("import public ", quote(path), ";") }))
+	p.paragraph(0, p.imports("", f.imports), p.imports("public ", f.publicImports), p.imports("option ", f.optionImports))
 	p.paragraph(0, each(f.options, p.optionStatement))
 	p.paragraph(0, each(f.messages, p.message), each(f.enums, p.enum))
 	p.paragraph(0, each(f.extends, p.extend))
 	p.paragraph(0, each(f.services, p.service))
 }
 
+func (p *printer) imports(kind string, paths []string) statements {
+	return each(paths, func(path string) { p.endLine("import ", kind, p.dialect.quote(path), ";") })
+}
+
+// modifier prints a label or a visibility, if there is one.
+func (p *printer) modifier(keyword string) {
+	if keyword != "" {
+		p.write(keyword, " ")
+	}
+}
+
 func (p *printer) message(m *message) {
+	p.modifier(m.visibility)
 	p.write("message ", m.name)
 	p.body(m)
 }
@@ -112,11 +126,10 @@ func (p *printer) body(m *message) {
 }
 
 func (p *printer) field(f *field) {
-	if f.label != "" {
-		p.write(f.label, " ")
-	}
+	p.modifier(f.label)
 	if f.isGroup {
 		p.write("group ", f.typ.message.name, " = ", strconv.Itoa(f.number))
+		p.bracketedOptions(f.options)
 		p.body(f.typ.message)
 		return
 	}
@@ -139,6 +152,7 @@ func (p *printer) extend(e *extend) {
 }
 
 func (p *printer) enum(e *enum) {
+	p.modifier(e.visibility)
 	p.write("enum ", e.name, " {")
 	p.paragraph(1, p.ranges("reserved", e.reserved), each(e.options, p.optionStatement), each(e.constants, p.constant))
 	p.endLine("}")
@@ -151,21 +165,23 @@ func (p *printer) constant(c *constant) {
 
 func (p *printer) ranges(keyword string, all []*ranges) statements {
 	return each(all, func(r *ranges) {
-		p.write(keyword, " ", r.spans[0].String())
+		p.write(keyword, " ", p.span(r.spans[0]))
 		for _, s := range r.spans[1:] {
-			p.write(", ", s.String())
+			p.write(", ", p.span(s))
 		}
 		p.trailingOptions(r.options)
 	})
 }
 
-func (s span) String() string {
+func (p *printer) span(s span) string {
 	switch {
+	case s.isName && p.dialect == asProtoc:
+		return s.name
 	case s.isName:
-		return quote(s.name)
+		return p.dialect.quote(s.name)
 	case !s.isRange:
 		return strconv.Itoa(s.first)
-	case s.last >= maxFieldNumber:
+	case s.last == maxFieldNumber || s.last > maxFieldNumber && p.dialect == asConfluent:
 		return fmt.Sprintf("%d to max", s.first)
 	}
 	return fmt.Sprintf("%d to %d", s.first, s.last)

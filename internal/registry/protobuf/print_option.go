@@ -1,7 +1,5 @@
 package protobuf
 
-import "strings"
-
 func (p *printer) optionStatement(o option) {
 	p.write("option ")
 	p.option(o)
@@ -11,11 +9,15 @@ func (p *printer) optionStatement(o option) {
 // trailingOptions prints the options of a statement in brackets, if there are any, and the
 // semicolon.
 func (p *printer) trailingOptions(all options) {
+	p.bracketedOptions(all)
+	p.endLine(";")
+}
+
+func (p *printer) bracketedOptions(all options) {
 	if len(all) > 0 {
 		p.write(" ")
 		p.brackets(each(all, p.option))
 	}
-	p.endLine(";")
 }
 
 func (p *printer) option(o option) {
@@ -38,7 +40,7 @@ func (p *printer) option(o option) {
 func (p *printer) value(v value) {
 	switch v.kind {
 	case stringValue:
-		p.write(quote(v.text))
+		p.write(p.dialect.quote(v.text))
 	case listValue:
 		p.onePerLine("[", each(v.items, p.value), "]")
 	case aggregateValue:
@@ -76,16 +78,4 @@ func (p *printer) onePerLine(opening string, items statements, closing string) {
 	}
 	p.level--
 	p.write(closing)
-}
-
-func quote(text string) string {
-	out := []byte{'"'}
-	for _, c := range []byte(text) {
-		if i := strings.IndexByte(escapedCharacters, c); i >= 0 {
-			out = append(out, '\\', escapeLetters[i])
-		} else {
-			out = append(out, c)
-		}
-	}
-	return string(append(out, '"'))
 }

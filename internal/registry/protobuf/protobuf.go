@@ -38,6 +38,13 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 	l := link(append(imports, p.file), builtinSymbols)
 	meter.AddSpent(l.budget)
 	err := l.tooLarge
+	if err == nil && l.invalid != nil && !source.Stored {
+		if text, err := p.edited(splitKeywords); err == nil && text != p.text {
+			source.Text = text
+			meter.Reset()
+			return Parse(source)
+		}
+	}
 	if !source.Stored {
 		err = cmp.Or(err, checkUnique(p.file), l.invalid)
 	}
@@ -132,12 +139,13 @@ func (p *parsed) edited(edit func(*file) error) (string, error) {
 // dropExtensions removes extensions, their ranges, and all custom options but Confluent's.
 func dropExtensions(f *file) error {
 	f.extends = nil
-	f.eachMessage(func(m *message) {
+	eachType(f.messages, func(m *message) {
 		m.extends = nil
 		m.extensions = nil
 	})
+	isConfluents := func(o option) bool { return strings.HasPrefix(strings.TrimPrefix(o.name, "."), confluentPrefix) }
 	f.rewriteOptions(func(_ *scope, all options) options {
-		return slices.DeleteFunc(all, func(o option) bool { return o.isCustom && !strings.HasPrefix(o.name, confluentPrefix) })
+		return slices.DeleteFunc(all, func(o option) bool { return o.isCustom && !isConfluents(o) })
 	})
 	return nil
 }

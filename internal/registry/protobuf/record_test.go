@@ -62,6 +62,7 @@ func TestRecordsDecodeToTheExpectedJSON(t *testing.T) {
 		{in3("repeated int32 a = 1; bytes b = 2; N n = 3;"), `{"a":["1",2.0,3e2],"b":"_w","n":null}`, `{"a":[1,2,300],"b":"/w=="}`},
 		{in3("F f = 1; bool again = 1; enum F { A = 1; }"), `{}`, `{"f":0}`},
 		{in3("google.protobuf.Any a = 1;"), `{"a":{"value":"CAE=","@type":"x/Other"}}`, `{"a":{"@type":"x/Other","value":"CAE="}}`},
+		{in3("repeated string a = 1;"), `{"a":[1.50,true]}`, `{"a":["1.50","true"]}`},
 		{oldKinds, `{"a":0}`, `{"a":0,"e":"A","b":"AP9c","s":"é\n","f":"-Infinity","r":[]}`},
 		{withGroup, `{"g":[{"a":1},{}]}`, `{"g":[{"a":1},{"a":0}]}`},
 	} {
@@ -141,4 +142,33 @@ func TestIndexesChooseTheMessage(t *testing.T) {
 			wantError(t, fmt.Sprint(indexes), err, "no message at the indexes")
 		}
 	}
+}
+
+func TestTheDataDecidesBetweenNestedMessagesAfterAMap(t *testing.T) {
+	text := in3(`map<string, N> m = 1; message Paid { int32 paid = 1; } message Refunded { string reason = 1; } message Last {}`)
+	p := mustParse(t, normalize(t, mustParse(t, descriptorOf(t, compile(t, sourceOf(text))))))
+	for want, c := range map[string]struct {
+		index int
+		data  string
+	}{`{"paid":5}`: {0, "\x08\x05"}, `{"reason":"x"}`: {1, "\x0a\x01x"}} {
+		// Java's serializer does not count the entry type of the map, and Python's does.
+		for _, index := range []int{c.index, c.index + 1} {
+			json, err := p.Decode([]byte(c.data), []int{0, index})
+			check(t, err)
+			wantEqual(t, fmt.Sprint("index ", index), string(json), want)
+		}
+	}
+	wantEqual(t, "the name", p.(*parsed).MessageName([]int{0, 1}), "p.M.Refunded")
+	wantEqual(t, "the name of no message", p.(*parsed).MessageName([]int{7}), "")
+}
+
+func BenchmarkDecodeNatural(b *testing.B) {
+	p := mustParse(b, in3("int64 id = 1; string item = 2; E status = 3; double amount = 4; repeated string tags = 5;"))
+	data, _, err := p.EncodeNatural([]byte(`{"id":123456,"item":"green tea","amount":125.94,"tags":["a","b"]}`), "")
+	check(b, err)
+	b.ReportAllocs()
+	for b.Loop() {
+		_, err = p.DecodeNatural(data, nil)
+	}
+	check(b, err)
 }

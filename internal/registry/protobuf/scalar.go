@@ -90,23 +90,25 @@ func (s scalar) wireType() protowire.Type {
 	return protowire.BytesType
 }
 
-// formatInteger formats a raw wire value as an integer or boolean. For a 32-bit type, the upper
+func (s scalar) formatInteger(raw uint64) string { return string(s.appendInteger(nil, raw)) }
+
+// appendInteger appends a raw wire value as an integer or boolean. For a 32-bit type, the upper
 // bits are ignored.
-func (s scalar) formatInteger(raw uint64) string {
+func (s scalar) appendInteger(out []byte, raw uint64) []byte {
 	if s.bits == 32 {
 		raw = uint64(uint32(raw))
 	}
 	switch {
 	case s.bits == 1:
-		return strconv.FormatBool(raw != 0)
+		return strconv.AppendBool(out, raw != 0)
 	case !s.isSigned:
-		return strconv.FormatUint(raw, 10)
+		return strconv.AppendUint(out, raw, 10)
 	case s.encoding == asZigzag:
-		return strconv.FormatInt(protowire.DecodeZigZag(raw), 10)
+		return strconv.AppendInt(out, protowire.DecodeZigZag(raw), 10)
 	case s.bits == 32:
-		return strconv.Itoa(int(int32(raw)))
+		return strconv.AppendInt(out, int64(int32(raw)), 10)
 	}
-	return strconv.FormatInt(int64(raw), 10)
+	return strconv.AppendInt(out, int64(raw), 10)
 }
 
 func (s scalar) float(raw uint64) float64 {

@@ -4,26 +4,19 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"gregor/internal/registry/schema"
-)
-
-// escapedCharacters lists the characters that are escaped in a string literal, and escapeLetters
-// the character after the backslash for each.
-const (
-	escapedCharacters = "\a\b\f\n\r\t\v\\'\""
-	escapeLetters     = `abfnrtv\'"`
 )
 
 // scanner splits .proto text into tokens. On the first error, it records the error and skips to the
 // end of the text, so callers need not check every step.
 type scanner struct {
-	text  string
-	at    int
-	depth int
-	meter *schema.Meter
-	err   error
+	text    string
+	at      int
+	depth   int
+	meter   *schema.Meter
+	err     error
+	dialect dialect
 }
 
 func (s *scanner) failf(format string, args ...any) {
@@ -57,7 +50,7 @@ func (s *scanner) atEnd() bool {
 	for s.at < len(s.text) {
 		rest := s.text[s.at:]
 		switch {
-		case rest[0] == ' ' || rest[0] == '\n' || rest[0] == '\t' || rest[0] == '\r':
+		case rest[0] == ' ' || '\t' <= rest[0] && rest[0] <= '\r':
 			s.at++
 		case strings.HasPrefix(rest, "//"):
 			comment, _, _ := strings.Cut(rest, "\n")
@@ -169,15 +162,18 @@ func (s *scanner) identifier(what string) string {
 	return s.word(what)
 }
 
-// integer reads a decimal or hexadecimal integer. As in Confluent's registry, 010 is ten, not
-// octal.
+// integer reads a decimal, octal or hexadecimal integer. Confluent's dialect reads a number as
+// octal only if the number is too large otherwise.
 func (s *scanner) integer() int {
-	found := s.peekWord()
-	base := 10
-	if strings.ContainsAny(found, "xX") {
-		base = 0
+	sign := ""
+	if s.accept('-') {
+		sign = "-"
 	}
-	n, err := strconv.ParseInt(found, base, 32)
+	found := s.peekWord()
+	n, err := strconv.ParseInt(sign+found, 10, 32)
+	if strings.HasPrefix(found, "0") && (err != nil || s.dialect == asProtoc) {
+		n, err = strconv.ParseInt(sign+found, 0, 32)
+	}
 	if err != nil {
 		s.failExpecting("an integer of 32 bits")
 		return 0
@@ -204,41 +200,12 @@ func (s *scanner) quoted() string {
 			s.failf("the string is not closed")
 			break
 		}
-		content = appendUnescaped(content, s.text[s.at+1:end])
+		content = s.dialect.appendUnescaped(content, s.text[s.at+1:end])
 		s.at = end + 1
 	}
 	s.count(1)
+	if s.dialect == asProtoc {
+		return string(content)
+	}
 	return strings.ToValidUTF8(string(content), "\uFFFD")
-}
-
-// appendUnescaped appends text with its escapes decoded. As in Confluent's registry, a numeric
-// escape denotes a code point, not a byte.
-func appendUnescaped(out []byte, text string) []byte {
-	for {
-		plain, escape, _ := strings.Cut(text, `\`)
-		out = append(out, plain...)
-		if escape == "" {
-			return out
-		}
-		character, size := unescape(escape)
-		out = utf8.AppendRune(out, character)
-		text = escape[size:]
-	}
-}
-
-// unescape decodes the escape sequence at the start of text, whose backslash has been removed.
-func unescape(text string) (character rune, size int) {
-	if i := strings.IndexByte(escapeLetters, text[0]); i >= 0 {
-		return rune(escapedCharacters[i]), 1
-	}
-	start, base := 0, 8
-	if text[0] == 'x' || text[0] == 'X' {
-		start, base = 1, 16
-	}
-	for end := min(3, len(text)); end > start; end-- {
-		if n, err := strconv.ParseUint(text[start:end], base, 16); err == nil {
-			return rune(n), end
-		}
-	}
-	return utf8.DecodeRuneInString(text)
 }

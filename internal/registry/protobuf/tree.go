@@ -21,9 +21,14 @@ type file struct {
 	path          string // the import path; empty for the schema's main file
 	isBuiltin     bool
 	syntax        string // proto2, proto3, or empty if the file declares no syntax
+	edition       string // 2023, 2024, or empty if the file declares no edition
+	isEdition     bool   // also true for some files that declare none; see [file.resolveFeatures]
+	features      features
+	dialect       dialect
 	pkg           string
 	imports       []string
 	publicImports []string
+	optionImports []string
 	services      []*service
 	scope
 }
@@ -41,7 +46,9 @@ type scope struct {
 
 type message struct {
 	name       string
+	visibility string // export, local, or empty
 	file       *file
+	isGroup    bool // true for the body of a group
 	isMapEntry bool // true if the message has the option map_entry and valid key and value fields
 	reserved   []*ranges
 	extensions []*ranges
@@ -76,7 +83,8 @@ type field struct {
 	isGroup bool // true for a proto2 group, whose fields are in typ.message
 	// entry is the message type of a map field's key-value pairs. The linker sets it, both for
 	// map<K, V> and for a repeated message with the map_entry option.
-	entry *message
+	entry    *message
+	features // set by the linker
 }
 
 // typeName is a type reference as written in the source. The linker fills in the definition, unless
@@ -95,12 +103,14 @@ type definition struct {
 }
 
 type enum struct {
-	name      string
-	reserved  []*ranges
-	options   options
-	constants []*constant
-	byName    map[string]*constant // the linker builds byName and byNumber
-	byNumber  map[int]*constant
+	name       string
+	visibility string // export, local, or empty
+	isOpen     bool   // true if the enum must begin with 0; set by the linker
+	reserved   []*ranges
+	options    options
+	constants  []*constant
+	byName     map[string]*constant // the linker builds byName and byNumber
+	byNumber   map[int]*constant
 }
 
 type constant struct {
@@ -179,6 +189,17 @@ func (f *field) typeText() string {
 	return f.typ.written
 }
 
+// nestedTypes returns the messages that m declares, followed by the bodies of its groups.
+func (m *message) nestedTypes() []*message {
+	all := slices.Clip(m.messages)
+	for _, f := range m.allFields() {
+		if f.isGroup {
+			all = append(all, f.typ.message)
+		}
+	}
+	return all
+}
+
 // eachMessage calls visit for all messages in s recursively, parents first. It skips the bodies of
 // groups.
 func (s *scope) eachMessage(visit func(*message)) {
@@ -188,12 +209,19 @@ func (s *scope) eachMessage(visit func(*message)) {
 	}
 }
 
-// eachField calls visit for each field, and recursively for the fields inside groups.
-func eachField(fields []*field, visit func(*field)) {
-	for _, f := range fields {
-		visit(f)
-		if f.isGroup {
-			eachField(f.typ.message.allFields(), visit)
+// eachType is like eachMessage, but includes the bodies of groups and the messages in them.
+func eachType(messages []*message, visit func(*message)) {
+	for _, m := range messages {
+		visit(m)
+		eachType(m.nestedTypes(), visit)
+	}
+}
+
+// eachExtension calls visit for the fields of the extend blocks that are directly in s.
+func (s *scope) eachExtension(visit func(*field)) {
+	for _, e := range s.extends {
+		for _, f := range e.fields {
+			visit(f)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package protobuf
 import (
 	"encoding/base64"
 	"strings"
+	"time"
 
 	"gregor/internal/registry/jsontree"
 )
@@ -34,13 +35,18 @@ func (s *symbols) packedType(url string) *message {
 
 func (d *decoder) wellKnown(m *message, found []datum) {
 	first, second := lastOf(valuesOf(found, 1)), lastOf(valuesOf(found, 2))
+	seconds, nanos := int64(first.raw), int64(int32(second.raw))
 	switch m.name {
 	case "Any":
 		d.any(string(first.bytes), second)
 	case "Timestamp":
-		d.timestamp(int64(first.raw), int64(int32(second.raw)))
+		if !d.timestamp(seconds, nanos) {
+			d.failf("%d seconds and %d nanoseconds are not a timestamp in the years 1 to 9999", seconds, nanos)
+		}
 	case "Duration":
-		d.duration(int64(first.raw), int64(int32(second.raw)))
+		if !d.duration(seconds, nanos) {
+			d.failf("%d seconds and %d nanoseconds are not a duration", seconds, nanos)
+		}
 	case "FieldMask":
 		d.fieldMask(found)
 	case "Value":
@@ -70,7 +76,7 @@ func (d *decoder) any(url string, packed datum) {
 		d.writeString(base64.StdEncoding.EncodeToString(packed.bytes))
 	case wellKnown(m) != nil:
 		d.key("value")
-		d.message(m, []datum{packed})
+		d.message(m, naturalFormOf(m, nil), []datum{packed})
 	default:
 		d.members(m, []datum{packed})
 	}
@@ -84,7 +90,7 @@ func (e *encoder) wellKnown(m *message, v *jsontree.Value) []byte {
 	case "Any":
 		first.bytes, second.bytes = e.any(v)
 	case "Timestamp":
-		first.raw, second.raw = e.timestamp(v)
+		first.raw, second.raw = e.timestamp(v, time.RFC3339)
 	case "Duration":
 		first.raw, second.raw = e.duration(v)
 	case "FieldMask":
@@ -123,7 +129,7 @@ func (e *encoder) any(v *jsontree.Value) (url, packed []byte) {
 	case wellKnown(m) == nil:
 		packed = e.members(m, v.Members)
 	case hasOnlyValue:
-		packed = e.message(m, value)
+		packed = e.message(m, naturalFormOf(m, nil), value)
 	default:
 		e.failExpecting(`only "value" beside "@type"`, v)
 	}

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,30 +28,34 @@ func fraction(nanos int64) string {
 	return strings.TrimSuffix(text, ".")
 }
 
-func (d *decoder) timestamp(seconds, nanos int64) {
+// timestamp prints a Timestamp, or returns false if it is out of range.
+func (d *decoder) timestamp(seconds, nanos int64) bool {
 	if seconds < minTimestampSeconds || seconds > maxTimestampSeconds || nanos < 0 || nanos > maxNanos {
-		d.failf("%d seconds and %d nanoseconds are not a timestamp in the years 1 to 9999", seconds, nanos)
+		return false
 	}
 	d.writeString(time.Unix(seconds, 0).UTC().Format("2006-01-02T15:04:05") + fraction(nanos) + "Z")
+	return true
 }
 
-func (e *encoder) timestamp(v *jsontree.Value) (seconds, nanos uint64) {
-	t, err := time.Parse(time.RFC3339, v.Text)
-	if err != nil || t.Unix() < minTimestampSeconds || t.Unix() > maxTimestampSeconds {
-		e.failExpecting(`a timestamp such as "2024-05-17T12:00:00Z"`, v)
+func (e *encoder) timestamp(v *jsontree.Value, layouts ...string) (seconds, nanos uint64) {
+	t := e.typedTime(v, `a timestamp such as "2024-05-17T12:00:00Z"`, layouts...)
+	if t.Unix() < minTimestampSeconds || t.Unix() > maxTimestampSeconds {
+		e.failExpecting("a timestamp in the years 1 to 9999", v)
 	}
 	return uint64(t.Unix()), uint64(t.Nanosecond())
 }
 
-func (d *decoder) duration(seconds, nanos int64) {
+// duration prints a Duration, or returns false if it is invalid.
+func (d *decoder) duration(seconds, nanos int64) bool {
 	sign, whole, part := "", seconds, nanos
 	if seconds < 0 || nanos < 0 {
 		sign, whole, part = "-", -seconds, -nanos
 	}
 	if whole < 0 || whole > maxDurationSeconds || part < 0 || part > maxNanos {
-		d.failf("%d seconds and %d nanoseconds are not a duration", seconds, nanos)
+		return false
 	}
 	d.writeString(sign + strconv.FormatInt(whole, 10) + fraction(part) + "s")
+	return true
 }
 
 func (e *encoder) duration(v *jsontree.Value) (seconds, nanos uint64) {
@@ -70,7 +75,7 @@ func (e *encoder) duration(v *jsontree.Value) (seconds, nanos uint64) {
 }
 
 func (d *decoder) fieldMask(found []datum) {
-	paths := convert(found, func(path datum) string { return camelCase(string(path.bytes)) })
+	paths := convert(slices.Collect(itemsOf(found)), func(path datum) string { return camelCase(string(path.bytes)) })
 	d.writeString(strings.Join(paths, ","))
 }
 

@@ -15,6 +15,9 @@ import (
 const maxValues = 2_000_000
 
 // datum is one value on the wire: a number, or bytes.
+//
+// For a repeated field, [wireReader.split] returns runs instead: bytes has adjacent occurrences of
+// the field with their tags, and [itemsOf] reads them. So a long list needs no memory of its own.
 type datum struct {
 	slot  *slot
 	raw   uint64
@@ -27,7 +30,7 @@ func (f *field) body() *message { return cmp.Or(f.entry, f.typ.message) }
 
 func (f *field) wireType() protowire.Type {
 	switch {
-	case f.isGroup:
+	case f.isDelimited:
 		return protowire.StartGroupType
 	case f.entry != nil:
 		return protowire.BytesType
@@ -35,7 +38,7 @@ func (f *field) wireType() protowire.Type {
 	return f.typ.scalar().wireType()
 }
 
-func (f *field) isPackable() bool { return !f.isGroup && f.wireType() != protowire.BytesType }
+func (f *field) isPackable() bool { return !f.isDelimited && f.wireType() != protowire.BytesType }
 
 // wireReader decodes the wire format of one record, and enforces the limits on its depth and number
 // of values.
@@ -53,20 +56,10 @@ func (r *wireReader) split(m *message, parts []datum, depth int) ([]datum, error
 	}
 	var found []datum
 	for _, part := range parts {
-		for data := part.bytes; len(data) > 0; {
-			var size int
-			before := r.values
-			found, size = r.appendField(found, m.layout(), data)
-			if !r.meter.Add(r.values - before) {
-				return nil, r.meter.Err()
-			}
-			if r.values > maxValues {
-				return nil, fmt.Errorf("the data has more than %d values", maxValues)
-			}
-			if size < 0 {
-				return nil, fmt.Errorf("the data is not a message %s: a field is cut off or damaged", m)
-			}
-			data = data[size:]
+		var err error
+		found, err = r.appendFields(found, m, part.bytes)
+		if err != nil {
+			return nil, err
 		}
 	}
 	if len(m.oneofs) > 0 {
@@ -82,53 +75,120 @@ func sortByNumber(all []datum) {
 
 func compareSlots(a, b *slot) int { return cmp.Compare(a.number, b.number) }
 
-// appendField decodes one field from data, and appends its values to found. It skips a field that
-// is unknown or has an unexpected wire type. size is the number of bytes consumed, or negative if
-// the data is malformed.
-func (r *wireReader) appendField(found []datum, l *layout, data []byte) (_ []datum, size int) {
-	number, wireType, tagSize := protowire.ConsumeTag(data)
-	if tagSize < 0 {
-		return nil, tagSize
-	}
-	d, size := consumeValue(number, wireType, data[tagSize:])
-	if size < 0 {
-		return nil, size
-	}
-	r.values++
-	d.slot = l.byNumber[int(number)]
-	switch s := d.slot; {
-	case s == nil:
-	case wireType == protowire.StartGroupType && s.body() != nil:
-		// Accept Protobuf's group encoding for any message field. If a schema was registered as a
-		// binary descriptor, its groups are stored as messages.
-		//
-		// A group has no length prefix, so its bytes are scanned once for each enclosing group.
-		// Count that work against the limit on the number of values.
-		r.values += size / 16
-		found = append(found, d)
-	case wireType == s.wireType():
-		found = append(found, d)
-	case wireType == protowire.BytesType && s.isRepeated() && s.isPackable():
-		var ok bool
-		found, ok = r.appendPacked(found, s, d.bytes)
-		if !ok {
-			return nil, -1
+// appendFields appends the values and runs in data to found. It skips a field that is unknown or
+// has an unexpected wire type.
+func (r *wireReader) appendFields(found []datum, m *message, data []byte) ([]datum, error) {
+	const usualFields = 16
+	slots := m.layout().byNumber
+	found = slices.Grow(found, min(len(slots), len(data)/2, usualFields))
+	var previous *slot
+	for len(data) > 0 {
+		number, wireType, d, size := consumeField(data)
+		count := 1
+		if s := slots[int(number)]; size >= 0 && s.accepts(wireType) {
+			d.slot = s
+			count = s.countValues(wireType, d.bytes)
 		}
-	}
-	return found, tagSize + size
-}
-
-func (r *wireReader) appendPacked(found []datum, s *slot, data []byte) (_ []datum, ok bool) {
-	for ; len(data) > 0 && r.values <= maxValues; r.values++ {
-		d, size := consumeValue(0, s.wireType(), data)
-		if size < 0 {
-			return nil, false
+		r.values += count
+		switch {
+		case size < 0 || count < 0:
+			return nil, fmt.Errorf("the data is not a message %s: a field is cut off or damaged", m)
+		case !r.meter.Add(count):
+			return nil, r.meter.Err()
+		case r.values > maxValues:
+			return nil, fmt.Errorf("the data has more than %d values", maxValues)
+		case d.slot == nil:
+		case !d.slot.isRepeated():
+			found = append(found, d)
+		case d.slot == previous:
+			run := &found[len(found)-1]
+			run.bytes = run.bytes[:len(run.bytes)+size]
+		default:
+			found = append(found, datum{slot: d.slot, bytes: data[:size]})
 		}
-		d.slot = s
-		found = append(found, d)
+		previous = d.slot
 		data = data[size:]
 	}
-	return found, true
+	return found, nil
+}
+
+// accepts reports whether a value of the field can have a wire type. s may be nil.
+func (s *slot) accepts(wireType protowire.Type) bool {
+	switch {
+	case s == nil:
+		return false
+	case s.body() != nil:
+		// Accept both encodings of a message. If a schema was registered as a binary descriptor,
+		// its groups are stored as messages, and older releases gave delimited fields a length.
+		return wireType == protowire.StartGroupType || wireType == protowire.BytesType
+	}
+	return wireType == s.wireType() || s.isPackedAs(wireType)
+}
+
+func (s *slot) isPackedAs(wireType protowire.Type) bool {
+	return wireType == protowire.BytesType && s.isRepeated() && s.isPackable()
+}
+
+// countValues returns what one occurrence of the field counts toward maxValues, or -1 if its packed
+// numbers are malformed.
+func (s *slot) countValues(wireType protowire.Type, data []byte) int {
+	count := 1
+	switch {
+	case wireType == protowire.StartGroupType:
+		// A group has no length prefix, so its bytes are scanned again for each enclosing group.
+		count += len(data) / 16
+	case s.isPackedAs(wireType):
+		for itemType := s.wireType(); len(data) > 0; count++ {
+			_, size := consumeValue(0, itemType, data)
+			if size < 0 {
+				return -1
+			}
+			data = data[size:]
+		}
+	}
+	return count
+}
+
+// itemsOf yields the values in the runs of a repeated field. [wireReader.split] has verified them.
+func itemsOf(runs []datum) iter.Seq[datum] {
+	return func(yield func(datum) bool) {
+		for _, run := range runs {
+			for data := run.bytes; len(data) > 0; {
+				_, wireType, d, size := consumeField(data)
+				if !run.slot.yieldItems(wireType, d, yield) {
+					return
+				}
+				data = data[size:]
+			}
+		}
+	}
+}
+
+func (s *slot) yieldItems(wireType protowire.Type, d datum, yield func(datum) bool) bool {
+	if !s.isPackedAs(wireType) {
+		return yield(d)
+	}
+	for itemType := s.wireType(); len(d.bytes) > 0; {
+		item, size := consumeValue(0, itemType, d.bytes)
+		if !yield(item) {
+			return false
+		}
+		d.bytes = d.bytes[size:]
+	}
+	return true
+}
+
+// consumeField decodes a tag and its value. size is negative if the data is malformed.
+func consumeField(data []byte) (number protowire.Number, wireType protowire.Type, d datum, size int) {
+	number, wireType, tagSize := protowire.ConsumeTag(data)
+	if tagSize < 0 {
+		return 0, 0, d, tagSize
+	}
+	d, size = consumeValue(number, wireType, data[tagSize:])
+	if size < 0 {
+		return 0, 0, d, size
+	}
+	return number, wireType, d, tagSize + size
 }
 
 func consumeValue(number protowire.Number, wireType protowire.Type, data []byte) (d datum, size int) {
@@ -178,17 +238,6 @@ func valuesOf(found []datum, number int) []datum {
 	start, _ := slices.BinarySearchFunc(found, number, compare)
 	end, _ := slices.BinarySearchFunc(found, number+1, compare)
 	return found[start:end]
-}
-
-// slotsOf yields the distinct fields of the given values, which must be sorted by field.
-func slotsOf(found []datum) iter.Seq[*slot] {
-	return func(yield func(*slot) bool) {
-		for i, d := range found {
-			if (i == 0 || found[i-1].slot != d.slot) && !yield(d.slot) {
-				return
-			}
-		}
-	}
 }
 
 // lastOf returns the last value, which is the effective value of a non-repeated scalar field. It
