@@ -70,7 +70,7 @@ func newBinaryDecimal(ofField options) (b binaryDecimal) {
 	return b
 }
 
-// fit returns the number digits * 10^-scale with the scale that the field declares. It never rounds.
+// fit returns the number digits * 10^-scale with the scale of the field. It never rounds.
 func (b binaryDecimal) fit(digits string, scale int) (string, int, error) {
 	length := len(digits)
 	if b.hasScale && digits != "0" {

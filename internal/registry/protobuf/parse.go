@@ -69,7 +69,8 @@ func (p *parser) importStatement() {
 	switch {
 	case p.acceptWord("weak"):
 		// Confluent's registry drops weak imports from the stored text.
-		if path := p.importPath(); p.dialect == asProtoc {
+		path := p.importPath()
+		if p.dialect == asProtoc {
 			p.file.imports = append(p.file.imports, path)
 		}
 	case p.file.edition == edition2024 && p.acceptWord("option"):
@@ -102,7 +103,8 @@ func cleanPath(path string) string {
 // acceptDeclaration parses a declaration that is allowed both in a file and in a message, and
 // reports whether it found one.
 func (p *parser) acceptDeclaration(s *scope) bool {
-	switch visibility := p.visibility(); {
+	visibility := p.visibility()
+	switch {
 	case p.acceptWord("message"):
 		s.messages = append(s.messages, p.message(visibility))
 	case p.acceptWord("enum"):

@@ -45,7 +45,8 @@ func TestAcceptedSchemasKeepTheTextOfEarlierReleases(t *testing.T) {
 		{"ca601c1d109f1875", asDescriptor(editionKinds)},
 		{"5dd811c50748f8e4", asDescriptor(inEdition("repeated E e = 1;"))},
 		{"dd638daa42229b73", `package stream; message M {} service S { rpc Get(stream.M) returns (stream stream.M); }`},
-		{"1514504a5cf38132", `syntax = "proto3"; package repeated.extend; message M { repeated.extend.M a = 1; extend.M b = 2; M .c = 3; }`},
+		{"1514504a5cf38132", `syntax = "proto3"; package repeated.extend;
+			message M { repeated.extend.M a = 1; extend.M b = 2; M .c = 3; }`},
 	} {
 		p := mustParse(t, c.text)
 		texts := p.Text() + normalize(t, p)
