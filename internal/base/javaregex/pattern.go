@@ -6,6 +6,9 @@
 // it handles lookaround, back references and possessive quantifiers. Java's character classes
 // become plain ranges for both. The few constructs that neither engine supports are refused with an
 // error that names them.
+//
+// A [Searcher] is for results that must not depend on the clock. It has a backtracking engine of
+// its own, which counts steps.
 package javaregex
 
 import (
@@ -46,6 +49,9 @@ type SyntaxError struct {
 func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s is not a valid regular expression: %s near index %d", e.Pattern, e.Reason, e.Index)
 }
+
+// IsUnsupported reports whether the cause is a construct that Java has, but this package lacks.
+func (e *SyntaxError) IsUnsupported() bool { return strings.Contains(e.Reason, "not supported here") }
 
 func translate(text string) (*translator, error) {
 	t := &translator{text: []rune(text), names: map[string]int{}}

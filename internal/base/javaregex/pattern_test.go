@@ -30,6 +30,10 @@ func TestMatchesWhatJavaMatches(t *testing.T) {
 			}
 			continue
 		}
+		searcher, err := NewSearcher(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
 		var found []string
 		for _, name := range names {
 			ok, err := p.Matches(name)
@@ -38,6 +42,9 @@ func TestMatchesWhatJavaMatches(t *testing.T) {
 			}
 			if p.Linear() != "" && regexp.MustCompile(`\A(?:`+p.Linear()+`)\z`).MatchString(name) != ok {
 				t.Errorf("%s on %s: %s says the opposite", pattern, name, p.Linear())
+			}
+			if inPart, _, err := searcher.Backtrack(name, 1e6); ok && !inPart {
+				t.Errorf("%s matches %s, but a search finds nothing: %v", pattern, name, err)
 			}
 			if ok {
 				found = append(found, name)

@@ -25,6 +25,8 @@ type translator struct {
 	// hasEnd is set if the pattern contains $ or \Z, which in Java also match before a final line
 	// break.
 	hasEnd bool
+	// hasReference is set if the pattern contains a back reference.
+	hasReference bool
 }
 
 type flags struct{ ignoreCase, multiline, dotAll, unicode, comments, unixLines bool }
@@ -280,6 +282,7 @@ func (t *translator) reference() {
 }
 
 func (t *translator) refer(n int) {
+	t.hasReference = true
 	switch {
 	case n > t.groups:
 		// In Java, a backreference to a later group never matches. Neither does (?!).
