@@ -69,6 +69,7 @@ func (k keywords) rulesFor(of kind) *node {
 		n.number = k.numberRules()
 	case kindString:
 		n.size = k.sizeLimits("Length")
+		n.format = k.draft.format(textOf(k.source, "format"))
 		if v := k.ofKind("pattern", jsontree.String); v != nil {
 			n.pattern = k.pattern(v.Text, v)
 			n.steps = lookupSteps(v.Text)

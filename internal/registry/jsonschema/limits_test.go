@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"gregor/internal/registry/schema"
-	"gregor/test/kit"
 )
 
 // repeated joins n copies of a text with commas. In copy i, it replaces THIS with i, and NEXT with
@@ -80,10 +79,33 @@ func TestCostlyValidationsEnd(t *testing.T) {
 	}
 }
 
-// The pattern backtracks until it reaches the time limit of package javaregex. That is slow, so
-// this test runs only with the soak tests.
+func TestLargeValidDocumentsMatchTheirPatternsWithinTheBudget(t *testing.T) {
+	addresses := "[" + repeated(50_000, `"first.last.THIS@mail.example.com"`) + "]"
+	for _, c := range [][2]string{
+		{`{"items":{"pattern":"^(?!\\.)(?!.*\\.\\.)[\\w'+.-]*[\\w+-]@([a-z0-9][a-z0-9-]*\\.)+[a-z]{2,}$"}}`, addresses},
+		{`{"items":{"pattern":"^[\\w.]{1,64}@[a-z.]{1,255}$","format":"email"}}`, addresses},
+		{`{"pattern":"^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$"}`, `"` + strings.Repeat("QUJD", 250_000) + `QQ=="`},
+		{`{"pattern":"^(.|\\n)*$"}`, `"` + strings.Repeat(`a line\n`, 100_000) + `"`},
+		{`{"not":{"pattern":"\\w+@"}}`, `"` + strings.Repeat("a", 500_000) + `\n"`},
+	} {
+		wantError(t, c[0], encodeError(mustParse(t, c[0]), c[1]), "")
+	}
+}
+
+func TestAMatchAlwaysCostsTheSameSteps(t *testing.T) {
+	p := newPattern(`^(?=a)(a|aa)+$`, schema.NewBudget())
+	left := map[int]bool{}
+	for range 10 {
+		budget := schema.NewBudget()
+		p.matches(strings.Repeat("a", 18)+"!", budget)
+		left[budget.Left()] = true
+	}
+	if len(left) != 1 || left[0] {
+		t.Errorf("the budgets have %v steps left, want one number above zero", left)
+	}
+}
+
 func TestEndlessBacktrackingEnds(t *testing.T) {
-	kit.SoakOnly(t)
 	p := mustParse(t, `{"patternProperties":{"^(?=a)(a|aa)+$":{}}}`)
 	properties := "{" + repeated(1000, `"`+strings.Repeat("a", 100)+`THIS":{}`) + "}"
 	wantError(t, "validating", encodeError(p, properties), "too much work")

@@ -67,6 +67,7 @@ type node struct {
 	size   sizeLimits             // the limits on the length of a string, array or object
 
 	pattern *pattern
+	format  *stringFormat
 	number  *numberRules
 	array   *arrayRules
 	object  *objectRules

@@ -2,10 +2,9 @@ package jsonschema
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
 	"gregor/internal/base/javaregex"
 	"gregor/internal/registry/schema"
@@ -16,9 +15,8 @@ const (
 	// maxLinearSize is the maximum size of a pattern for the linear-time regexp engine. That engine
 	// expands repetitions, so a{100} counts as 100 characters.
 	maxLinearSize = 2000
-	// stepTime is the running time that counts as one step of the work budget. The backtracking
-	// regexp engine does not count its steps, so it is charged by time.
-	stepTime = 100 * time.Nanosecond
+	// searchStepsPerStep is the number of backtracking steps that cost one step of the work budget.
+	searchStepsPerStep = 8
 )
 
 // pattern is a regular expression in Java's syntax. It is not anchored, so it may match any part of
@@ -27,10 +25,9 @@ type pattern struct {
 	text string
 	// err is the error from compiling the pattern. Only a schema that is already registered may
 	// have an invalid pattern.
-	err          error
-	size         int
-	backtracking *javaregex.Rewriter
-	linear       func() *javaregex.Pattern // compiles lazily for the linear-time engine; returns nil if unsupported
+	err      error
+	size     int
+	searcher *javaregex.Searcher
 }
 
 func newPattern(text string, budget *schema.Budget) *pattern {
@@ -43,20 +40,8 @@ func newPattern(text string, budget *schema.Budget) *pattern {
 		p.err = fmt.Errorf("the pattern %.100q costs too much to read", text)
 		return p
 	}
-	p.backtracking, p.err = javaregex.NewRewriter(text)
-	p.linear = sync.OnceValue(p.compileLinear)
+	p.searcher, p.err = javaregex.NewSearcher(text)
 	return p
-}
-
-func (p *pattern) compileLinear() *javaregex.Pattern {
-	if p.size > maxLinearSize {
-		return nil
-	}
-	compiled, err := javaregex.Compile(`(?s:.*)(?:` + p.text + `)(?s:.*)`)
-	if err != nil || compiled.Linear() == "" {
-		return nil
-	}
-	return compiled
 }
 
 // readingSteps estimates the cost of compiling a pattern with javaregex. That package re-sorts a
@@ -117,32 +102,32 @@ func expandedSize(text string) int {
 
 // matches reports whether the pattern matches text. If the pattern is invalid or too expensive, it
 // exhausts the budget, so that the caller fails instead of trusting the result.
+//
+// Backtracking is usually far cheaper than the worst case of the linear-time engine, but can take
+// exponential time. So it goes first, and the linear-time engine takes over once backtracking has
+// cost as much as that worst case.
 func (p *pattern) matches(text string, budget *schema.Budget) bool {
 	if p.err != nil || !budget.Spend(5+len(text)/8) {
 		return exhaust(budget)
 	}
-	steps := int64(p.size) * int64(len(text)) / 16
-	// javaregex would fall back to backtracking for a text with line breaks. Backtrack here
-	// instead, where the time is charged to the budget.
-	if steps > schema.MaxSteps/10 || strings.ContainsAny(text, "\n\r\u0085\u2028\u2029") || p.linear() == nil {
-		return p.backtrack(text, budget)
+	allowed := budget.Left()
+	var linear *regexp.Regexp
+	linearSteps := int64(p.size) * int64(len(text)) / 16
+	if p.size <= maxLinearSize && linearSteps <= int64(allowed) {
+		linear = p.searcher.Linear(text)
 	}
-	budget.Spend(int(steps))
-	found, _ := p.linear().Matches(text) // the linear-time engine cannot fail
-	return found
-}
-
-// backtrack matches with the backtracking engine. A single match is limited by the timeout of
-// javaregex. To limit the total for many slow matches, the elapsed time is also charged to the
-// budget.
-func (p *pattern) backtrack(text string, budget *schema.Budget) bool {
-	start := time.Now()
-	marked, err := p.backtracking.ReplaceFirst(text, "$0.")
-	if err != nil {
-		return exhaust(budget)
+	if linear != nil {
+		allowed = int(linearSteps)
 	}
-	budget.Spend(int(time.Since(start) / stepTime))
-	return marked != text
+	found, steps, err := p.searcher.Backtrack(text, allowed*searchStepsPerStep)
+	budget.Spend(steps / searchStepsPerStep)
+	switch {
+	case err == nil:
+		return found
+	case linear != nil:
+		return linear.MatchString(text)
+	}
+	return exhaust(budget)
 }
 
 // excludes reports whether two patterns have conflicting literal prefixes, so that no text can

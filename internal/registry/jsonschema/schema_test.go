@@ -150,6 +150,20 @@ func TestDecodePrintsOneLineAlsoOfADocumentThatDoesNotFit(t *testing.T) {
 	}
 }
 
+func TestNaturalJSONIsOneValidLineWithNumbersAsTheyWereWritten(t *testing.T) {
+	for _, c := range [][3]string{
+		{"{\n\"a\": 0.00000001 }", `{"a":0.00000001}`, ""},
+		{"\"\xff\"", "\"\uFFFD\"", ""},
+		{"[1,", "", "line 1, column 4"},
+	} {
+		got, err := mustParse(t, "false").DecodeNatural([]byte(c[0]), nil)
+		wantError(t, c[0], err, c[2])
+		if string(got) != c[1] {
+			t.Errorf("got %s, want %s", got, c[1])
+		}
+	}
+}
+
 func TestTagsCanBeAddedListedAndRemoved(t *testing.T) {
 	text := `{"properties":{"a.b":{"type":"object"},"c":{"oneOf":[{"items":{"type":"object"}},{"properties":{"d":{}}},{"type":"null"}]},` +
 		`"e":{"type":["object","null"],"properties":{"f":{}}}},"definitions":{"g":{"type":"object"}}}`

@@ -7,8 +7,7 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// validator validates one JSON document against a schema. It treats the keyword "format" as an
-// annotation, as drafts 2019-09 and later specify.
+// validator validates one JSON document against a schema.
 type validator struct {
 	budget  *schema.Budget
 	nesting int

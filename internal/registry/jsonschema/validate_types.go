@@ -59,6 +59,9 @@ func (v *validator) checkString(n *node, value *jsontree.Value) *mismatch {
 	if n.pattern != nil && !v.matches(n.pattern, value.Text, value) {
 		return mismatchAt(value, "is %.100q, which does not match the pattern %.200s", value.Text, n.pattern.text)
 	}
+	if n.format != nil && !n.format.matches(value.Text, v.budget) {
+		return mismatchAt(value, "is %.100q, but must have the format %s, as in %q", value.Text, n.format.name, n.format.example)
+	}
 	return nil
 }
 

@@ -4,7 +4,7 @@ import "errors"
 
 // The limits of a schema. docs/schema-registry.md states them.
 const (
-	// MaxBytes limits the length of one schema text, both as received and as stored.
+	// MaxBytes limits the length of one schema text, in the form that is stored.
 	MaxBytes = 1_000_000
 	// MaxImports limits the number of schemas that a schema refers to, directly or indirectly.
 	MaxImports = 1000
@@ -47,6 +47,9 @@ func (b *Budget) Spend(steps int) bool {
 	b.left -= steps
 	return b.left >= 0
 }
+
+// Left returns the number of steps that can still be spent.
+func (b *Budget) Left() int { return max(0, b.left) }
 
 // Err returns ErrTooCostly once Spend has failed.
 func (b *Budget) Err() error {

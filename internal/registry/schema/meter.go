@@ -46,7 +46,7 @@ func (m *Meter) AddIfSlow(number string) {
 
 // AddSpent adds a quarter of the steps spent from b to the meter. A Budget charges for the worst
 // case, which is about four times the usual cost.
-func (m *Meter) AddSpent(b *Budget) { m.otherSteps += (MaxSteps - max(0, b.left)) / 4 }
+func (m *Meter) AddSpent(b *Budget) { m.otherSteps += (MaxSteps - b.Left()) / 4 }
 
 // Reset sets the measured parsing cost to zero. Some parsers parse a schema twice: first the
 // submitted text, and then the text that will be stored. They call Reset in between, so that a
