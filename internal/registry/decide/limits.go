@@ -47,19 +47,18 @@ func checkSubject(subject string) error {
 	return checkScope(subject)
 }
 
-// checkTextSize refuses a schema whose text exceeds schema.MaxBytes, unless the subject already
-// contains that text. The parser's own size check is not enough, because it is skipped for imports
-// and lookups.
-func (d Decider) checkTextSize(subject string, s subjects.Schema) error {
-	if len(s.Text) <= schema.MaxBytes {
-		return nil
-	}
+// hasText reports whether a version of the subject has exactly the text of s.
+func (d Decider) hasText(subject string, s subjects.Schema) bool {
 	for v := range d.State.NewestFirst(subject, subjects.All) {
 		if v.Type == s.Type && v.Text == s.Text {
-			return nil
+			return true
 		}
 	}
-	return Errorf(TooLarge, "%w: it has %d bytes, and the limit is %d", schema.ErrTooLarge, len(s.Text), schema.MaxBytes)
+	return false
+}
+
+func tooLargeToStore(text string) error {
+	return Errorf(TooLarge, "The schema would be stored with %d bytes, and the limit is %d.", len(text), schema.MaxBytes)
 }
 
 func checkMetadataSize(value any) error {

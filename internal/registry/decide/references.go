@@ -109,9 +109,6 @@ type opened struct {
 // open resolves the references of s. This counts toward the limit on work for one request. The
 // schema is parsed only when it is first used.
 func (d Decider) open(subject string, s subjects.Schema, how strictness) (o opened, err error) {
-	if err := d.checkTextSize(subject, s); err != nil {
-		return o, err
-	}
 	r := resolver{d: d, filter: subjects.All, authorize: how != asStored, seen: map[string]bool{}}
 	if how == asNew {
 		r.filter = subjects.Live
@@ -139,6 +136,10 @@ func (d Decider) canonical(subject string, s subjects.Schema, how strictness, no
 	case isBlank(o.Text):
 		// This happens for a Protobuf file that contains only comments.
 		return o, emptySchema()
+	case len(o.Text) > schema.MaxBytes && !d.hasText(subject, s) && !d.hasText(subject, o.Schema):
+		// The parser does not check the size for imports and lookups. A text that another registry
+		// has stored above the limit must still be found.
+		return o, tooLargeToStore(o.Text)
 	case !normalize:
 		return o, nil
 	}

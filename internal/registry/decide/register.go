@@ -152,7 +152,7 @@ func (d Decider) prepare(r Registration, number int32) (o opened, err error) {
 	}
 	o, err = d.canonical(r.Subject, s, how, r.Normalize)
 	if err == nil && len(o.Text) > schema.MaxBytes {
-		err = Errorf(TooLarge, "The schema would be stored with %d bytes, and the limit is %d.", len(o.Text), schema.MaxBytes)
+		err = tooLargeToStore(o.Text)
 	}
 	return o, err
 }

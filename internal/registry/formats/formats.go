@@ -48,8 +48,6 @@ func checkSizes(source schema.Source) error {
 		totalBytes += len(imported.Text)
 	}
 	switch {
-	case !source.Stored && len(source.Text) > schema.MaxBytes:
-		return tooLarge(len(source.Text), "bytes", schema.MaxBytes)
 	case len(source.Imports) > schema.MaxImports:
 		return tooLarge(len(source.Imports), "direct and indirect references", schema.MaxImports)
 	case totalBytes > schema.MaxTotalBytes:

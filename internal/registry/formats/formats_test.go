@@ -62,7 +62,7 @@ func TestSizesAboveTheLimitsAreRefused(t *testing.T) {
 		want   error
 	}{
 		{"at the limits", schema.Source{Text: largest, Imports: imports(schema.MaxImports, small)}, nil},
-		{"text", schema.Source{Text: largest + " "}, schema.ErrTooLarge},
+		{"white space", schema.Source{Text: largest + " "}, nil},
 		{"printed text", schema.Source{Text: growing}, schema.ErrTooLarge},
 		{"stored text", schema.Source{Text: growing + largest[len(small):], Stored: true}, nil},
 		{"imports", schema.Source{Text: small, Imports: imports(schema.MaxImports+1, small)}, schema.ErrTooLarge},

@@ -22,7 +22,7 @@ func TestLargeRequestsAreRefused(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("x", n+1) }
 	for _, fields := range []string{
 		`"schema":"` + long(rest.MaxBodyBytes) + `"`,
-		`"schema":"` + long(schema.MaxBytes) + `"`,
+		`"schema":"{\"type\":\"int\",\"p\":\"` + long(schema.MaxBytes) + `\"}"`,
 		`"schema":"\"int\"","other":"` + long(rest.MaxBesidesSchemaBytes) + `"`,
 		`"schema":"\"int\"","metadata":{"sensitive":["` + long(decide.MaxMetadataBytes) + `"]}`,
 		`"schema":"\"int\"","references":[{}` + strings.Repeat(",{}", schema.MaxImports) + `]`,
@@ -32,8 +32,20 @@ func TestLargeRequestsAreRefused(t *testing.T) {
 	play(t, rest.Options{Store: storeWith(t)}, `PUT /config/`+long(decide.MaxSubjectBytes)+` {} -> 422 {"error_code":42208}`)
 }
 
+func TestIndentationDoesNotCountTowardTheLimit(t *testing.T) {
+	for typ, text := range map[string]string{"AVRO": `{%s"type":"int"}`, "JSON": `{%s"type":"string"}`, "PROTOBUF": `message M {%s}`} {
+		o := rest.Options{Store: storeWith(t)}
+		request := fmt.Sprintf(`{"schemaType":%q,"schema":%q}`, typ, fmt.Sprintf(text, strings.Repeat(" ", 2*schema.MaxBytes)))
+		for _, path := range []string{"/subjects/a/versions", "/subjects/a", "/compatibility/subjects/a/versions"} {
+			if answer := send(rest.New(o), "POST", path, request); answer.Code != http.StatusOK {
+				t.Errorf("%s, %s: got %d %.200s, want 200", typ, path, answer.Code, answer.Body)
+			}
+		}
+	}
+}
+
 func TestOnlyAStoredTextMayBeAboveTheLimit(t *testing.T) {
-	padded := `{"type":"record","name":"R","fields":[]}` + strings.Repeat(" ", schema.MaxBytes)
+	padded := `{"type":"record","name":"R","fields":[],"doc":"` + strings.Repeat(" ", schema.MaxBytes) + `"}`
 	o := rest.Options{Store: storeWith(t, foreign("old", 1, 1, padded, ""))}
 	play(t, o, `
 		PUT /config/lax {"validateNewSchemas":false} -> 200
