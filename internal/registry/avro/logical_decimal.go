@@ -87,7 +87,8 @@ func (t decimalType) rescale(number decimal, written string) (decimal, error) {
 	case length < int64(len(significant)):
 		return decimal{}, mismatchf("%.100s has more decimal places than the scale of %d allows; round the number", written, t.scale)
 	case length > t.precision:
-		return decimal{}, mismatchf("%.100s is too large for a decimal with the precision %d and the scale %d", written, t.precision, t.scale)
+		return decimal{}, mismatchf("%.100s is too large for a decimal with the precision %d and the scale %d",
+			written, t.precision, t.scale)
 	case length > maxDecimalDigits:
 		return decimal{}, tooManyDigits(written)
 	}

@@ -31,7 +31,8 @@ var (
 	}
 	instantForm = &timeForm{
 		`a timestamp such as "2024-01-31T14:30:00Z"`,
-		append([]string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07:00"}, localForm.layouts...),
+		append([]string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07:00"},
+			localForm.layouts...),
 	}
 )
 

@@ -55,6 +55,22 @@ func avro(text string, references ...client.Reference) client.Version {
 // means the integer 1 or the second symbol of an enum.
 func one() Part { return Value[Header]("t", []byte{0, 0, 0, 0, 1, 2}, nil) }
 
+func TestNaturalJSONIsUsedOnlyOnRequest(t *testing.T) {
+	version := avro(`{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}`)
+	s, _ := serdeOn(t, func(string) client.Version { return version })
+	encoder, err := s.Encoder(t.Context(), version, EncoderOptions{Natural: true})
+	kit.Must(t, err)
+	data, _, err := encoder.Encode([]byte(`"125.94"`))
+	kit.Must(t, err)
+	part := Value[Header]("t", data, nil)
+	if got, err := s.DecodeNatural(t.Context(), part); string(got.JSON) != "125.94" {
+		t.Errorf("DecodeNatural gives %s, %v, want 125.94", got.JSON, err)
+	}
+	if got, err := s.Decode(t.Context(), part); string(got.JSON) != `"12"` {
+		t.Errorf(`Decode gives %s, %v, want "12"`, got.JSON, err)
+	}
+}
+
 func TestUnknownIDIsRememberedBriefly(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		var registered client.Version
