@@ -45,7 +45,8 @@ groups:
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} is almost full. Lower the retention, or run gregor balance."
       - alert: GroupFallsBehind
-        expr: max by (job, consumergroup) (kafka_consumergroup_lag_seconds) > 600
+        # The last value bridges the scrapes that lack the series while a coordinator or a leader moves.
+        expr: max by (job, consumergroup) (last_over_time(kafka_consumergroup_lag_seconds[2m])) > 600
         for: 5m
         labels: {severity: warning}
         annotations:

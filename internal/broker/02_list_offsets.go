@@ -10,6 +10,7 @@ import (
 	"gregor/internal/broker/response"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -32,6 +33,10 @@ func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListOffsetsRequest)
 	if r.Version == 0 {
 		r.Reply(b.listSegmentOffsets(req))
+		return
+	}
+	if lag.IsAsked(&req.UnknownTags) {
+		b.answerOnWorker(r, func() kmsg.Response { return b.AnswerLag(req) })
 		return
 	}
 	resp, searches := b.listLocalOffsets(req)

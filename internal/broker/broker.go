@@ -12,6 +12,7 @@ import (
 	"gregor/internal/auth/login"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/broker/backlog"
 	"gregor/internal/broker/clientview"
 	"gregor/internal/broker/convert"
 	"gregor/internal/broker/fetch"
@@ -112,6 +113,7 @@ type Broker struct {
 	fetches     *fetch.Service
 	views       clientview.Cache
 	searches    searchQueue
+	backlog     backlog.Service
 	producerIDs producerIDs
 	failures    health.Recent // recent failures, for ReportProblems
 	shareWork   groupLocks    // serializes changeShareState for each group
@@ -157,6 +159,8 @@ func New(o Options) *Broker {
 	b.converter = convert.New()
 	b.oldOffsets.store = o.ZooKeeperOffsets
 	b.fetches = b.newFetchService()
+	b.backlog.Replicas = o.Replicas
+	b.backlog.ErrorCode = func(err error) int16 { return b.errorCode("ListOffsets", err) }
 	b.searches.start = b.startWorker
 	b.searches.limits = b.searchLimits
 	b.producerIDs.allocate = b.allocateProducerIDs

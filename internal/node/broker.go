@@ -119,7 +119,8 @@ func (n *Node) monitoredParts() monitoring.Parts {
 		parts.InService = b.registration.InService
 		parts.Broker = &collect.Broker{
 			Address: func() string { return n.Addr("") }, Server: b.server.Server(),
-			Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
+			AnswerLag: b.server.AnswerLag,
+			Replicas:  b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
 			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
 			Tiered: n.tieredStats, Schemas: b.schemas,
 		}

@@ -307,6 +307,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.startRegistry()
+	n.broker.server.SampleArrivals()
 	close(n.broker.ready)
 	n.plane.BrokerReady(ctx)
 	n.member.CheckAdvertised()

@@ -83,10 +83,10 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		if !v.failed(v.brokerSettings(ctx), checkSettings, checkHealth, checkClocks, checkFiles, inBundle) {
 			v.web(ctx)
 		}
-		v.failed(v.endOffsets(ctx), checkGroups)
 		v.failed(v.tieredLogs(ctx), checkTiered)
 		v.sample(ctx, &v.broker.Samples[0])
 	})
+	c.recordGap("", c.measureLags(ctx, visits), checkGroups)
 	// Ask the coordinators for their transactions between the two samples of the partitions. A
 	// transaction that is open in both samples must also be open now. So it is hanging if no
 	// coordinator lists it.

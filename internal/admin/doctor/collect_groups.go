@@ -3,21 +3,57 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// endOffsets reads the end offsets of the partitions that the broker leads. It uses the last stable
-// offset rather than the high watermark. Otherwise a read_committed group that waits for an open
-// transaction would appear stuck.
-func (v *visit) endOffsets(ctx context.Context) error {
-	ends, err := v.listOffsets(ctx, v.facts.ledBy(v.broker), request.Latest, readCommitted, checkGroups)
-	v.broker.ends = ends
+// measureLags asks the leaders what waits for the groups of the first sample.
+func (c *collector) measureLags(ctx context.Context, visits []*visit) error {
+	var groups []*group
+	var positions []lag.Position
+	leaders := map[ident.TopicPartition]int32{}
+	connections := map[int32]kmsg.Requestor{}
+	for _, v := range visits {
+		for _, g := range v.broker.Samples[0].Groups {
+			groups = append(groups, g)
+			positions = append(positions, g.Positions...)
+		}
+		if v.failed(v.conn.failed, checkGroups) {
+			continue
+		}
+		connections[v.broker.ID] = v.conn.client.SeedBrokers()[0]
+		for _, p := range c.facts.ledBy(v.broker) {
+			leaders[p] = v.broker.ID
+		}
+	}
+	cluster := lag.Cluster{
+		At: func(id int32) kmsg.Requestor { return connections[id] },
+		Locate: func(p ident.TopicPartition) (ident.UUID, int32) {
+			if leader, found := leaders[p]; found {
+				return c.facts.topic(p.Topic).id, leader
+			}
+			return ident.UUID{}, lag.Unknown
+		},
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	meter := lag.Meter{Count: true}
+	lags, err := meter.Measure(ctx, cluster, positions)
+	for _, g := range groups {
+		g.lags = lags[:len(g.Positions)]
+		lags = lags[len(g.Positions):]
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errTimeout
+	}
 	return err
 }
 
@@ -58,57 +94,28 @@ func (v *visit) answered(s *sample, name string, code int16) *group {
 }
 
 func (v *visit) committedOffsets(ctx context.Context, s *sample, names []string) error {
-	req := kmsg.NewPtrOffsetFetchRequest()
-	for _, name := range names {
-		g := kmsg.NewOffsetFetchRequestGroup()
-		g.Group = name
-		req.Groups = append(req.Groups, g)
-	}
-	resp, err := req.RequestWith(ctx, v.conn)
-	if err != nil || len(resp.Groups) < len(names) {
-		return cmp.Or(err, request.ErrIncomplete)
-	}
-	byID := map[[16]byte]string{} // OffsetFetch v10 identifies topics by id.
+	byID := map[ident.UUID]string{}
 	for _, t := range v.facts.Topics {
 		byID[t.id] = t.Name
 	}
-	for _, r := range resp.Groups {
-		if v.answered(s, r.Group, r.ErrorCode) == nil {
-			continue
-		}
-		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				if g := v.answered(s, r.Group, p.ErrorCode); g != nil && p.Offset >= 0 {
-					g.Positions = append(g.Positions, position{at(cmp.Or(t.Topic, byID[t.TopicID]), p.Partition), p.Offset})
-				}
-			}
-		}
-	}
-	return nil
+	groups, err := lag.Committed(ctx, v.conn, names, func(id ident.UUID) string { return byID[id] })
+	v.keepPositions(s, groups)
+	return err
 }
 
 func (v *visit) shareOffsets(ctx context.Context, s *sample, names []string) error {
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	for _, name := range names {
-		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
-	}
-	resp, err := req.RequestWith(ctx, v.conn)
-	if err != nil || len(resp.Groups) < len(names) {
-		return cmp.Or(err, request.ErrIncomplete)
-	}
-	for _, r := range resp.Groups {
-		if v.answered(s, r.GroupID, r.ErrorCode) == nil {
-			continue
-		}
-		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				if g := v.answered(s, r.GroupID, p.ErrorCode); g != nil && p.StartOffset >= 0 {
-					g.Positions = append(g.Positions, position{at(t.Topic, p.Partition), p.StartOffset})
-				}
-			}
+	groups, err := lag.Shared(ctx, v.conn, names)
+	v.keepPositions(s, groups)
+	return err
+}
+
+func (v *visit) keepPositions(s *sample, answers []lag.Group) {
+	for _, answer := range answers {
+		v.recordGap(named("group", answer.Name), answer.Err, checkGroups)
+		if g := s.Groups[answer.Name]; g != nil {
+			g.Positions = answer.Positions
 		}
 	}
-	return nil
 }
 
 func (v *visit) classicAssignments(ctx context.Context, s *sample, names []string) error {
@@ -119,6 +126,7 @@ func (v *visit) classicAssignments(ctx context.Context, s *sample, names []strin
 	for _, r := range resp.Groups {
 		if g := v.answered(s, r.Group, r.ErrorCode); g != nil && r.ProtocolType == "consumer" {
 			g.assigned = assignedTopics(r.Members)
+			g.protocol = r.Protocol
 		}
 	}
 	return nil

@@ -26,15 +26,15 @@ func (t *topic) tiered() bool { return config.IsTiered(t.settings) }
 // offset first and the highest last, so that the offsets stay ordered even while the log advances.
 func (v *visit) tieredLogs(ctx context.Context) error {
 	led := slices.DeleteFunc(v.facts.ledBy(v.broker), func(p ident.TopicPartition) bool { return !v.facts.topic(p.Topic).tiered() })
-	starts, err := v.listOffsets(ctx, led, request.EarliestLocal, readUncommitted, checkTiered)
+	starts, err := v.listOffsets(ctx, led, request.EarliestLocal)
 	if err != nil {
 		return err
 	}
-	notCopied, err := v.listOffsets(ctx, led, request.EarliestPendingUpload, readUncommitted, checkTiered)
+	notCopied, err := v.listOffsets(ctx, led, request.EarliestPendingUpload)
 	if err != nil {
 		return err
 	}
-	ends, err := v.listOffsets(ctx, led, request.Latest, readUncommitted, checkTiered)
+	ends, err := v.listOffsets(ctx, led, request.Latest)
 	if err != nil {
 		return err
 	}
@@ -53,30 +53,19 @@ func (v *visit) tieredLogs(ctx context.Context) error {
 	return nil
 }
 
-// The isolation levels of ListOffsets.
-const (
-	readUncommitted = 0
-	readCommitted   = 1
-)
-
-// listOffsets returns the offsets of partitions that the broker leads. The last argument names the
-// doctor check that needs them. If a partition has an error, the partition is omitted, and the
-// check is reported as incomplete.
-func (v *visit) listOffsets(
-	ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string,
-) (map[ident.TopicPartition]int64, error) {
+// listOffsets returns the offsets of partitions that the broker leads. If a partition has an error,
+// the partition is omitted, and the check is reported as incomplete.
+func (v *visit) listOffsets(ctx context.Context, led []ident.TopicPartition, timestamp int64) (map[ident.TopicPartition]int64, error) {
 	if len(led) == 0 {
 		return nil, nil
 	}
-	req := request.NewListOffsets(timestamp, led...)
-	req.IsolationLevel = isolation
-	listed, err := request.ListOffsets(ctx, v.conn, req)
+	listed, err := request.ListOffsets(ctx, v.conn, request.NewListOffsets(timestamp, led...))
 	if err != nil {
 		return nil, err
 	}
 	offsets := map[ident.TopicPartition]int64{}
 	for _, p := range ident.SortedPartitions(listed) {
-		if !v.recordGap(named("topic", p.Topic), kerr.ErrorForCode(listed[p].ErrorCode), check) {
+		if !v.recordGap(named("topic", p.Topic), kerr.ErrorForCode(listed[p].ErrorCode), checkTiered) {
 			offsets[p] = listed[p].Offset
 		}
 	}

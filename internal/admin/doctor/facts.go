@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 )
 
 // facts is the input of all checks. Its exported fields are written to metadata.json in a support
@@ -53,13 +54,10 @@ type broker struct {
 	reportedProblems bool
 	foreign          bool // foreign is set if the address leads to another cluster's broker.
 	settings         settings
-	// ends holds the last stable offsets of the partitions that the broker leads. The doctor reads
-	// them before it samples the consumer groups, and uses them to find groups that are stuck.
-	ends     map[ident.TopicPartition]int64
-	refusals map[string]string // refusals holds the 503 responses of /health and /ready.
-	clock    *clockOffset      // The offset of the broker's clock, or nil if unknown.
-	files    *fileUse          // the number of open files and its limit, or nil if unknown
-	pages    map[string][]byte // HTTP responses, by their file name in the support bundle
+	refusals         map[string]string // refusals holds the 503 responses of /health and /ready.
+	clock            *clockOffset      // The offset of the broker's clock, or nil if unknown.
+	files            *fileUse          // the number of open files and its limit, or nil if unknown
+	pages            map[string][]byte // HTTP responses, by their file name in the support bundle
 }
 
 func (b *broker) String() string { return "broker " + strconv.Itoa(int(b.ID)) }
@@ -117,17 +115,13 @@ type logDir struct {
 }
 
 type group struct {
-	Type      string     `json:"type"`
-	State     string     `json:"state"`
-	Positions []position `json:"offsets"`
+	Type      string         `json:"type"`
+	State     string         `json:"state"`
+	Positions []lag.Position `json:"offsets"`
 
 	assigned map[string]bool // assigned holds the topics that members read, or nil if unknown.
-}
-
-// position is a committed offset, or the start offset of a share group.
-type position struct {
-	ident.TopicPartition
-	Offset int64 `json:"offset"`
+	lags     []lag.Lag       // one for each position; only in the first sample
+	protocol string          // the assignor of a classic group
 }
 
 // openTransaction is an open transaction as reported by a partition leader.

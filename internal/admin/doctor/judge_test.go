@@ -9,6 +9,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 )
 
 const nowMs = 1_000_000_000
@@ -30,7 +31,6 @@ func healthy() *facts {
 		f.Brokers = append(f.Brokers, b)
 		f.Quorum.Voters = append(f.Quorum.Voters, voter{ID: id, CaughtUpMs: nowMs})
 	}
-	f.Brokers[0].ends = map[ident.TopicPartition]int64{at("t", 0): 10}
 	f.Topics = []*topic{
 		{Name: "t", settings: settings{"min.insync.replicas": "2"},
 			Partitions: []partition{{at("t", 0), 1, []int32{1, 2, 3}, []int32{1, 2, 3}}}},
@@ -48,10 +48,17 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 	)
 	addGroup := func(kind, state string, from, to int64) (g *group) {
 		for i, offset := range []int64{from, to} {
-			g = &group{Type: kind, State: state, Positions: []position{{at("t", 0), offset}}}
+			g = &group{Type: kind, State: state, Positions: []lag.Position{{TopicPartition: at("t", 0), Offset: offset}}}
+			g.lags = []lag.Lag{{Records: 10 - offset}}
 			b.Samples[i].Groups = map[string]*group{"g": g}
 		}
 		return g
+	}
+	stand := func(offset, stillMs int64, l lag.Lag) {
+		addGroup("classic", "Stable", offset, offset)
+		g := b.Samples[0].Groups["g"]
+		g.Positions[0].Times = lag.Times{AssignedMs: nowMs - stillMs, NowMs: nowMs}
+		g.lags[0] = l
 	}
 	anonymous := func(listeners string) {
 		for _, each := range f.Brokers {
@@ -108,7 +115,14 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 		{"logs shrink", func() { b.Samples[0].Dirs[0].LogBytes = 1 << 30 }, "", ""},
 		{"stuck", func() { addGroup("share", "Stable", 3, 3) }, "groups warning", "t-0 (lag 7)"},
 		{"advancing", func() { addGroup("classic", "Stable", 3, 4) }, "", ""},
-		{"before a marker", func() { addGroup("classic", "Stable", 9, 9) }, "", ""},
+		{"before a marker", func() { stand(9, 1e6, lag.Lag{Offsets: 1}) }, "", ""},
+		{"stuck at the last record", func() { stand(9, 1e5, lag.Lag{Records: 1, WaitMs: 1e6}) }, "groups warning", "1m50s"},
+		{"sink between commits", func() { stand(3, 50_000, lag.Lag{Records: 7, WaitMs: 1e6}) }, "groups note", "(lag 7)"},
+		{"first record after a pause", func() { stand(9, 1e6, lag.Lag{Records: 1, WaitMs: 500}) }, "groups note", "(lag 1)"},
+		{"no commit", func() { stand(-1, 1e5, lag.Lag{Records: 2, WaitMs: 1e5}) }, "groups warning", "no commit yet"},
+		{"deleted unread", func() { stand(3, 1e6, lag.Lag{Offsets: 7, Deleted: 7}) }, "groups note", "t-0 (7 offsets)"},
+		{"unknown lag", func() { stand(3, 1e6, lag.NotKnown()) }, "", ""},
+		{"classic streams at Kafka", func() { addGroup("classic", "Stable", 3, 3).protocol = "stream" }, "groups note", "(lag 7)"},
 		{"unsubscribed", func() { addGroup("consumer", "Stable", 3, 3).assigned = map[string]bool{} }, "", ""},
 		{"streams between commits", func() { addGroup("streams", "Stable", 3, 3) }, "groups note", "kafka-streams-groups"},
 		{"streams not ready", func() { addGroup("streams", "NotReady", 10, 10) }, "groups warning", "source topics"},

@@ -57,6 +57,9 @@ func (m *Machine) applyEpoch(r records.Record, deleted bool) {
 	case Streams:
 		g.applyStreams(r, deleted)
 	}
+	if isEpochRecord(r) {
+		g.forgetTargetedIfEmpty()
+	}
 }
 
 func (g *epochGroup) applyConsumer(r records.Record, deleted bool) {
@@ -69,9 +72,9 @@ func (g *epochGroup) applyConsumer(r records.Record, deleted bool) {
 			topics: sortedSet(r.Topics), regex: orEmpty(r.Regex), assignor: r.Assignor, classic: r.Classic,
 		})
 	case *records.ConsumerTargetEpoch:
-		g.targetEpoch, g.targetMs = r.Epoch, r.TimestampMs
+		g.setTargetEpoch(r.Epoch, r.TimestampMs)
 	case *records.ConsumerTarget:
-		put(g.target, r.Member, new(current).readPartitions(r.Topics), deleted)
+		g.setTarget(r.Member, new(current).readPartitions(r.Topics), deleted)
 	case *records.ConsumerCurrent:
 		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, since: map[assign.Task]int32{}}
 		c.assigned, c.revoking = c.readPartitions(r.Assigned), c.readPartitions(r.Revoking)
@@ -114,9 +117,9 @@ func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
 			topologyEpoch: r.TopologyEpoch, process: r.ProcessID, endpoint: r.Endpoint, tags: sortedPairs(r.Tags),
 		})
 	case *records.StreamsTargetEpoch:
-		g.targetEpoch, g.targetMs = r.Epoch, r.TimestampMs
+		g.setTargetEpoch(r.Epoch, r.TimestampMs)
 	case *records.StreamsTarget:
-		put(g.target, r.Member, new(current).readTasks(r.Active, r.Standby, r.Warmup), deleted)
+		g.setTarget(r.Member, new(current).readTasks(r.Active, r.Standby, r.Warmup), deleted)
 	case *records.StreamsCurrent:
 		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, since: map[assign.Task]int32{}}
 		c.assigned, c.revoking =

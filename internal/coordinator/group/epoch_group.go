@@ -29,6 +29,7 @@ type epochGroup struct {
 	targetEpoch int32
 	targetMs    int64
 	target      map[string]assign.Tasks
+	targeted    map[string]*targetedSet // by assign.Task.Set; empty in a share group
 	members     map[string]*epochMember
 
 	regexes  map[string]*records.ConsumerRegex // the topics that match each regex subscription of a consumer group
@@ -71,7 +72,7 @@ func newEpochGroup(id string, kind Kind) *epochGroup {
 	return &epochGroup{
 		id: id, kind: kind, epoch: firstEpoch, targetEpoch: firstEpoch,
 		target: map[string]assign.Tasks{}, members: map[string]*epochMember{}, regexes: map[string]*records.ConsumerRegex{},
-		epochIndex: newEpochIndex(),
+		targeted: map[string]*targetedSet{}, epochIndex: newEpochIndex(),
 	}
 }
 

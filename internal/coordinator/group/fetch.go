@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/lag"
 )
 
 // fetchOffsets handles OffsetFetch. Topics are looked up by name. If the request also has a topic
@@ -64,6 +65,9 @@ func (m *offsetFetch) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchR
 	if req.Topics == nil {
 		if !m.all[req.Group] {
 			r.Topics = m.fetchAll(req.Group)
+			if lag.IsAsked(&req.UnknownTags) {
+				r.Topics = m.withTimes(req.Group, r.Topics)
+			}
 			addTo(&m.all, req.Group)
 		}
 		return r

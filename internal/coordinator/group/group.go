@@ -19,6 +19,8 @@ type stored struct {
 	leader       *string
 	timestampMs  int64 // time of the last change of state, -1 if unknown
 	members      []storedMember
+
+	assigned map[string]assignedTopic // derived from members, and from earlier records
 }
 
 type storedMember struct {

@@ -153,6 +153,7 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	if g == nil {
 		g = m.create(id)
 	}
+	s.noteAssignments(g.stored)
 	g.stored = s
 }
 

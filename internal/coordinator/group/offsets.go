@@ -33,6 +33,9 @@ type offset struct {
 type slot struct {
 	latest, visible *offset
 	changes         int // number of records that are applied but not yet committed
+	// advancedMs is the time of the commit that last changed the offset. Many consumers repeat
+	// their commit while they make no progress.
+	advancedMs int64
 }
 
 // offsets are the offsets of a group, by topic and partition.
@@ -106,6 +109,9 @@ func (m *Machine) setOffset(position int64, p place, to *offset) {
 		}
 		s = of.slot(p.topic, p.partition)
 		to.position = position
+		if s.latest == nil || s.latest.at != to.at {
+			s.advancedMs = to.committedMs
+		}
 	}
 	s.latest = to
 	s.changes++

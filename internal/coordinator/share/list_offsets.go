@@ -14,12 +14,6 @@ import (
 // is -1 if the lookup fails. ListOffsets sends one request to each remote leader, and waits for the
 // responses.
 func (m *Manager) ListOffsets(ctx context.Context, topics []string, timestamp int64) map[string][]int64 {
-	return m.ListOffsetsWith(ctx, m.o.Send, topics, timestamp)
-}
-
-// ListOffsetsWith is like ListOffsets, but uses the given SendFunc. This lets the caller use
-// separate connections, so that the lookups do not delay the acknowledgements of share consumers.
-func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []string, timestamp int64) map[string][]int64 {
 	image := m.o.Image()
 	offsets := make(map[string][]int64, len(topics))
 	byLeader := map[int32][]ident.TopicPartition{}
@@ -42,7 +36,7 @@ func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []s
 		// No lock is needed: a partition has one leader, so the goroutines write different
 		// elements.
 		wg.Go(func() {
-			listed, _ := request.ListOffsets(ctx, send.to(leader), request.NewListOffsets(timestamp, partitions...))
+			listed, _ := request.ListOffsets(ctx, m.o.Send.to(leader), request.NewListOffsets(timestamp, partitions...))
 			for _, p := range partitions {
 				offsets[p.Topic][p.Partition], _ = listed.Of(p)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/admin/balance/connect"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,6 +37,8 @@ type Client struct {
 	state   *State
 	stale   bool
 
+	meter lag.Meter
+
 	trendMu sync.Mutex
 	trends  map[string]trend
 }
@@ -60,7 +63,9 @@ func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{kafka: kafka, options: options, forMoves: connect.Through(kafka), trends: map[string]trend{}}, nil
+	return &Client{
+		kafka: kafka, options: options, forMoves: connect.Through(kafka), trends: map[string]trend{}, meter: lag.Meter{Count: true},
+	}, nil
 }
 
 // Probe returns a new Kafka client with the same credentials and addr as its seed. The caller must

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 )
 
 const (
@@ -19,14 +22,17 @@ const (
 
 // Position is a group's offset and lag in one partition. -1 means unknown.
 type Position struct {
-	Partition   *Partition
-	Offset, Lag int64
+	Partition *Partition
+	Offset    int64
+	Lag       lag.Lag // Only Progress fills in the lag.
+
+	told lag.Position
 }
 
 // Progress is how far a group has read.
 type Progress struct {
 	Positions []Position
-	Lag       int64   // the sum of the known lags; -1 if none is known
+	Lag       lag.Lag
 	Trend     []int64 // Trend holds the total lags from this session's recent page views.
 }
 
@@ -35,30 +41,55 @@ type trend struct {
 	lags []int64
 }
 
-// Progress reads the offsets of a group.
+// Progress reads the offsets and the lag of a group.
 func (c *Client) Progress(ctx context.Context, s *State, g Listing) (Progress, error) {
 	byGroup, err := c.positions(ctx, s, batchOf(g))
+	c.measure(ctx, s, byGroup)
 	positions := byGroup[g.Name]
 	slices.SortFunc(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
 	progress := Progress{Positions: positions, Lag: lagOf(positions)}
 	if err == nil {
-		progress.Trend = c.remember(g.Name, s.at, progress.Lag)
+		progress.Trend = c.remember(g.Name, s.at, progress.Lag.Records)
 	}
 	return progress, err
 }
 
-func lagOf(positions []Position) int64 {
-	lag := int64(-1)
-	for _, p := range positions {
-		if p.Lag >= 0 {
-			lag = max(0, lag) + p.Lag
-		}
+func lagOf(positions []Position) lag.Lag {
+	lags := make([]lag.Lag, len(positions))
+	for i, p := range positions {
+		lags[i] = p.Lag
 	}
-	return lag
+	return lag.Sum(lags)
 }
 
-func (c *Client) remember(group string, at time.Time, lag int64) []int64 {
-	if lag < 0 {
+// measure fills in the lag of the positions whose leaders answer in time.
+func (c *Client) measure(ctx context.Context, s *State, byGroup map[string][]Position) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	var told []lag.Position
+	var results []*lag.Lag
+	for _, positions := range byGroup {
+		for i := range positions {
+			told = append(told, positions[i].told)
+			results = append(results, &positions[i].Lag)
+		}
+	}
+	up := s.Up()
+	locate := func(name ident.TopicPartition) (ident.UUID, int32) {
+		p := s.Topic(name.Topic).Partition(name.Partition)
+		if !slices.Contains(up, p.Leader) {
+			return p.Topic.ID, lag.Unknown
+		}
+		return p.Topic.ID, p.Leader
+	}
+	lags, _ := c.meter.Measure(ctx, lag.Cluster{Locate: locate, At: c.At}, told)
+	for i, l := range lags {
+		*results[i] = l
+	}
+}
+
+func (c *Client) remember(group string, at time.Time, records int64) []int64 {
+	if records < 0 {
 		return nil
 	}
 	c.trendMu.Lock()
@@ -68,71 +99,36 @@ func (c *Client) remember(group string, at time.Time, lag int64) []int64 {
 		clear(c.trends)
 	}
 	if at.After(t.at) {
-		t = trend{at, append(t.lags[max(0, len(t.lags)+1-trendPoints):], lag)}
+		t = trend{at, append(t.lags[max(0, len(t.lags)+1-trendPoints):], records)}
 		c.trends[group] = t
 	}
 	return slices.Clip(t.lags) // Sharing is safe, because existing elements never change.
 }
 
 func (c *Client) positions(ctx context.Context, s *State, b batch) (map[string][]Position, error) {
+	groups, err := c.askCoordinator(ctx, s, b)
+	positions := map[string][]Position{}
+	for _, g := range groups {
+		err = cmp.Or(err, g.Err)
+		for _, at := range g.Positions {
+			if p := s.Topic(at.Topic).Partition(at.Partition); p != nil {
+				positions[g.Name] = append(positions[g.Name], Position{p, at.Offset, lag.NotKnown(), at})
+			}
+		}
+	}
+	return positions, err
+}
+
+func (c *Client) askCoordinator(ctx context.Context, s *State, b batch) ([]lag.Group, error) {
 	if b.groupType == "share" {
-		return sharePositions(ctx, c.At(b.coordinator), s, b.names)
+		return lag.Shared(ctx, c.At(b.coordinator), b.names)
 	}
-	return committedPositions(ctx, c.At(b.coordinator), s, b.names)
-}
-
-func committedPositions(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Position, error) {
-	var req kmsg.OffsetFetchRequest
-	for _, name := range names {
-		req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: name, MemberEpoch: -1})
-	}
-	resp, err := req.RequestWith(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	positions := map[string][]Position{}
-	for _, g := range resp.Groups {
-		err = cmp.Or(err, Refusal(g.ErrorCode, nil))
-		for _, t := range g.Topics {
-			topic := cmp.Or(s.byID[t.TopicID], s.Topic(t.Topic))
-			for _, o := range t.Partitions {
-				if p := topic.Partition(o.Partition); p != nil && o.Offset >= 0 {
-					positions[g.Group] = append(positions[g.Group], p.position(o.Offset))
-				}
-			}
+	return lag.Committed(ctx, c.At(b.coordinator), b.names, func(id ident.UUID) string {
+		if t := s.byID[id]; t != nil {
+			return t.Name
 		}
-	}
-	return positions, err
-}
-
-func (p *Partition) position(offset int64) Position {
-	if p.End < 0 {
-		return Position{p, offset, -1}
-	}
-	return Position{p, offset, max(0, p.End-offset)}
-}
-
-func sharePositions(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Position, error) {
-	var req kmsg.DescribeShareGroupOffsetsRequest
-	for _, name := range names {
-		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
-	}
-	resp, err := req.RequestWith(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	positions := map[string][]Position{}
-	for _, g := range resp.Groups {
-		err = cmp.Or(err, Refusal(g.ErrorCode, g.ErrorMessage))
-		for _, t := range g.Topics {
-			for _, o := range t.Partitions {
-				if p := s.Topic(t.Topic).Partition(o.Partition); p != nil && o.ErrorCode == 0 {
-					positions[g.GroupID] = append(positions[g.GroupID], Position{p, o.StartOffset, o.Lag})
-				}
-			}
-		}
-	}
-	return positions, err
+		return ""
+	})
 }
 
 // Reset sets a group's offsets in one topic. offsets is indexed by partition. The group must have

@@ -5,6 +5,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"gregor/internal/protocol/lag"
 )
 
 // batchGroups is how many groups one request asks about.
@@ -54,7 +56,7 @@ type Reading struct {
 	Members int
 	// Topics lists the topics for which the group has offsets or assignments. It is sorted.
 	Topics []string
-	Lag    int64 // Lag is the sum of the known lags, or -1 if none is known.
+	Lag    lag.Lag
 	Trend  []int64
 }
 
@@ -69,6 +71,7 @@ type Readings struct {
 func (c *Client) Readings(ctx context.Context, s *State) (Readings, error) {
 	return s.readings.get(func() (Readings, error) {
 		positions, positionsErr := c.Positions(ctx, s, s.Groups)
+		c.measure(ctx, s, positions)
 		withMembers := slices.DeleteFunc(slices.Clone(s.Groups), func(g Listing) bool { return g.State == "Empty" })
 		members, membersErr := askGroups(ctx, s, withMembers, c.members)
 		all := Readings{ByTopic: map[string][]*Reading{}}
@@ -80,7 +83,7 @@ func (c *Client) Readings(ctx context.Context, s *State) (Readings, error) {
 				Lag:     lagOf(positions[g.Name]),
 			}
 			if i < maxTrends {
-				r.Trend = c.remember(g.Name, s.at, r.Lag)
+				r.Trend = c.remember(g.Name, s.at, r.Lag.Records)
 			}
 			all.Groups = append(all.Groups, r)
 			for _, topic := range r.Topics {

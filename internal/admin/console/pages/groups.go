@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/lag"
 )
 
 // group returns the group named in the URL. If the cached cluster state lacks the group, it reloads
@@ -52,14 +54,32 @@ func groupState(g cluster.Listing) view.Cell {
 	return view.Text(g.State).As(view.Warn).To("/group", "name", g.Name)
 }
 
+// lagCell shows how many records a group would get.
+func lagCell(l lag.Lag) view.Cell {
+	cell := view.Count(l.Records)
+	if l.AtMost && l.Records > 0 {
+		cell.Text = "≤ " + cell.Text
+	}
+	return cell
+}
+
+// waitCell shows how long the first of these records has waited.
+func waitCell(l lag.Lag) view.Cell {
+	cell := view.Count(l.WaitMs)
+	if l.WaitMs >= 0 {
+		cell.Text = (time.Duration(l.WaitMs) * time.Millisecond).Round(time.Second).String()
+	}
+	return cell
+}
+
 func groupList(ctx context.Context, r *Request, keep func(*cluster.Reading) bool) view.Section {
 	readings, err := r.Kafka.Readings(ctx, r.state)
-	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend", only(readings.Groups, keep),
+	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend, Time behind", only(readings.Groups, keep),
 		func(g *cluster.Reading) view.Row {
 			name := groupLink(g.Name)
 			return view.Row{
 				name, view.Text(g.Type), groupState(g.Listing), view.Count(g.Members), someLinks(g.Topics, "/topic", name.URL),
-				view.Count(g.Lag), view.Trend(g.Trend),
+				lagCell(g.Lag), view.Trend(g.Trend), waitCell(g.Lag),
 			}
 		})
 	return view.Section{Live: "groups", Problem: incomplete("figures", err), Table: table}
@@ -85,18 +105,25 @@ func group(ctx context.Context, r *Request, p *view.Page) error {
 		view.NewFact("Type", view.Text(g.Type)),
 		view.NewFact("State", groupState(g)),
 		view.NewFact("Coordinator", view.Text(fmt.Sprint("Broker ", g.Coordinator))),
-		view.NewFact("Lag in records", view.Count(progress.Lag)),
+		view.NewFact("Lag in records", lagCell(progress.Lag)),
 		view.NewFact("Trend", view.Trend(progress.Trend)),
+		view.NewFact("Time behind", waitCell(progress.Lag)),
+	}
+	if progress.Lag.Deleted > 0 {
+		facts = append(facts, view.NewFact("Offsets deleted unread", view.Count(progress.Lag.Deleted).As(view.Warn)))
 	}
 	memberTable := view.Paged(r.Query, "members", "Client, Host, Partitions, Member id", members, func(m cluster.Member) view.Row {
 		return view.Row{
 			view.Text(m.ClientID), view.Text(strings.TrimPrefix(m.Host, "/")), assignment(m.Partitions), view.Text(m.ID).As(view.Muted),
 		}
 	})
-	offsetTable := view.Paged(r.Query, "offsets", "Topic, Partition, Offset, End offset, Lag",
+	offsetTable := view.Paged(r.Query, "offsets", "Topic, Partition, Offset, End offset, Lag, Time behind",
 		progress.Positions, func(at cluster.Position) view.Row {
 			p := at.Partition
-			return view.Row{topicLink(p.Topic.Name), view.Text(p.Partition), offsetCell(at.Offset), offsetCell(p.End), view.Count(at.Lag)}
+			return view.Row{
+				topicLink(p.Topic.Name), view.Text(p.Partition), offsetCell(at.Offset), offsetCell(p.End),
+				lagCell(at.Lag), waitCell(at.Lag),
+			}
 		})
 	p.Add(view.Section{Live: "summary", Facts: facts},
 		view.Section{Live: "members", Title: "Members", Problem: problem(membersErr), Table: memberTable},

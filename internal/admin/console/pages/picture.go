@@ -179,7 +179,7 @@ func (d *drawing) groups(ctx context.Context) (frames []view.Group) {
 	for _, g := range busiest(d, readers, drawnGroups, func(g *cluster.Reading) float64 { return float64(g.Members) }) {
 		frame := view.Group{
 			Name:   view.Text(view.Line(g.Name, 40)).To("/group", "name", g.Name),
-			Detail: fmt.Sprintf("%s · %s · lag %s", g.Type, g.State, view.Count(g.Lag).Text),
+			Detail: fmt.Sprintf("%s · %s · lag %s", g.Type, g.State, lagCell(g.Lag).Text),
 		}
 		members, _ := d.Kafka.Members(ctx, d.state, g.Listing)
 		for _, m := range fitting(d, members, drawnMembers) {

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,10 +28,12 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/registry/store"
 	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Parts are the parts of a node that metrics are read from.
@@ -66,6 +69,7 @@ type Broker struct {
 	Shares       *share.Manager
 	Telemetry    *telemetry.Receiver
 	Send         share.SendFunc
+	AnswerLag    func(*kmsg.ListOffsetsRequest) kmsg.Response
 	Tiered       func() *TieredStats // returns nil without tiered storage
 	Schemas      *store.Store
 }
@@ -76,8 +80,10 @@ type Collector struct {
 	shrinks, expands, elections, unclean atomic.Int64
 
 	recent recent
-	ends   map[ident.TopicIDPartition]history
 	open   openSince
+
+	meter        lag.Meter
+	askedLeaders sync.Map // the ids of the brokers that owe an answer
 }
 
 // New returns a collector. The caller must subscribe it to metadata changes, as a

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,15 +18,14 @@ import (
 )
 
 // responseTimeout is how long a scrape waits for the groups' offsets, and then again for the
-// partitions' end offsets. Metrics that arrive later are omitted.
+// partitions' leaders. Metrics that arrive later are omitted.
 const responseTimeout = time.Second
 
 // position is the progress of a group in one partition.
 type position struct {
-	group, topic string
-	ident.TopicIDPartition
-	offset int64
-	done   int64 // records after offset that a share group has finished
+	group string
+	lag.Position
+	done int64 // records after the offset that a share group has finished
 }
 
 // ask starts an asynchronous call and waits for its result. It returns nil if ctx ends first.
@@ -41,43 +41,50 @@ func (s *scrape) groups(ctx context.Context) {
 	rebalances := s.Counter("gregor_group_rebalances_total", "New generations of classic groups, and new epochs of other groups.")
 	addSorted(rebalances, "type", s.Broker.Groups.Rebalances())
 	all := s.askCoordinators(ctx)
-	s.lags(all, s.endOffsets(ctx, all))
+	s.lags(all, s.measure(ctx, all))
 }
 
 // lags adds the offset and the lag of consumer groups in each partition. The entries for the same
 // group and topic must be adjacent in the slice.
-func (s *scrape) lags(all []position, ends map[ident.TopicIDPartition]int64) {
+func (s *scrape) lags(all []position, lags []lag.Lag) {
 	offset := s.Gauge("kafka_consumergroup_current_offset", "The committed offset, or the start offset of a share group.")
 	offsetSum := s.Gauge("kafka_consumergroup_current_offset_sum", "The sum of a group's offsets in a topic.")
-	lag := s.Gauge("kafka_consumergroup_lag", "Offsets that a group has not finished.")
+	offsets := s.Gauge("kafka_consumergroup_lag", "Offsets that a group has not finished.")
 	lagSum := s.Gauge("kafka_consumergroup_lag_sum", "The lag of a group in all partitions of a topic that have a leader.")
-	seconds := s.Gauge("kafka_consumergroup_lag_seconds", "How long the oldest unfinished record has waited.")
-	histories := make(map[ident.TopicIDPartition]history, len(ends))
-	for tp, end := range ends {
-		histories[tp] = s.ends[tp]
-		if end >= 0 {
-			histories[tp] = s.ends[tp].with(point{s.now.UnixMilli(), end})
-		}
-	}
-	s.ends = histories
-	var offsetsInTopic, lagInTopic int64
+	seconds := s.Gauge("kafka_consumergroup_lag_seconds", "How long the first record that the group would get has waited.")
+	deleted := s.Gauge("gregor_group_deleted_unread_offsets", "Offsets that were deleted before the group read them. Absent if none.")
+	var first int // the index at which the current topic begins
+	var committed, offsetsInTopic int64
 	for i, p := range all {
-		topic := metrics.Label("consumergroup", p.group).With("topic", p.topic)
+		topic := metrics.Label("consumergroup", p.group).With("topic", p.Topic)
 		l := topic.With("partition", number(p.Partition))
-		offset.Int(l, p.offset)
-		offsetsInTopic += p.offset
-		if end := ends[p.TopicIDPartition]; end >= 0 {
-			behind := max(end-p.offset-p.done, 0)
-			lagInTopic += behind
-			lag.Int(l, behind)
-			seconds.Float(l, histories[p.TopicIDPartition].age(p.offset))
+		if p.Offset >= 0 {
+			offset.Int(l, p.Offset)
+			offsetsInTopic += p.Offset
+			committed++
 		}
-		if i+1 == len(all) || all[i+1].group != p.group || all[i+1].topic != p.topic {
+		if lags[i].Offsets >= 0 {
+			offsets.Int(l, lags[i].Offsets)
+		}
+		if lags[i].WaitMs >= 0 {
+			seconds.Float(l, float64(lags[i].WaitMs)/1e3)
+		}
+		if i+1 < len(all) && all[i+1].group == p.group && all[i+1].Topic == p.Topic {
+			continue
+		}
+		if committed > 0 {
 			offsetSum.Int(topic, offsetsInTopic)
-			lagSum.Int(topic, lagInTopic)
-			offsetsInTopic = 0
-			lagInTopic = 0
 		}
+		sum := lag.Sum(lags[first : i+1])
+		if sum.Offsets >= 0 {
+			lagSum.Int(topic, sum.Offsets)
+		}
+		if sum.Deleted > 0 && s.admit(weight(len(p.group))) {
+			deleted.Int(topic, sum.Deleted)
+		}
+		first = i + 1
+		committed = 0
+		offsetsInTopic = 0
 	}
 }
 
@@ -138,31 +145,36 @@ func (s *scrape) groupStates(groups []group.Summary) {
 
 // committedPositions returns the offsets of all groups but share groups.
 func (s *scrape) committedPositions(ctx context.Context, groups []group.Summary) (all []position) {
-	req := &kmsg.OffsetFetchRequest{}
+	var names []string
 	for _, g := range groups {
 		if g.Type != group.Share.String() {
-			req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: g.ID, MemberEpoch: -1})
+			names = append(names, g.ID)
 		}
 	}
-	resp := ask(ctx, func(done func(*kmsg.OffsetFetchResponse)) { s.Broker.Groups.OffsetFetch(group.Caller{}, req, done) })
-	if resp == nil {
-		return nil
-	}
-	for _, g := range resp.Groups {
-		for _, t := range g.Topics {
-			topic := s.image.Topic(t.Topic)
-			committed := slices.DeleteFunc(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) bool { return p.Offset < 0 })
-			if topic == nil || !s.admitPositions(g.Group, len(committed)) {
-				continue
+	answers, _ := lag.Committed(ctx, request.Func(s.fetchOffsets), names, func(ident.UUID) string { return "" })
+	for _, g := range answers {
+		partitions := map[string]int{}
+		for _, p := range g.Positions {
+			partitions[p.Topic]++
+		}
+		admitted := false
+		for i, p := range g.Positions {
+			if i == 0 || p.Topic != g.Positions[i-1].Topic {
+				admitted = s.image.Topic(p.Topic) != nil && s.admitPositions(g.Name, partitions[p.Topic])
 			}
-			for _, p := range committed {
-				all = append(all, position{
-					g.Group, t.Topic, ident.TopicIDPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0,
-				})
+			if admitted {
+				all = append(all, position{group: g.Name, Position: p})
 			}
 		}
 	}
 	return all
+}
+
+// fetchOffsets gives an OffsetFetch request to this broker's coordinator, which names all topics.
+func (s *scrape) fetchOffsets(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return request.Await(ctx, func(done func(kmsg.Response, error)) {
+		s.Broker.Groups.OffsetFetch(group.Caller{}, req.(*kmsg.OffsetFetchRequest), func(r *kmsg.OffsetFetchResponse) { done(r, nil) })
+	})
 }
 
 func (s *scrape) sharePositions(ctx context.Context, id string) (all []position) {
@@ -189,31 +201,10 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 				Key: sharestate.Key{Group: id, TopicID: t.TopicID, Partition: p.Partition},
 			})
 			if r.Err == nil && r.StartOffset >= 0 {
-				all = append(all, position{
-					id, t.Topic, ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition},
-					r.StartOffset, int64(max(r.Completed, 0)),
-				})
+				at := lag.Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: r.StartOffset}
+				all = append(all, position{id, at, int64(max(r.Completed, 0))})
 			}
 		}
 	}
 	return all
-}
-
-// endOffsets returns the high watermark of each position's partition, or -1 where it is unknown.
-func (s *scrape) endOffsets(ctx context.Context, all []position) map[ident.TopicIDPartition]int64 {
-	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
-	defer cancel()
-	topics := make([]string, len(all))
-	for i, p := range all {
-		topics[i] = p.topic
-	}
-	byTopic := s.Broker.Shares.ListOffsetsWith(ctx, s.Broker.Send, topics, request.Latest)
-	ends := map[ident.TopicIDPartition]int64{}
-	for _, p := range all {
-		ends[p.TopicIDPartition] = -1
-		if offsets := byTopic[p.topic]; p.Partition >= 0 && int(p.Partition) < len(offsets) {
-			ends[p.TopicIDPartition] = offsets[p.Partition]
-		}
-	}
-	return ends
 }

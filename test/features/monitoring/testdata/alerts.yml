@@ -134,11 +134,11 @@ tests:
       - {eval_time: 6m, expr: *firing, exp_samples: [{labels: '{alertname="DiskAlmostFull"}', value: 1}]}
       - {eval_time: 8m, expr: *firing, exp_samples: []}
 
-  # A group falls behind, and changes its coordinator meanwhile.
+  # A group falls behind, and changes its coordinator meanwhile. One scrape lacks the series.
   - interval: 1m
     input_series:
       - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="a", consumergroup="g"}', values: "0 700x2 stale"}
-      - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="b", consumergroup="g"}', values: "_x4 700x3 0"}
+      - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="b", consumergroup="g"}', values: "_x5 700x2 0"}
     promql_expr_test:
       - {eval_time: 5m45s, expr: *firing, exp_samples: []}
       - {eval_time: 6m, expr: *firing, exp_samples: [{labels: '{alertname="GroupFallsBehind"}', value: 1}]}
