@@ -50,6 +50,12 @@ var suites = []job{
 
 var ecosystemJobs = []job{ecosystemJob("Flink"), ecosystemJob("Spark"), ecosystemJob("Debezium"), ecosystemJob("Spring")}
 
+// healthyJob watches a cluster for longer than any alert about lag needs to fire.
+var healthyJob = job{
+	name: "healthy-cluster", kind: "interop", once: true,
+	command: "go test ./test/features/monitoring -count=1 -timeout 40m -run TestAHealthyCluster -healthy-for 20m",
+}
+
 // ecosystemJob returns the job that tests one program in test/interop/ecosystem.
 func ecosystemJob(program string) job {
 	command := "go test ./test/interop/ecosystem -count=1 -v -timeout 30m -run Test" + program
@@ -94,7 +100,7 @@ func findJobs(root string) ([]job, error) {
 		}
 		return nil
 	})
-	jobs := slices.Concat(suites, ecosystemJobs)
+	jobs := slices.Concat(suites, ecosystemJobs, []job{healthyJob})
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		jobs = append(jobs, found[name])
 	}

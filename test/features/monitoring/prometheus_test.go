@@ -94,10 +94,15 @@ func discovered(address string, ordinal int) (targets string) {
 	return targets
 }
 
-// startPrometheus starts a Prometheus with the scrape jobs of both prometheus.yml and
-// prometheus-kubernetes.yml, so each node is a target of two jobs. It changes only the targets and
-// intervals, and makes alerts fire without delay.
+// startPrometheus starts a Prometheus whose alerts fire without delay.
 func startPrometheus(t *testing.T, nodes []node) prometheus {
+	return startPrometheusWith(t, nodes, mustReplace(t, readFile(t, configDir+"prometheus-alerts.yml"), `for: \w+`, "for: 0s"))
+}
+
+// startPrometheusWith starts a Prometheus with the scrape jobs of both prometheus.yml and
+// prometheus-kubernetes.yml, so each node is a target of two jobs. It changes only the targets and
+// intervals. alerts is the text of the alert rules.
+func startPrometheusWith(t *testing.T, nodes []node, alerts string) prometheus {
 	var targets []string
 	pods := "static_configs:\n"
 	for i, n := range nodes {
@@ -117,8 +122,7 @@ func startPrometheus(t *testing.T, nodes []node) prometheus {
 
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "config.yml"), config)
-	writeFile(t, filepath.Join(dir, "prometheus-alerts.yml"),
-		mustReplace(t, readFile(t, configDir+"prometheus-alerts.yml"), `for: \w+`, "for: 0s"))
+	writeFile(t, filepath.Join(dir, "prometheus-alerts.yml"), alerts)
 	writeFile(t, filepath.Join(dir, "prometheus-strimzi.yml"), readFile(t, configDir+"prometheus-strimzi.yml"))
 	address := fmt.Sprint("localhost:", kit.FreePort(t))
 	cmd := exec.Command("prometheus", "--config.file=config.yml",
