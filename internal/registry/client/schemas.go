@@ -94,6 +94,22 @@ func (c *Client) Named(ctx context.Context, name framing.Name, subject string) (
 	return v, err
 }
 
+// Place is a version of a subject.
+type Place struct {
+	Subject string `json:"subject"`
+	Version int    `json:"version"`
+}
+
+// Places lists the versions that have the schema with an id, including soft-deleted versions. The
+// subject chooses the context, as in Named.
+func (c *Client) Places(ctx context.Context, id int32, subject string) ([]Place, error) {
+	query := flag("deleted", true)
+	if prefix, _ := SplitContext(subject); prefix != "" {
+		query.Set("subject", prefix)
+	}
+	return ask[[]Place](ctx, c, get(query, "schemas", "ids", strconv.Itoa(int(id)), "versions"))
+}
+
 // byGUID returns the schema with the given guid. It first looks up the schema's id and context, and
 // fetches the schema by id. Only if that fetch fails does it fetch by guid. A fetch by guid returns
 // neither the id nor the context, and the context is needed to resolve references.

@@ -145,7 +145,7 @@ func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema
 		err = &client.Error{Status: client.Status(err), Code: client.SchemaNotFound, Message: "the registry does not have it"}
 	}
 	if err == nil {
-		err = checkReadable(v.Schema)
+		err = CheckReadable(v.Schema)
 	}
 	if err != nil {
 		return v, schema.Source{}, err

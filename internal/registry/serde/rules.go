@@ -46,10 +46,10 @@ func CheckWritable(s client.Schema) error {
 	return err
 }
 
-// checkReadable returns an error if the schema has an encoding rule, because its data cannot be
+// CheckReadable returns an error if the schema has an encoding rule, because its data cannot be
 // decoded without executing the rule. Rules on single fields are allowed; such fields are shown as
 // stored.
-func checkReadable(s client.Schema) error {
+func CheckReadable(s client.Schema) error {
 	rules, err := rulesOf(s)
 	for _, r := range rules.Encoding {
 		if !r.Disabled {

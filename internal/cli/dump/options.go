@@ -1,0 +1,73 @@
+// Package dump has the commands gregor dump and gregor load. It handles their options, files and
+// output; admin/records/dump does the work.
+package dump
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"gregor/internal/admin/records/dump"
+	"gregor/internal/admin/records/scan"
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+)
+
+// defaultPatience is how long failing requests are repeated, unless default.api.timeout.ms is set.
+const defaultPatience = 2 * time.Minute
+
+// options contains the options that both commands have.
+type options struct {
+	flags           *tool.Flags
+	target          *client.Target
+	file, noSchemas *tool.Flag
+}
+
+func newOptions(f *tool.Flags, fileHelp, noSchemasHelp string) options {
+	f.TakesTopic()
+	return options{
+		flags: f, file: f.String("file", "file", fileHelp).Required(), target: client.NewTarget(f),
+		noSchemas: f.Switch("no-schemas", noSchemasHelp),
+	}
+}
+
+// resolve checks the command line, and returns the cluster that it names.
+func (o options) resolve() (*client.Destination, error) {
+	switch rest := o.flags.Rest; {
+	case len(rest) == 0 || rest[0] == "":
+		return nil, tool.Usagef("Name a topic, as in: %s", o.flags.Examples[0])
+	case len(rest) > 1:
+		return nil, tool.Usagef("%q is one word too many, so nothing was done. Name one topic at a time", tool.HideSecret(rest[1]))
+	case o.file.Value() == "" || o.file.Value() == "-":
+		return nil, tool.Usagef("--file needs the name of a file. A pipe cannot be used, because a dump is checked as a whole before it is loaded")
+	}
+	return o.target.Resolve()
+}
+
+// connect returns the topic of the command line, and a function that closes the connections.
+func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destination, p *progress) (dump.Topic, func(), error) {
+	patience, err := client.Duration(d.Props, "default.api.timeout.ms", defaultPatience)
+	t := dump.Topic{Name: o.flags.Rest[0], NoSchemas: o.noSchemas.Seen(), Patience: patience, Reporter: p}
+	if err == nil && !t.NoSchemas {
+		t.Registry, err = d.Registry(streams.Err)
+	}
+	if err != nil {
+		return t, nil, err
+	}
+	kafka, hangUp, err := d.Dial(ctx, streams)
+	if err != nil {
+		return t, nil, err
+	}
+	t.Cluster = scan.Through(kafka)
+	return t, hangUp, nil
+}
+
+// fail prints why the dump or the load has ended, and returns the error that sets the exit code.
+func fail(ctx context.Context, streams tool.IO, work string, err error) error {
+	if ctx.Err() != nil {
+		fmt.Fprintf(streams.Err, "The %s was interrupted.\n", work)
+		return tool.Exit(tool.Interrupted)
+	}
+	fmt.Fprintf(streams.Err, "The %s failed: %s\n", work, tool.Explain(err))
+	return tool.Exit(1)
+}
