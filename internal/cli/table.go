@@ -8,6 +8,7 @@ import (
 	"gregor/internal/cli/console"
 	"gregor/internal/cli/cub"
 	"gregor/internal/cli/doctor"
+	"gregor/internal/cli/dump"
 	"gregor/internal/cli/dumplog"
 	"gregor/internal/cli/groups"
 	"gregor/internal/cli/install"
@@ -70,6 +71,8 @@ func Commands() []tool.Command {
 		replicas.LogDirsCommand(),
 		cluster.FeaturesCommand(),
 		groups.ListCommand(),
+		dump.Command(),
+		dump.LoadCommand(),
 		dumplog.Command(),
 		metashell.Command(),
 		perf.ProducerCommand(),

@@ -23,7 +23,8 @@ func TestDumpTravelsToApacheKafkaAndBack(t *testing.T) {
 		return result.Stderr
 	}
 	run(ours, "load", "orders", filepath.Join(kit.Root(), "internal/cli/dump/testdata/format-1.dump"), "--no-schemas",
-		"--config=deletion.protection=true", "--config=message.timestamp.type=LogAppendTime", "--config=message.timestamp.before.max.ms=60000")
+		"--config=deletion.protection=true", "--config=message.timestamp.type=LogAppendTime",
+		"--config=message.timestamp.before.max.ms=60000")
 	there, back := filepath.Join(t.TempDir(), "there"), filepath.Join(t.TempDir(), "back")
 	run(ours, "dump", "orders", there)
 	said := run(apache, "load", "orders", there, "--no-schemas")

@@ -39,7 +39,8 @@ func (o options) resolve() (*client.Destination, error) {
 	case len(rest) > 1:
 		return nil, tool.Usagef("%q is one word too many, so nothing was done. Name one topic at a time", tool.HideSecret(rest[1]))
 	case o.file.Value() == "" || o.file.Value() == "-":
-		return nil, tool.Usagef("--file needs the name of a file. A pipe cannot be used, because a dump is checked as a whole before it is loaded")
+		return nil, tool.Usagef("--file needs the name of a file. " +
+			"A pipe cannot be used, because a dump is checked as a whole before it is loaded")
 	}
 	return o.target.Resolve()
 }

@@ -148,7 +148,7 @@ func TestSchemasOfOtherSubjectsAreCarriedToo(t *testing.T) {
 		prefixed(deleted, "\x02"),
 		prefixed(from.register("orders-eu-value", `"boolean"`), "\x01"),
 		prefixed(from.registerAs(schema.JSON, "shop.Paid", `{"type":"object"}`), `{"a":1}`),
-		prefixed(from.registerAs(schema.Protobuf, "orders-B", `syntax="proto3"; message A {} message B { int32 n = 1; }`), "\x02\x02\x08\x07"),
+		prefixed(from.registerAs(schema.Protobuf, "orders-B", `message A {} message B { optional int32 n = 1; }`), "\x02\x02\x08\x07"),
 	} {
 		from.produce("orders", 0, batchOf(record.Snappy, record.Record{Key: key, Value: value}))
 	}

@@ -109,7 +109,8 @@ func (f *File) cleanupConflicts(topic settings, largest sizes, nowMs int64) (all
 	switch {
 	case !topic.hasPolicy("compact") || f.trailer.Records == 0:
 	case f.keyless > 0:
-		all = append(all, conflict{cannotHold, "cleanup.policy", "delete", "refuses " + words.Count(f.keyless, "record") + " without a key"})
+		all = append(all, conflict{cannotHold, "cleanup.policy", "delete",
+			"refuses " + words.Count(f.keyless, "record") + " without a key"})
 	case !source.hasPolicy("compact"):
 		all = append(all, conflict{removes, "cleanup.policy", "delete", "keeps only the last record of each key"})
 	}

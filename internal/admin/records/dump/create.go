@@ -54,7 +54,8 @@ func (l *loader) planNew(ctx context.Context, brokers int) (*target, error) {
 	return t, err
 }
 
-// likeOriginal returns the settings for the new topic. t.effective must have the cluster's defaults.
+// likeOriginal returns the settings for the new topic. t.effective must have the cluster's
+// defaults.
 func (l *loader) likeOriginal(t *target) settings {
 	wanted := settings{}
 	for key, value := range l.file.header.Defaults {

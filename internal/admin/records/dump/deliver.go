@@ -86,7 +86,8 @@ func (l leader) fetchExpected(ctx context.Context, all []*delivery) []request.Fe
 
 func (d *delivery) isAtStartOf(batches []byte) bool {
 	b, _, err := record.Next(batches)
-	return err == nil && b.BaseOffset() == d.expected && b.ProducerID() == d.batch.ProducerID() && b.BaseSequence() == d.batch.BaseSequence()
+	return err == nil && b.BaseOffset() == d.expected &&
+		b.ProducerID() == d.batch.ProducerID() && b.BaseSequence() == d.batch.BaseSequence()
 }
 
 func (l leader) produce(ctx context.Context, all []*delivery) {

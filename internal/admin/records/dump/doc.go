@@ -1,8 +1,8 @@
 // Package dump saves a topic to a file, and loads the file into a topic.
 //
 // [Save] stores the committed batches as the brokers send them. [Verify] reads a whole file, and
-// only its result can be passed to [Load]. Load works in this order, so that whatever can be refused
-// is refused before the first change:
+// only its result can be passed to [Load]. Load works in this order, so that whatever can be
+// refused is refused before the first change:
 //
 //  1. It reads the settings of the topic, or has the cluster check those of a new topic (target.go,
 //     create.go), and compares them with the records (conflicts.go).

@@ -19,8 +19,8 @@ const (
 type packer struct {
 	emit        func(partition int32, b record.Batch) error // b is valid only during the call
 	budgetBytes int
-	// topicCodec is the topic's compression.type, if hasTopicCodec is set. With that codec the broker
-	// stores a batch as it is, so that the stored size is known.
+	// topicCodec is the topic's compression.type, if hasTopicCodec is set. With that codec the
+	// broker stores a batch as it is, so that the stored size is known.
 	topicCodec    record.Codec
 	hasTopicCodec bool
 	producer      *record.Producer // nil for batches without sequence numbers

@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// requestBytes is the size at which a Produce request takes no further batch.
-	requestBytes = 4 << 20
 	// answerGrace is how long an interrupted load waits for the answers to its last requests.
 	answerGrace = 2 * time.Second
 	// quietWait is how long writes may fail before the user is told why. An election is faster.
@@ -81,19 +79,13 @@ func (s *sender) round(ctx context.Context, w *window) error {
 	}
 	var all []*delivery
 	byLeader := map[int32][]*delivery{}
-	sizeBytes := map[int32]int{}
 	for _, partition := range slices.Sorted(maps.Keys(w.queues)) {
 		d := &delivery{partition: partition, batch: w.queues[partition][0], expected: s.ends[partition]}
 		d.isInDoubt = s.counts[partition].InDoubt > 0
-		leader, found := s.leaders[partition]
-		switch {
-		case !found || leader < 0:
+		if id, found := s.leaders[partition]; found && id >= 0 {
+			byLeader[id] = append(byLeader[id], d)
+		} else {
 			d.err = request.Transient(kerr.LeaderNotAvailable)
-		case sizeBytes[leader] >= requestBytes:
-			continue
-		default:
-			sizeBytes[leader] += len(d.batch)
-			byLeader[leader] = append(byLeader[leader], d)
 		}
 		all = append(all, d)
 	}

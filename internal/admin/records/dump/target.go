@@ -59,7 +59,8 @@ func (l *loader) planExisting(ctx context.Context, partitions int) (*target, err
 	if partitions < original && slices.Max(l.file.records[partitions:]) > 0 {
 		return nil, fmt.Errorf("topic %s has %s, but the dump has %d. Load under another name, or run: %s",
 			l.Name, words.Count(partitions, "partition"), original,
-			words.Command("gregor", "topics", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", l.Name, "--partitions", fmt.Sprint(original)))
+			words.Command("gregor", "topics", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", l.Name,
+				"--partitions", fmt.Sprint(original)))
 	}
 	starts, err := l.offsets(ctx, partitions, request.Earliest)
 	if err != nil {
@@ -73,7 +74,8 @@ func (l *loader) planExisting(ctx context.Context, partitions int) (*target, err
 		return nil, fmt.Errorf("topic %s already has records. Load under another name, or give --append to add the dump after them", l.Name)
 	}
 	if partitions != original {
-		l.warnf("Topic %s has %s, and the original had %d. The records keep their partitions, but producers will send the same keys to others.",
+		l.warnf("Topic %s has %s, and the original had %d. "+
+			"The records keep their partitions, but producers will send the same keys to others.",
 			l.Name, words.Count(partitions, "partition"), original)
 	}
 	own, inherited, err := l.settings(ctx)
@@ -84,8 +86,8 @@ func (l *loader) planExisting(ctx context.Context, partitions int) (*target, err
 }
 
 func (l *loader) warnUnknownSettings() {
-	l.warnf("The settings of topic %s cannot be read, which needs the permission DescribeConfigs. They may refuse or delete loaded records.",
-		l.Name)
+	l.warnf("The settings of topic %s cannot be read, which needs the permission DescribeConfigs. "+
+		"They may refuse or delete loaded records.", l.Name)
 }
 
 func (l *loader) offsets(ctx context.Context, count int, timestamp int64) ([]int64, error) {

@@ -3,10 +3,10 @@ package dump
 import "gregor/internal/protocol/record"
 
 const (
-	// windowBytes limits the memory of a window.
-	windowBytes = 8 << 20
-	// windowRounds limits the batches of one partition in a window, so that sending starts soon even
-	// if the batches are compressed to a few bytes.
+	// windowBytes limits the memory of a window, and thereby the size of a request.
+	windowBytes = 4 << 20
+	// windowRounds limits the batches of one partition in a window, so that sending starts soon
+	// even if the batches are compressed to a few bytes.
 	windowRounds = 32
 )
 

@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// Binary data can seem to name millions of schemas. These are the numbers of unknown names after
-	// which the registry is no longer asked, for names that are likely to be real and for the rest.
+	// Binary data can seem to name millions of schemas. These are the numbers of unknown names
+	// after which the registry is no longer asked, for names that are likely to be real and for the
+	// rest.
 	maxLikelyMisses   = 1000
 	maxUnlikelyMisses = 100
 	// maxLikelyID is far above the ids that registries give out.
@@ -158,7 +159,7 @@ func (c *Collector) find(ctx context.Context, s *side, name framing.Name, isLike
 	case client.IsNotFound(err), !isLikely && client.Status(err) == http.StatusForbidden:
 		*misses++
 	default:
-		return nil, fmt.Errorf("a record names schema %v, which cannot be read: %w. With --no-schemas only the records are saved", name, err)
+		return nil, fmt.Errorf("a record names schema %v, which cannot be read: %w. --no-schemas saves only the records", name, err)
 	}
 	s.candidates[name] = found
 	return found, nil

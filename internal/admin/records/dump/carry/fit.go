@@ -23,8 +23,9 @@ func newChecker(catalog *dumpfile.Catalog) *checker {
 	return &checker{catalog: catalog, parsed: map[int]schema.Parsed{}}
 }
 
-// fits reports whether the bytes after an id decode with the schema at index. All data fits a schema
-// that encrypts its data, or that gregor cannot parse, because the id is then the only evidence.
+// fits reports whether the bytes after an id decode with the schema at index. All data fits a
+// schema that encrypts its data, or that gregor cannot parse, because the id is then the only
+// evidence.
 func (c *checker) fits(index int, data []byte) bool {
 	parsed := c.parse(index)
 	if parsed == nil {

@@ -168,7 +168,8 @@ func (r *registration) copyLevel(ctx context.Context, subject, level string) {
 		return
 	}
 	if err := r.Registry.SetLevel(ctx, subject, level); err != nil {
-		r.Warn(fmt.Sprintf("The compatibility level of subject %s could not be set: %v. Run: %s", subject, err, levelCommand(subject, level)))
+		r.Warn(fmt.Sprintf("The compatibility level of subject %s could not be set: %v. Run: %s",
+			subject, err, levelCommand(subject, level)))
 	}
 }
 
