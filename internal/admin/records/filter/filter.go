@@ -37,6 +37,7 @@ var ErrTooCostly = errors.New("the filter needs too much work; use fewer nested 
 type Filter struct {
 	condition condition
 	subject   subject
+	reads     map[string]bool
 }
 
 // subject is the record that is being tested.
@@ -65,13 +66,16 @@ func Compile(text string, now time.Time) (*Filter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w\nWrite it like value.status == \"FAILED\" && value.amount > 100", err)
 	}
-	t := translator{source: tree.Source, now: now}
+	t := translator{source: tree.Source, now: now, reads: map[string]bool{}}
 	c := t.condition(tree.Node)
 	if t.err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w", t.err)
 	}
-	return &Filter{condition: c}, nil
+	return &Filter{condition: c, reads: t.reads}, nil
 }
+
+// Reads reports whether the expression names a part of the record, such as "key".
+func (f *Filter) Reads(part string) bool { return f.reads[part] }
 
 // Match reports whether the expression is true for a record. The only error is [ErrTooCostly].
 func (f *Filter) Match(r *scan.Record, key, value codec.Part) (bool, error) {

@@ -30,6 +30,7 @@ type translator struct {
 	source             file.Source
 	now                time.Time
 	nodes, patternSize int
+	reads              map[string]bool
 	err                error
 }
 
@@ -232,6 +233,7 @@ func (t *translator) field(node ast.Node) field {
 		if !slices.Contains(roots, n.Value) {
 			t.fail(n, "%s is unknown: a record has %s; write value.%[1]s for a field, or %[1]q for a text", n.Value, strings.Join(roots, ", "))
 		}
+		t.reads[n.Value] = true
 		return field{root: n.Value}
 	case *ast.MemberNode:
 		parent := t.field(n.Node)

@@ -61,12 +61,14 @@ func (c *cursor) hasRoom() bool {
 }
 
 // accept takes the batches of a fetch at fetchOffset. An empty list means that no batch follows
-// that offset.
+// that offset, as far as the fetch could see.
 func (c *cursor) accept(batches []batch, maxFetchBytes int) {
 	covered := Range{From: c.fetchOffset(), To: c.unfetched.To}
 	if len(batches) > 0 {
 		covered.From = min(covered.From, batches[0].BaseOffset())
 		covered.To = min(covered.To, batches[len(batches)-1].NextOffset())
+	} else if covered.From < c.stable {
+		covered.To = min(covered.To, c.stable)
 	}
 	batches = slices.DeleteFunc(batches, func(b batch) bool { return b.BaseOffset() >= covered.To })
 	size := 0

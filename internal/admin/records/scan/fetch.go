@@ -157,7 +157,7 @@ func (s *scan) take(c *cursor, answer *kmsg.FetchResponseTopicPartition, respons
 	}
 	batches = slices.DeleteFunc(batches, func(b batch) bool { return b.LastOffset() < c.fetchOffset() })
 	if len(batches) == 0 {
-		return whyEmpty(answer, askedCommitted, c.unfetched.To)
+		return whyEmpty(answer, !s.options.Uncommitted, c.unfetched.To)
 	}
 	s.heldBytes -= c.batchBytes
 	c.accept(batches, s.maxFetchBytes)
