@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/cli/java"
-
 	"github.com/twmb/franz-go/pkg/kerr"
+	"gregor/internal/base/when"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -102,7 +102,7 @@ func ParseReset(text string) (Reset, error) {
 	case lower == "earliest" || lower == "latest" || lower == "none":
 		return Reset{Kind: lower}, nil
 	case strings.HasPrefix(lower, "by_duration:"):
-		ago, err := java.ParseDuration(strings.TrimSpace(text)[len("by_duration:"):])
+		ago, err := when.ParseDuration(strings.TrimSpace(text)[len("by_duration:"):])
 		if err == nil && ago >= 0 {
 			return Reset{"by_duration", ago}, nil
 		}

@@ -132,18 +132,12 @@ func (f *applicationReset) planInput(
 			current := p.planned[tp]
 			p.moveNear(current+min(f.shiftBy.Int64(), math.MaxInt64-current), tp)
 		}
-	case f.toDatetime.Seen():
-		at, err := java.ParseDatetime(f.toDatetime.Value())
+	case f.toDatetime.Seen(), f.byDuration.Seen():
+		at, err := resetTime(f.toDatetime, f.byDuration)
 		if err != nil {
 			return err
 		}
 		return p.moveToTime(ctx, c, at, input)
-	case f.byDuration.Seen():
-		ago, err := java.ParseDuration(f.byDuration.Value())
-		if err != nil {
-			return fmt.Errorf("--by-duration: %w", err)
-		}
-		return p.moveToTime(ctx, c, time.Now().Add(-ago), input)
 	case f.fromFile.Seen():
 		return p.moveByFile(f.fromFile.Value(), input)
 	default:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/internal/base/when"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
@@ -45,8 +46,8 @@ func buildApplicationReset(flags *tool.Flags) tool.Action {
 		"(DEPRECATED) Topics that the application both writes and reads. Their offsets move to the end.").Repeatable()
 	f.internal = f.String("internal-topics", "topic,...", "Delete only these of the internal topics.").Repeatable()
 	f.toOffset = f.Long("to-offset", "offset", "Reset to this offset.")
-	f.toDatetime = f.String("to-datetime", "YYYY-MM-DDThh:mm:ss.sss", "Reset to the first record of this time or later.")
-	f.byDuration = f.String("by-duration", "PnDTnHnMnS", "Reset to the first record that is at most this old.")
+	f.toDatetime = f.String("to-datetime", "YYYY-MM-DDThh:mm:ss.sss", "Reset to the first record of this time or later: "+when.Forms+".")
+	f.byDuration = f.String("by-duration", "PnDTnHnMnS", "Reset to the first record that is at most this old, such as 15m, 7d or PT1H.")
 	f.toEarliest = f.Switch("to-earliest", "Reset to the earliest offset. This is the default.")
 	f.toLatest = f.Switch("to-latest", "Reset to the latest offset.")
 	f.fromFile = f.String("from-file",

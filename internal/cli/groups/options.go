@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/when"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
@@ -56,12 +57,12 @@ func newOptions(flags *tool.Flags, k kind) *options {
 	f.toCurrent = f.Switch("to-current", "Reset to the current offset, or the latest if there is none.")
 	f.toOffset = f.Long("to-offset", "offset", "Reset to this offset.")
 	f.toDatetime = f.String("to-datetime",
-		"datetime", "Reset to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, with or without a zone (without: UTC).")
+		"datetime", "Reset to the first record of this time or later: "+when.Forms+".")
 	// Not every tool has --by-duration and --shift-by. The others get placeholder flags that are
 	// never set.
 	f.byDuration, f.shiftBy = new(tool.Flag), new(tool.Flag)
 	if k.relativeResets {
-		f.byDuration = f.String("by-duration", "duration", "Reset to the first record of the last PnDTnHnMnS, for example PT1H.")
+		f.byDuration = f.String("by-duration", "duration", "Reset to the first record that is at most this old, such as 15m, 7d or PT1H.")
 		f.shiftBy = f.Long("shift-by", "number", "Move the committed offset by this many records. A negative number moves it back.")
 	}
 	f.fromFile = f.String("from-file", "file", "Reset to the offsets in a CSV file, as --export prints it.")

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/cli/java"
+	"gregor/internal/base/when"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
 
@@ -222,20 +222,10 @@ func (f *options) scenario(
 		return fill(ctx, c.ListStartOffsets, partitions, wanted)
 	case f.toLatest.Seen():
 		return fill(ctx, c.ListEndOffsets, partitions, wanted)
-	case f.toDatetime.Seen():
-		at, err := java.ParseDatetime(f.toDatetime.Value())
+	case f.toDatetime.Seen(), f.byDuration.Seen():
+		at, err := resetTime(f.toDatetime, f.byDuration)
 		if err != nil {
 			return err
-		}
-		return c.fillAfter(ctx, at, partitions, wanted)
-	case f.byDuration.Seen():
-		ago, err := java.ParseDuration(f.byDuration.Value())
-		if err != nil {
-			return fmt.Errorf("--by-duration: %w", err)
-		}
-		at := time.Now().Add(-ago)
-		if at.UnixMilli() < 0 {
-			return fmt.Errorf("--by-duration: %w", java.BeforeEpoch(f.byDuration.Value()))
 		}
 		return c.fillAfter(ctx, at, partitions, wanted)
 	}
@@ -263,6 +253,20 @@ func (f *options) scenario(
 		none = append(none, tp)
 	}
 	return fill(ctx, c.ListEndOffsets, none, wanted)
+}
+
+// resetTime reads --to-datetime if it is given, and otherwise --by-duration.
+func resetTime(toDatetime, byDuration *tool.Flag) (time.Time, error) {
+	if !toDatetime.Seen() {
+		at, err := when.Ago(byDuration.Value(), time.Now())
+		return at, byDuration.Invalid(err)
+	}
+	at, err := toDatetime.Time(time.Now())
+	if err != nil && !strings.Contains(toDatetime.Value(), "T") {
+		//nolint:staticcheck // Kafka's words
+		return at, fmt.Errorf("Error parsing timestamp. It does not contain a 'T' according to ISO8601 format. %w", err)
+	}
+	return at, err
 }
 
 // fill calls the given ListOffsets function, and stores each partition's offset in the map.

@@ -1,3 +1,3 @@
-// Package java parses and formats times, durations, numbers and text as Java does, so that the
-// tools accept the same input and print the same output as Kafka's.
+// Package java parses and formats numbers and text as Java does, so that the tools accept the same
+// input and print the same output as Kafka's.
 package java

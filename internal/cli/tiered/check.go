@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/when"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/tiered/check"
@@ -36,7 +37,7 @@ func buildCheck(f *tool.Flags) tool.Action {
 		if err != nil {
 			return err
 		}
-		settings.MinAge, err = time.ParseDuration(minAge.Value())
+		settings.MinAge, err = when.ParseDuration(minAge.Value())
 		if err != nil || settings.MinAge < 0 {
 			return tool.Usagef("Option older-than is %q, but must be a time such as 30m or 48h", minAge.Value())
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/when"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/restore"
@@ -83,10 +84,9 @@ func (f restoreFlags) options() (restore.Options, error) {
 		return o, err
 	}
 	if f.at.Seen() && !o.Latest {
-		o.At, err = time.Parse(time.RFC3339, f.at.Value())
-		if err != nil || o.At.IsZero() {
-			return o, tool.Usagef("Option at is %q, but must be latest, or a time with its zone, such as 2026-05-17T09:30:00Z",
-				f.at.Value())
+		o.At, err = when.Parse(f.at.Value(), time.Now())
+		if err != nil {
+			return o, tool.Usagef("Option at must be latest, or a time. %v", err)
 		}
 	}
 	o.Topics, err = namesIn(f.topics)

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"gregor/internal/base/when"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
@@ -51,7 +53,7 @@ func buildGetOffsets(flags *tool.Flags) tool.Action {
 	f.topic = f.String("topic", "topic", "The topic; a regular expression.")
 	f.partitions = f.String("partitions", "ids", "Partition ids, separated by commas.")
 	f.time = f.String("time", "time",
-		"Which offset: a timestamp in ms (the first record of that time or later), -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload.").
+		"Which offset: a timestamp in ms, or a time such as 15m or 2030-01-31 (the first record of that time or later), -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload.").
 		Default("latest")
 	f.excludeInternal = f.Switch("exclude-internal-topics", "Leave internal topics out.")
 	f.Output()
@@ -147,14 +149,17 @@ func parseOffsetTime(text string) (int64, error) {
 	if n, ok := names[text]; ok {
 		return n, nil
 	}
-	n, err := strconv.ParseInt(text, 10, 64)
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return n, nil
+	}
+	at, err := when.Parse(text, time.Now())
 	if err != nil {
 		//nolint:staticcheck // Kafka's words
 		return 0, fmt.Errorf(
 			"Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp",
 			text)
 	}
-	return n, nil
+	return at.UnixMilli(), nil
 }
 
 func (f *offsetsFlags) run(ctx context.Context, io tool.IO) error {
