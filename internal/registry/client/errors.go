@@ -49,15 +49,15 @@ func Status(err error) int {
 // IsNotFound reports whether err is a 404 response of the registry.
 func IsNotFound(err error) bool { return Status(err) == http.StatusNotFound }
 
-// errNotReached is like ErrUnavailable, but also guarantees that the request was never sent.
-var errNotReached = fmt.Errorf("%w", ErrUnavailable)
+// ErrNotThere is like ErrUnavailable, but also guarantees that no registry has got the request.
+var ErrNotThere = fmt.Errorf("%w", ErrUnavailable)
 
 // unavailable returns an ErrUnavailable with the message of cause. It does not wrap cause, because
 // the tools would report a wrapped network error as a failure to reach a broker.
 func (n node) unavailable(cause error) error {
 	if network, ok := errors.AsType[*net.OpError](cause); ok && network.Op == "dial" {
 		return fmt.Errorf("%w at %s: %v; check the URL, and that the registry runs (schema.registry.listener)",
-			errNotReached, n.url, network.Err)
+			ErrNotThere, n.url, network.Err)
 	}
 	return fmt.Errorf("%w at %s: %v", ErrUnavailable, n.url, cause)
 }
@@ -77,8 +77,8 @@ func (n node) refusal(status int, body []byte) error {
 	case status/100 == 5, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests:
 		return n.unavailable(e)
 	case !isRegistry && (status == http.StatusNotFound || status == http.StatusBadRequest):
-		return n.unavailable(fmt.Errorf("the answer %d is not that of a schema registry; check the URL, and whether it needs https",
-			status))
+		return fmt.Errorf("%w at %s: the answer %d is not that of a schema registry; check the URL, and whether it needs https",
+			ErrNotThere, n.url, status)
 	}
 	return e
 }

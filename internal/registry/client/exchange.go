@@ -28,7 +28,7 @@ type request struct {
 // mayRepeat reports whether the request may be retried after err. A DELETE that may have reached
 // the registry is not retried: deleting "latest" twice would delete two versions.
 func (r request) mayRepeat(err error) bool {
-	return errors.Is(err, errNotReached) || errors.Is(err, ErrUnavailable) && r.method != http.MethodDelete
+	return errors.Is(err, ErrNotThere) || errors.Is(err, ErrUnavailable) && r.method != http.MethodDelete
 }
 
 // target returns the escaped path and query. It refuses the segments "", "." and "..", because a

@@ -1,0 +1,118 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/admin/records/codec"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// builder makes records of the lines of the input.
+type builder struct {
+	flags        produceFlags
+	topic        topicFacts
+	keys, values *encoder
+	log          io.Writer
+
+	warnedOfPartition, warnedOfAge bool
+}
+
+// build returns no record for a blank line, unless the lines are plain text.
+func (b *builder) build(ctx context.Context, line []byte) (*kgo.Record, error) {
+	if len(bytes.TrimSpace(line)) == 0 {
+		if b.flags.input.Value() == "json" || b.flags.separator.Seen() {
+			return nil, nil
+		}
+		if format, err := b.values.formatOf(ctx, codec.Typed{}); format != "text" {
+			return nil, err
+		}
+	}
+	draft, err := b.read(line)
+	if err != nil {
+		return nil, err
+	}
+	if b.flags.key.Seen() {
+		draft.Key = codec.Typed{Text: []byte(b.flags.key.Value())}
+	}
+	r := &kgo.Record{Topic: b.topic.name, Partition: b.partition(draft), Timestamp: b.timestamp(draft), Headers: b.headers(draft)}
+	r.Key, err = b.keys.encode(ctx, draft.Key, r)
+	if err != nil {
+		return nil, err
+	}
+	r.Value, err = b.values.encode(ctx, draft.Value, r)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (b *builder) read(line []byte) (codec.Draft, error) {
+	if b.flags.input.Value() == "json" {
+		return codec.ParseLine(line, time.Now())
+	}
+	draft := codec.Draft{Partition: anyPartition, Value: codec.Typed{Text: line}}
+	if !b.flags.separator.Seen() {
+		return draft, nil
+	}
+	separator := strings.ReplaceAll(b.flags.separator.Value(), `\t`, "\t")
+	found := false
+	draft.Key.Text, draft.Value.Text, found = bytes.Cut(line, []byte(separator))
+	if !found {
+		return draft, fmt.Errorf("the line has no %q between a key and a value", separator)
+	}
+	return draft, nil
+}
+
+func (b *builder) ignores(member string) bool {
+	return slices.Contains(b.flags.ignore.Values(), member)
+}
+
+// partition keeps the records of one original partition together, and so in their order.
+func (b *builder) partition(d codec.Draft) int32 {
+	switch {
+	case b.flags.partition.Seen():
+		return int32(b.flags.partition.Int())
+	case d.Partition == anyPartition || b.ignores("partition"):
+		return anyPartition
+	}
+	partition := d.Partition % int32(b.topic.partitions)
+	if partition != d.Partition && !b.warnedOfPartition {
+		b.warnedOfPartition = true
+		fmt.Fprintf(b.log, "WARN Topic %s has no partition %d, so its records go to partition %d. With --ignore partition the keys choose.\n",
+			b.topic.name, d.Partition, partition)
+	}
+	return partition
+}
+
+func (b *builder) timestamp(d codec.Draft) time.Time {
+	if b.ignores("timestamp") {
+		return time.Time{}
+	}
+	isExpired := d.Time.UnixMilli() >= 0 && b.topic.retentionMs >= 0 && time.Since(d.Time).Milliseconds() > b.topic.retentionMs
+	if isExpired && !b.warnedOfAge {
+		b.warnedOfAge = true
+		fmt.Fprintf(b.log, "WARN Some records are older than retention.ms of topic %s, so the brokers may delete them soon. "+
+			"With --ignore timestamp they get the present time.\n", b.topic.name)
+	}
+	return d.Time
+}
+
+func (b *builder) headers(d codec.Draft) (headers []kgo.RecordHeader) {
+	if !b.ignores("headers") {
+		for _, h := range d.Headers {
+			headers = append(headers, kgo.RecordHeader(h))
+		}
+	}
+	for _, header := range b.flags.header.Values() {
+		name, value, _ := strings.Cut(header, "=")
+		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return headers
+}

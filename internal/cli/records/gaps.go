@@ -1,0 +1,62 @@
+package records
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"gregor/internal/admin/records/codec"
+	"gregor/internal/admin/records/scan"
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	registry "gregor/internal/registry/client"
+)
+
+var errNoRegistry = errors.New("no schema registry is known; add --registry URL, or use a profile that has one")
+
+// gaps tells the user what the output of consume lacks.
+type gaps struct {
+	log           io.Writer
+	beforeWarning func() error // beforeWarning prints the buffered records.
+	hasUndecoded  bool
+	isIncomplete  bool
+}
+
+func (g *gaps) warn(format string, args ...any) {
+	_ = g.beforeWarning() // The printer returns its error again for the next record.
+	fmt.Fprintf(g.log, "WARN "+format+"\n", args...)
+}
+
+// skipped reports records that the scan has not read. Retention deletes records all the time, so
+// deleted records are no failure.
+func (g *gaps) skipped(err error) {
+	g.isIncomplete = g.isIncomplete || !errors.Is(err, scan.ErrDeleted)
+	g.warn("Records are left out: %s", tool.Explain(err))
+}
+
+// undecoded reports the first key or value that could not be decoded. A filter cannot see into such
+// data. That is a failure if the registry did not serve the schema, and not if the data is bad.
+func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered bool) {
+	err := p.Err
+	if err == nil {
+		return
+	}
+	if errors.Is(err, codec.ErrNoRegistry) {
+		err = errNoRegistry
+	}
+	isDenied := registry.Status(err) != 0 && !registry.IsNotFound(err)
+	mayMissMatches := isFiltered && p.Format == "" && (isDenied || errors.Is(err, registry.ErrUnavailable))
+	if !g.hasUndecoded || mayMissMatches && !g.isIncomplete {
+		g.warn("Some records are not decoded, so the output and --where see only their bytes. The %s at offset %d of partition %d: %s",
+			name, r.Offset, r.Partition, client.ExplainRegistry(err))
+	}
+	g.hasUndecoded = true
+	g.isIncomplete = g.isIncomplete || mayMissMatches
+}
+
+func (g *gaps) result() error {
+	if g.isIncomplete {
+		return errors.New("the output may be incomplete; see the warnings above")
+	}
+	return nil
+}
