@@ -76,6 +76,11 @@ bench-registry: export GREGOR_BINARY = build/gregor
 bench-registry: build ## measures the schema registry
 	GREGOR_COMPARE=1 $(GO) test ./bench/registry -vet=off -count=1 -v -timeout 30m $(BENCHFLAGS)
 
+# gregor consume beside kcat and jq, on gregor and on Apache Kafka; BENCHFLAGS=-records=N chooses another size.
+bench-records: export GREGOR_BINARY = build/gregor
+bench-records: build ## measures gregor consume beside kcat and jq
+	GREGOR_COMPARE=1 $(GO) test ./bench/records -vet=off -count=1 -v -timeout 60m $(BENCHFLAGS)
+
 # Three controllers with 1,000 simulated brokers and a million partitions; BENCHFLAGS='-topics=N -partitions=N' chooses another shape.
 bench-controller: export GREGOR_BINARY = build/gregor
 bench-controller: build ## measures the controllers with a million partitions

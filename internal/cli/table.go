@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/perf"
 	"gregor/internal/cli/pod"
 	"gregor/internal/cli/profile"
+	"gregor/internal/cli/records"
 	"gregor/internal/cli/recover"
 	"gregor/internal/cli/replicas"
 	"gregor/internal/cli/runclass"
@@ -40,6 +41,8 @@ import (
 // Commands returns the tools that start no server. Each needs a place in helpGroups.
 func Commands() []tool.Command {
 	return []tool.Command{
+		records.ConsumeCommand(),
+		records.ProduceCommand(),
 		topics.Command(),
 		transactions.Command(),
 		zkshell.Command(),

@@ -65,8 +65,9 @@ func TestDurationsAreParsedInJavasAndGosFormat(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"PT1H": time.Hour, "pt1h": time.Hour, "1.5h": 90 * time.Minute, "0": 0,
 		"P1DT2H3M4.5S": 26*time.Hour + 3*time.Minute + 4500*time.Millisecond,
-		"PT-1H":        -time.Hour, "-PT1H": -time.Hour, "-PT-1H": time.Hour, "+P1D": 24 * time.Hour, "PT0S": 0, "PT1,5S": 1500 * time.Millisecond,
-		"PT1.S": time.Second, "PT-0.5S": -500 * time.Millisecond, "P106751D": 106751 * 24 * time.Hour,
+		"PT-1H":        -time.Hour, "-PT1H": -time.Hour, "-PT-1H": time.Hour, "+P1D": 24 * time.Hour, "PT0S": 0,
+		"PT1,5S": 1500 * time.Millisecond,
+		"PT1.S":  time.Second, "PT-0.5S": -500 * time.Millisecond, "P106751D": 106751 * 24 * time.Hour,
 	} {
 		if d, err := ParseDuration(text); err != nil || d != want {
 			t.Errorf("%q: %v, %v, want %v", text, d, err, want)

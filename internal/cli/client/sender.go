@@ -44,7 +44,7 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 		cl.Close()
 		return nil, err
 	}
-	delivery, _ := cl.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
+	delivery, _ := Duration(props, "delivery.timeout.ms", 2*time.Minute) // ProducerOptions has checked it.
 	grace, stop := WithGrace(ctx, cl)
 	sending, giveUp := context.WithCancelCause(grace)
 	s := &Sender{

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/internal/cli/client"
-	"gregor/internal/cli/java"
 	"gregor/internal/protocol/ident"
 )
 
@@ -202,9 +201,6 @@ func (p *applicationOffsets) moveToCurrent(
 }
 
 func (p *applicationOffsets) moveToTime(ctx context.Context, c *groupsClient, at time.Time, partitions []ident.TopicPartition) error {
-	if at.UnixMilli() < 0 {
-		return java.BeforeEpoch(at.Format(time.DateOnly))
-	}
 	listed, err := c.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topicsOf(partitions)...)
 	if err != nil {
 		return err

@@ -21,8 +21,8 @@ func NewLines(in io.Reader, maxBytes int) *Lines {
 	return &Lines{in: bufio.NewReaderSize(in, 64<<10), maxBytes: maxBytes}
 }
 
-// Next returns a copy of the next line without its ending, or io.EOF. The last line needs no ending.
-// But a line that an error such as Ctrl-C has cut off is not returned.
+// Next returns a copy of the next line without its ending, or io.EOF. The last line needs no
+// ending. But a line that an error such as Ctrl-C has cut off is not returned.
 func (l *Lines) Next() ([]byte, error) {
 	line := []byte{}
 	for {

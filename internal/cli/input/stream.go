@@ -39,8 +39,8 @@ func decoding(in *bufio.Reader) (io.Reader, error) {
 	}
 	head, _ := in.Peek(wanted) // The next read meets the end of the input again.
 	order, unmarked := byteOrder(head)
-	// Binary data may have a zero in its first two bytes too. So without a mark, the second character
-	// must look like UTF-16 as well.
+	// Binary data may have a zero in its first two bytes too. So without a mark, the second
+	// character must look like UTF-16 as well.
 	second, _ := byteOrder(head[min(2, len(head)):])
 	if len(unmarked) == len(head) && second != order {
 		return in, nil

@@ -29,7 +29,8 @@ func newEncoder(flags formatFlags, topic string, s *schemas) *encoder {
 	return e
 }
 
-// formatOf chooses the format: an option wins over the input, and the input over the topic's schema.
+// formatOf chooses the format: an option wins over the input, and the input over the topic's
+// schema.
 func (e *encoder) formatOf(ctx context.Context, t codec.Typed) (string, error) {
 	switch {
 	case t.Format == "base64" || t.Format == "hex": // The input has the very bytes.

@@ -122,7 +122,10 @@ func newSender(ctx context.Context, io tool.IO, d *client.Destination, topic top
 	if err != nil {
 		return nil, err
 	}
-	kafka, err := client.New(io, d.Bootstrap, props, append(options, kgo.RecordPartitioner(chosenOr{usual}))...)
+	// The library counts its timeout from a record's timestamp, which may be old. The Sender's is
+	// enough.
+	options = append(options, kgo.RecordPartitioner(chosenOr{usual}), kgo.RecordDeliveryTimeout(0))
+	kafka, err := client.New(io, d.Bootstrap, props, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +176,8 @@ type formatFlags struct {
 func newFormatFlags(f *tool.Flags, part string) formatFlags {
 	return formatFlags{
 		part: part,
-		as: f.String(part+"-as", "format", "How to encode the "+part+"s. auto uses the subject TOPIC-"+part+" if there is one, or else text.").
+		as: f.String(part+"-as", "format",
+			"How to encode the "+part+"s. auto uses the subject TOPIC-"+part+" if there is one, or else text.").
 			OneOf(append([]string{codec.Auto}, codec.Encodings()...)...).Default(codec.Auto),
 		schema:  f.String(part+"-schema", "subject|id", "The schema of the "+part+"s: the latest version of a subject, or an id."),
 		message: f.String(part+"-message", "name", "The Protobuf message of the "+part+"s, if that is not the schema's first."),

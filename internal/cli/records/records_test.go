@@ -78,7 +78,11 @@ func (c cluster) register(subject string, kind schema.Type, text string) {
 func (c cluster) wantCopy(topic string, count int64) {
 	c.Helper()
 	c.produce(c.run(ConsumeCommand(), "", topic+" --output json", 0), topic+"-copy --input json")
-	kit.SameRecords(c.T, kit.ReadPartition(c.T, c.Addr(), topic, 0, count), kit.ReadPartition(c.T, c.Addr(), topic+"-copy", 0, count))
+	copies := kit.ReadPartition(c.T, c.Addr(), topic+"-copy", 0, count)
+	for _, r := range copies {
+		r.Topic = topic
+	}
+	kit.SameRecords(c.T, kit.ReadPartition(c.T, c.Addr(), topic, 0, count), copies)
 }
 
 func TestConsumeChoosesByTimeCountAndFilter(t *testing.T) {
@@ -99,7 +103,8 @@ func TestConsumeChoosesByTimeCountAndFilter(t *testing.T) {
 	c.produce(`{"partition":0,"timestamp":"90m","value":"late"}`, "t --input json")
 	c.wantLines("t --from 2h --to 1h", "2|3|late|")
 	for line, want := range map[string]string{
-		"absent": "topic absent does not exist", "t --partition 3": "0 to 2", "t --from 1h --to 2h": "not earlier", "t u": "one word too many",
+		"absent": "topic absent does not exist", "t --partition 3": "0 to 2", "t --from 1h --to 2h": "not earlier",
+		"t u":                 "one word too many",
 		"t --from 2020–01-01": "an en dash", "t --last -1": "0 or more", "t --where a == 1": "write value.a", "--follow": "Name a topic",
 	} {
 		c.run(ConsumeCommand(), "", line, 1, want)
@@ -149,14 +154,16 @@ func TestProduceWritesWhatConsumePrints(t *testing.T) {
 	producer := kit.Client(t, c.Addr())
 	all := [][]byte{nil, {}, []byte("null"), []byte("two\r\nlines"), []byte(`{"a": 1.0}`), {0, 0, 0, 0, 9, 0xff}, {0, 0, 0, 7}}
 	for _, data := range all {
-		kit.Produce(t, producer, &kgo.Record{Topic: "t", Key: data, Value: data, Headers: []kgo.RecordHeader{{Key: "h", Value: data}, {Key: "h"}}})
+		kit.Produce(t, producer,
+			&kgo.Record{Topic: "t", Key: data, Value: data, Headers: []kgo.RecordHeader{{Key: "h", Value: data}, {Key: "h"}}})
 	}
 	c.wantCopy("t", int64(len(all)))
 }
 
 func TestProduceReadsLinesAsPeopleSaveThem(t *testing.T) {
 	c := start(t)
-	for _, text := range []string{"a\n\né", "\ufeffa\r\n\r\né\r\n", "a\r\ré\r", "\xff\xfea\x00\n\x00\n\x00\xe9\x00", "\x00a\x00\n\x00\n\x00\xe9"} {
+	for _, text := range []string{"a\n\né", "\ufeffa\r\n\r\né\r\n", "a\r\ré\r", "\xff\xfea\x00\n\x00\n\x00\xe9\x00",
+		"\x00a\x00\n\x00\n\x00\xe9"} {
 		c.produce(text, "t", "Wrote 3 records")
 		c.wantLines("t --last 3", "a||é|")
 	}
@@ -172,7 +179,7 @@ func TestProduceNamesTheLineThatFails(t *testing.T) {
 	c.run(ProduceCommand(), "a:1\nb\nc:3\n", "t --key-separator :", 1, "line 2 and the lines after it", "Wrote 1 record ")
 	c.wantLines("t", "1|")
 	c.run(ProduceCommand(), strings.Repeat("a", 2<<20), "t", 1, "line 1 has failed", "max.message.bytes", "Wrote 0")
-	kit.CreateTopic(t, c.Addr(), "small", 1, "cleanup.policy=compact", "max.message.bytes=2000")
+	kit.CreateTopic(t, c.Addr(), "small", 1, "cleanup.policy", "compact", "max.message.bytes", "2000")
 	c.run(ProduceCommand(), "a\n", "small", 1, "needs keys")
 	c.produce(strings.Repeat("a\n", 5000), "small --key k", "Wrote 5")
 }
@@ -188,7 +195,7 @@ func TestValuesWithASchemaAreWrittenAsPeopleMeanThem(t *testing.T) {
 	const failed = `{"status":"FAILED","amount":125.94,"day":"2030-01-31"}`
 	c.produce(failed+"\n\n"+`{"status":null,"amount":"12.34","day":"2030-02-01"}`, "t --key a1", "version 1 of t-value", "Wrote 2")
 	c.wantLines(`t --where key == "a1" && value.status == "FAILED" && value.amount > 100`, failed+"|")
-	c.wantLines("t --last 1 --value-as hex", "0000000001000404d2f6d602|")
+	c.wantLines("t --last 1 --value-as hex", "0000000001000404d2f4d602|")
 	c.run(ProduceCommand(), "hello", "t", 1, "does not fit schema 1")
 	c.wantCopy("t", 2)
 	// In another registry the id 2 would be an order. Here it is the schema of the keys.

@@ -31,7 +31,8 @@ func Period(from, to *Flag, now time.Time) (start, end time.Time, err error) {
 	end, endErr := to.Time(now)
 	err = cmp.Or(startErr, endErr)
 	if err == nil && !end.IsZero() && !start.Before(end) {
-		err = fmt.Errorf("--%s %s is not earlier than --%s %s, so no record lies between them", from.Name(), from.Value(), to.Name(), to.Value())
+		err = fmt.Errorf("--%s %s is not earlier than --%s %s, so no record lies between them",
+			from.Name(), from.Value(), to.Name(), to.Value())
 	}
 	return start, end, err
 }

@@ -70,6 +70,7 @@ type Decoded struct {
 	// does not report them.
 	Subject string
 	Version int
+	Message string // the full name of the Protobuf message, if any
 }
 
 // Decode converts a key or value to JSON. It returns ErrNoSchema if the data is null or has no
@@ -99,27 +100,29 @@ func (s *Serde) decodeWith(ctx context.Context, p Part, method decodeMethod) (De
 	if found.err != nil {
 		return Decoded{Name: name}, fmt.Errorf("schema %v: %w", name, found.err)
 	}
-	json, err := decode(found.parsed, method, p, rest)
+	json, message, err := decode(found.parsed, method, p, rest)
 	if err != nil {
 		err = fmt.Errorf("the data does not fit schema %v: %w", name, err)
 	}
-	return Decoded{json, found.parsed.Type(), name, found.subject, found.version}, err
+	return Decoded{json, found.parsed.Type(), name, found.subject, found.version, message}, err
 }
 
 // decode converts a key or value to JSON. The caller has read the schema id or guid from p.Header,
 // or from p.Data if there is no header. The last argument holds the bytes that followed the id.
-func decode(parsed schema.Parsed, method decodeMethod, p Part, rest []byte) (json []byte, err error) {
+func decode(parsed schema.Parsed, method decodeMethod, p Part, rest []byte) (json []byte, message string, err error) {
 	var indexes []int
-	if parsed.Type() == schema.Protobuf {
+	if file, isProtobuf := parsed.(interface{ MessageName([]int) string }); isProtobuf {
 		indexes, rest, err = framing.CutIndexes(rest)
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
+		message = file.MessageName(indexes)
 	}
 	if p.Header != nil {
 		rest = p.Data
 	}
-	return method(parsed, rest, indexes)
+	json, err = method(parsed, rest, indexes)
+	return json, message, err
 }
 
 func (s *Serde) find(ctx context.Context, key cacheKey) entry {

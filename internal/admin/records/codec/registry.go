@@ -61,7 +61,7 @@ func (r *registry) bySchema(in serde.Part) Part {
 	case err == nil:
 		return Part{
 			Text: decoded.JSON, Format: "schema", Used: FormatName(decoded.Type) + ", id " + decoded.Name.String(),
-			Schema: decoded.Name, Subject: decoded.Subject, Version: decoded.Version,
+			Schema: decoded.Name, Message: decoded.Message, Subject: decoded.Subject, Version: decoded.Version,
 		}
 	case errors.Is(err, client.ErrUnavailable):
 	case errors.Is(err, r.fetching.Err()):

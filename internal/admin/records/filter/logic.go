@@ -36,7 +36,8 @@ var quantifiers = map[string]func(matches, all int) any{
 	"count": func(matches, _ int) any { return matches },
 }
 
-// quantify tests each element of a list. Like a record, an element that lacks a field does not match.
+// quantify tests each element of a list. Like a record, an element that lacks a field does not
+// match.
 func quantify(result func(matches, all int) any, list operand, test condition) operand {
 	return func(s *subject) (any, bool) {
 		value, _ := list(s)

@@ -24,8 +24,9 @@ var functions = []string{"len", "lower", "upper", "trim", "hasPrefix", "hasSuffi
 // maxPatternSize limits the instructions of all regular expressions in a filter.
 const maxPatternSize = 10_000
 
-// translator turns a parsed expression into conditions and formulas. It keeps the first error, after
-// which its results must not be run. It changes no node, because a < b < c uses the node b twice.
+// translator turns a parsed expression into conditions and formulas. It keeps the first error,
+// after which its results must not be run. It changes no node, because a < b < c uses the node b
+// twice.
 type translator struct {
 	source             file.Source
 	now                time.Time
@@ -231,7 +232,8 @@ func (t *translator) field(node ast.Node) field {
 		}
 	case *ast.IdentifierNode:
 		if !slices.Contains(roots, n.Value) {
-			t.fail(n, "%s is unknown: a record has %s; write value.%[1]s for a field, or %[1]q for a text", n.Value, strings.Join(roots, ", "))
+			t.fail(n, "%s is unknown: a record has %s; write value.%[1]s for a field, or %[1]q for a text",
+				n.Value, strings.Join(roots, ", "))
 		}
 		t.reads[n.Value] = true
 		return field{root: n.Value}

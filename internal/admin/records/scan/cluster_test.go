@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fakeCluster answers as Apache Kafka does: it cuts off the last batch, and stops at a segment's end.
+// fakeCluster answers as Apache Kafka does: it cuts off the last batch, and stops at a segment's
+// end.
 type fakeCluster struct {
 	mu      sync.Mutex
 	id      byte
@@ -77,7 +78,8 @@ func (c *fakeCluster) write(partition int, o record.BuilderOptions, valueBytes i
 	return added
 }
 
-// fillAtRandom writes gaps, interleaved transactions, all codecs, and timestamps that are out of order.
+// fillAtRandom writes gaps, interleaved transactions, all codecs, and timestamps that are out of
+// order.
 func (c *fakeCluster) fillAtRandom(partition int, random *rand.Rand) {
 	l := c.logs[partition]
 	open := map[int64][]*written{}
@@ -98,7 +100,8 @@ func (c *fakeCluster) fillAtRandom(partition int, random *rand.Rand) {
 				clock += random.Int64N(5) - 1
 				timestamps[i] = clock
 			}
-			o := record.BuilderOptions{Codec: record.Codec(random.IntN(5)), Producer: &record.Producer{ID: producer}, Transactional: producer > 0}
+			o := record.BuilderOptions{Codec: record.Codec(random.IntN(5)), Producer: &record.Producer{ID: producer},
+				Transactional: producer > 0}
 			added := c.write(partition, o, random.IntN(1<<random.IntN(12)), timestamps...)
 			if o.Transactional {
 				open[producer] = append(open[producer], added...)
@@ -160,7 +163,8 @@ func (c *fakeCluster) listOffsets(broker int32, req *kmsg.ListOffsetsRequest) km
 				answer.Offset = w.offset
 			}
 		}
-		special := map[int64]int64{request.Latest: l.limit(req.IsolationLevel), request.Earliest: l.start, request.EarliestLocal: l.localStart}
+		special := map[int64]int64{request.Latest: l.limit(req.IsolationLevel), request.Earliest: l.start,
+			request.EarliestLocal: l.localStart}
 		if p.Timestamp < 0 {
 			answer.Offset = special[p.Timestamp]
 		}

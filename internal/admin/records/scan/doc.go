@@ -9,8 +9,8 @@
 // A scan never leaves out a record in silence: it either fails, or tells [Options.Skip].
 //
 // A merge needs the next record of every partition, so each partition has a cursor with a share of
-// the memory. A cursor that is above its share while memory is short forgets its records, except for
-// the next timestamp, and fetches them again when their turn has come.
+// the memory. A cursor that is above its share while memory is short forgets its records, except
+// for the next timestamp, and fetches them again when their turn has come.
 //
 // A scan runs on the caller's goroutine. A [Topic] is not safe for concurrent use.
 package scan

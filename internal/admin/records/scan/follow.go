@@ -27,6 +27,9 @@ const (
 // outage, and reports each once.
 func (t *Topic) Follow(ctx context.Context, s Selection, after []Range, visit func(*Record) error, caughtUp func() error) error {
 	f := follower{Topic: t, selection: s, next: map[int32]int64{}, outages: map[int32]*outage{}, lookedUp: time.Now()}
+	for p := range t.leaders {
+		f.next[int32(p)] = atItsEnd
+	}
 	for _, r := range after {
 		f.next[r.Partition] = r.To
 	}
@@ -46,6 +49,9 @@ func (t *Topic) Follow(ctx context.Context, s Selection, after []Range, visit fu
 		}
 	}
 }
+
+// atItsEnd stands for the next offset of a partition that was skipped before Follow began.
+const atItsEnd = -1
 
 type follower struct {
 	*Topic
@@ -93,9 +99,13 @@ func (f *follower) newRanges(ctx context.Context) (ranges []Range, err error) {
 		switch {
 		case failed[p] != nil:
 			err = f.noteFailure(ctx, p, failed[p])
+		case f.next[p] == atItsEnd:
+			f.next[p] = ends[p]
 		case ends[p] < f.next[p]:
-			// A leader tells its end only when that end cannot go back by a clean election (KIP-207).
-			err = f.skip(ctx, fmt.Errorf("partition %d was truncated from offset %d to %d, so some offsets will repeat", p, f.next[p], ends[p]))
+			// A leader tells its end only when that end cannot go back by a clean election
+			// (KIP-207).
+			err = f.skip(ctx,
+				fmt.Errorf("partition %d was truncated from offset %d to %d, so some offsets will repeat", p, f.next[p], ends[p]))
 			f.next[p] = ends[p]
 		default:
 			delete(f.outages, p)

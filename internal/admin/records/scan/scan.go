@@ -91,8 +91,9 @@ func (t *Topic) Batches(ctx context.Context, ranges []Range, visit func(Range, r
 	if err != nil {
 		return err
 	}
-	// The partitions take turns, so that the scan stays ahead of retention in all of them. Each turn
-	// empties a cursor, so the memory is limited by one response of each leader, and not by shares.
+	// The partitions take turns, so that the scan stays ahead of retention in all of them. Each
+	// turn empties a cursor, so the memory is limited by one response of each leader, and not by
+	// shares.
 	s.maxFetchBytes = maxResponseBytes / 2
 	for isBusy := true; isBusy; {
 		isBusy = false
