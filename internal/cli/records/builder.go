@@ -85,8 +85,8 @@ func (b *builder) partition(d codec.Draft) int32 {
 	partition := d.Partition % int32(b.topic.partitions)
 	if partition != d.Partition && !b.warnedOfPartition {
 		b.warnedOfPartition = true
-		fmt.Fprintf(b.log, "WARN Topic %s has no partition %d, so its records go to partition %d. With --ignore partition the keys choose.\n",
-			b.topic.name, d.Partition, partition)
+		fmt.Fprintf(b.log, "WARN Topic %s has no partition %d, so its records go to partition %d. "+
+			"With --ignore partition the keys choose.\n", b.topic.name, d.Partition, partition)
 	}
 	return partition
 }

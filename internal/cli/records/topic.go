@@ -94,7 +94,7 @@ func (t *topicFacts) explain(r *kgo.Record, err error) string {
 	text := tool.KafkaMessage(err, nil)
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
-		return fmt.Sprintf("The record has %d bytes, which is too large for the topic's max.message.bytes or the client's max.request.size.",
+		return fmt.Sprintf("The record has %d bytes, too many for the topic's max.message.bytes or the client's max.request.size.",
 			len(r.Key)+len(r.Value))
 	case errors.Is(err, kerr.InvalidTimestamp):
 		return text + " With --ignore timestamp the records get the present time."

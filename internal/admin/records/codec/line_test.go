@@ -33,7 +33,8 @@ var printedValues = map[string]string{
 func TestALineNestsJSONAndNamesOtherFormats(t *testing.T) {
 	for value, printed := range printedValues {
 		r := record.Record{Offset: 3, Timestamp: 4, Key: []byte("42"), Value: []byte(value), Headers: []record.Header{{Key: "h"}}}
-		want := `{"topic":"t","partition":2,"offset":3,"timestamp":4,"key":"42","value":` + printed + `,"headers":[{"key":"h","value":null}]}`
+		want := `{"topic":"t","partition":2,"offset":3,"timestamp":4,"key":"42","value":` + printed +
+			`,"headers":[{"key":"h","value":null}]}`
 		if got := lineOf(t, r); string(got) != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
