@@ -36,6 +36,9 @@ type Topic struct {
 	Reporter Reporter
 }
 
+// anyBroker lets the client choose the broker, and limits the wait for each answer.
+func (t Topic) anyBroker() kmsg.Requestor { return request.WithTimeout(t.Cluster, t.Patience) }
+
 func (t Topic) warnf(format string, args ...any) { t.Reporter.Warn(fmt.Sprintf(format, args...)) }
 
 func (t Topic) warnUnresolved(count int64, advice string) {
@@ -69,7 +72,7 @@ type layout struct {
 
 // layout also returns the facts about the cluster if the topic does not exist.
 func (t Topic) layout(ctx context.Context) (layout, error) {
-	resp, err := request.Metadata(ctx, t.Cluster, t.Name)
+	resp, err := request.Metadata(ctx, t.anyBroker(), t.Name)
 	if err != nil || len(resp.Topics) != 1 {
 		return layout{}, cmp.Or(err, request.ErrIncomplete)
 	}
@@ -86,7 +89,7 @@ func (t Topic) settings(ctx context.Context) (own, inherited settings, err error
 	var configs []request.Config
 	err = request.Retry(ctx, t.Patience, func() (err error) {
 		req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, []string{t.Name})
-		configs, err = request.DescribeConfigs(ctx, t.Cluster, req, request.Answer)
+		configs, err = request.DescribeConfigs(ctx, t.anyBroker(), req, request.Answer)
 		return err
 	})
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {

@@ -144,7 +144,7 @@ func (l *loader) requestTopic(ctx context.Context, t *target, own settings, vali
 	err := request.Retry(ctx, l.Patience, func() (err error) {
 		req := request.NewCreateTopic(request.NewTopic(l.Name, l.file.header.Partitions, t.replicas, own), l.Patience)
 		req.ValidateOnly = validateOnly
-		result, err = request.CreateTopic(ctx, l.Cluster, req, request.Answer)
+		result, err = request.CreateTopic(ctx, l.anyBroker(), req, request.Answer)
 		return err
 	})
 	if err != nil {
@@ -168,7 +168,7 @@ func (l *loader) finish(ctx context.Context, t *target) error {
 	}
 	err := request.Retry(ctx, l.Patience, func() error {
 		req := request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, request.ConfigEdits{l.Name: edits})
-		return request.AlterConfigs(ctx, l.Cluster, req, request.Answer)
+		return request.AlterConfigs(ctx, l.anyBroker(), req, request.Answer)
 	})
 	if err != nil {
 		return fmt.Errorf("the last settings cannot be set: %w", l.denied(err, "AlterConfigs"))

@@ -149,8 +149,6 @@ func (s *sender) findLeaders(ctx context.Context) error {
 	}
 	l, err := s.layout(ctx)
 	switch {
-	case err != nil && l.ErrorCode == 0:
-		return request.Transient(err) // The brokers may be restarting.
 	case err != nil:
 		return err
 	case s.written > 0 && s.id != l.TopicID:

@@ -97,7 +97,7 @@ func (l *loader) offsets(ctx context.Context, count int, timestamp int64) ([]int
 	}
 	offsets := make([]int64, count)
 	return offsets, request.Retry(ctx, l.Patience, func() error {
-		found, err := request.ListOffsets(ctx, request.WithTimeout(l.Cluster, l.Patience), request.NewListOffsets(timestamp, partitions...))
+		found, err := request.ListOffsets(ctx, l.anyBroker(), request.NewListOffsets(timestamp, partitions...))
 		for i := 0; i < count && err == nil; i++ {
 			offsets[i], err = found.Of(partitions[i])
 		}
