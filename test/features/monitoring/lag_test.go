@@ -265,16 +265,18 @@ func TestLagDoesNotTakeARepeatedCommitForProgress(t *testing.T) {
 
 // BenchmarkScrapeWithLag scrapes a broker with a group that has lag in each of 10,000 partitions.
 func BenchmarkScrapeWithLag(b *testing.B) {
-	const partitions = 10_000
 	url := fmt.Sprint("http://localhost:", kit.FreePort(b))
 	s := kit.Start(b, kit.Options{Ours: true, Extra: []string{"web.listener=" + url}})
-	kit.CreateTopic(b, s.Addr, "t", partitions)
 	client := kit.Client(b, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	var records []*kgo.Record
 	var offsets kadm.Offsets
-	for p := range int32(partitions) {
-		records = append(records, &kgo.Record{Topic: "t", Partition: p})
-		offsets.AddOffset("t", p, 0, -1)
+	for i := range 10 {
+		topic := fmt.Sprint("topic-", i)
+		kit.CreateTopic(b, s.Addr, topic, 1000)
+		for p := range int32(1000) {
+			records = append(records, &kgo.Record{Topic: topic, Partition: p})
+			offsets.AddOffset(topic, p, 0, -1)
+		}
 	}
 	kit.Produce(b, client, records...)
 	kit.Retry(b, func() error { return kadm.NewClient(client).CommitAllOffsets(kit.Context(b), "g", offsets) })
