@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/console/background"
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/auth/audit"
 	"gregor/internal/auth/tls"
@@ -46,11 +47,12 @@ type Console struct {
 	sessions    sessions
 	runs        *background.Runner
 	doctor      *background.Doctor
+	searches    *search.Searches
 	schemaCache *serde.Cache
 	open        *session // open is the shared session if no login is required, else nil.
 
-	admitted, streams   slots
-	work, scans, logins slots
+	admitted, streams, waits slots
+	work, scans, logins      slots
 
 	ctx     context.Context // ctx is cancelled by Close.
 	cancel  context.CancelFunc
@@ -61,7 +63,7 @@ type Console struct {
 func New(o Options) (*Console, error) {
 	c := &Console{
 		o: o, mux: http.NewServeMux(), routes: pages.Routes(), schemaCache: serde.NewCache(memory.Fit(schemaCacheBytes)),
-		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
+		admitted: make(slots, maxRequests), streams: make(slots, maxStreams), waits: make(slots, maxWaits),
 		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
 	}
 	schemas, err := o.Registry.forUser("", "", c.schemaCache)
@@ -81,6 +83,7 @@ func New(o Options) (*Console, error) {
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.runs = background.New(c.ctx, o.Logger)
+	c.searches = search.New(c.ctx)
 	c.doctor = background.NewDoctor(c.ctx, o.Addr, o.Trust)
 	c.mux.HandleFunc("GET /static/{file}", view.ServeStatic)
 	for _, route := range c.routes {
@@ -102,6 +105,7 @@ func (c *Console) Close() {
 	defer c.serving.Unlock()
 	c.runs.Stop()
 	c.doctor.Wait()
+	c.searches.Wait()
 	c.sessions.close()
 	c.o.Registry.close()
 	if c.open != nil {

@@ -9,9 +9,9 @@
 // The console must not slow down its broker, so all its work is limited:
 //
 //   - It accepts 64 concurrent requests, 4 logins a second, and forms of 256 KiB.
-//   - It works on 3 pages or actions, and on 1 search or plan, at a time. Each slot then stays idle
+//   - It works on 3 pages or actions, and on 1 record or plan, at a time. Each slot then stays idle
 //     for as long as the work took, up to a second.
-//   - One step of a search ends after 32 MiB or 2 s, and waits at most 2.5 s for a schema registry.
+//   - All searches and exports share one search.Budget of processor time and memory.
 //   - All sessions together cache about 64 MiB of schemas, for up to five minutes.
 //   - The doctor's checks run only while a user views them, at intervals of a minute plus 10 s per
 //     1,000 partitions.

@@ -11,8 +11,9 @@ const (
 	// pages. It is below the HTTP listener's connection limit.
 	maxRequests   = 64
 	maxStreams    = 32
-	maxWork       = 3 // pages, updates and actions that run at one time
-	maxScans      = 1 // concurrent requests that read records or make a plan
+	maxWaits      = 24 // requests that wait for a search, or send a download
+	maxWork       = 3  // pages, updates and actions that run at one time
+	maxScans      = 1  // concurrent requests that read one record or make a plan
 	maxLogins     = 2
 	maxQueryBytes = 4 << 10
 	maxFormBytes  = 256 << 10

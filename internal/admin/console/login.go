@@ -44,7 +44,8 @@ func mechanism(name, user, password string) sasl.Mechanism {
 }
 
 // wantedPage returns the page to open after a login. Anybody can put an address into a link to the
-// login form, so the result is built anew from the path of a route, and never leads to another site.
+// login form, so the result is built anew from the path of a route, and never leads to another
+// site.
 func (c *Console) wantedPage(address string) string {
 	wanted, err := url.Parse(address)
 	if err != nil || !slices.ContainsFunc(c.routes, func(r pages.Route) bool { return r.Path == wanted.Path }) {

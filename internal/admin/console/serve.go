@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"gregor/internal/admin/console/pages"
@@ -20,7 +21,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	s := c.sessionOf(r)
 	if s == nil {
 		if live {
-			_ = send(w, update{Login: true})
+			_ = c.send(w, update{Login: true})
 		} else {
 			http.Redirect(w, r, c.loginURL(r), http.StatusSeeOther)
 		}
@@ -28,8 +29,9 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 	req := &pages.Request{
 		Kafka: s.kafka, User: s.user, Previews: &s.previews, Runs: c.runs, Node: c.o.Node,
-		Doctor: c.doctor, Checkups: &s.checkups, Schemas: s.schemas,
+		Doctor: c.doctor, Checkups: &s.checkups, Schemas: s.schemas, Searches: c.searches,
 		Query: r.URL.Query(), Form: r.PostForm, Live: live,
+		Updates: live || strings.Contains(r.Header.Get("Accept"), "text/html"),
 	}
 	if live {
 		c.stream(w, r, route, req)
@@ -60,6 +62,10 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		page.Refill(r.PostForm)
 		page.Done, err = req.Answer, cmp.Or(refused, err)
 	}
+	isSent := false
+	if err == nil {
+		isSent, err = c.finish(w, r, req)
+	}
 	switch {
 	case errors.Is(err, errBusy):
 		busy(w)
@@ -67,11 +73,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		var status int
 		status, page.Problem = pages.Explain(err)
 		c.write(w, status, page)
-	case req.Download != nil:
-		w.Header().Set("Content-Type", "application/octet-stream")
-		w.Header().Set("Content-Disposition", `attachment; filename="`+req.DownloadName+`"`)
-		_, _ = w.Write(req.Download)
-	default:
+	case !isSent:
 		c.write(w, http.StatusOK, page)
 	}
 }

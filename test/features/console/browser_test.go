@@ -239,15 +239,16 @@ func (b *browser) screenshot(name, scheme string) {
 	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }
 
-// review saves a screenshot of the page, if the -review flag names a directory.
+// review saves screenshots of the page at two widths, if the -review flag names a directory.
 func (b *browser) review(name string) {
 	b.t.Helper()
 	if *reviewDir == "" {
 		return
 	}
-	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 600)))
-	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-	kit.Must(b.t, err)
-	kit.Must(b.t, os.WriteFile(filepath.Join(*reviewDir, name+".png"), png, 0o644))
-	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
+	for _, width := range []int64{1200, 390} {
+		kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, 800)))
+		png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+		kit.Must(b.t, err)
+		kit.Must(b.t, os.WriteFile(filepath.Join(*reviewDir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o644))
+	}
 }

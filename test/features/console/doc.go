@@ -7,6 +7,7 @@
 //
 //   - the tutorial, in which one of three brokers dies (-screenshots writes docs/console);
 //   - topic settings, reading and deleting records, subjects, and records with schemas;
+//   - searches, their pages and exports, which are also tested without a browser;
 //   - all types of groups, offset resets and transactions;
 //   - balancing plans and runs, and which user owns them;
 //   - logins, users, ACLs, quotas and web.console=insecure;

@@ -54,8 +54,7 @@ func TestHostileInput(t *testing.T) {
 	kit.Produce(t, packer, &kgo.Record{Topic: "packed", Value: make([]byte, 17<<20)})
 	kit.Produce(t, packer, &kgo.Record{Topic: "packed", Value: []byte("small")})
 	b.open("/topic/records?name=packed&from=oldest")
-	b.see("[role=alert]", "offsets 0 to 0")
-	b.follow("Continue")
+	b.see(".problem", "offsets 0 to 0")
 	b.see("table", "small")
 
 	b.open("/users")

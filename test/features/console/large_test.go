@@ -84,6 +84,8 @@ func checkLists(b *browser) {
 	b.follow("Last")
 	b.see("#topics", "2,951 to 3,000 of 3,000 that match")
 	b.see(top, "events-2950")
+	b.submit("filter", "filter=fragile")
+	b.see("td:nth-child(2)", "–") // An offline partition makes the number of records unknown.
 	b.submit("filter", "filter=search")
 	b.count("tbody tr", 1)
 	b.follow("1 more")
@@ -104,6 +106,10 @@ func checkWarnings(b *browser) {
 		b.see("#partitions tbody", "fragile", "none")
 	}
 	b.review("finding")
+	for _, query := range []string{"", "&from=oldest", "&export=csv"} {
+		b.open("/topic/records?name=fragile" + query)
+		b.see(".problem", "has no leader that answers")
+	}
 	b.open("/findings?filter=fenced")
 	b.follow("warning")
 	b.see("main", "Broker 2 is fenced", "fragile")

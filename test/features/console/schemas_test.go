@@ -164,6 +164,10 @@ func TestEachUserHasTheirOwnPermissionsAtTheRegistry(t *testing.T) {
 	b.see("#topics", "orders", "Sizes need the permission")
 	b.open("/topic/records?name=orders")
 	b.see("#records", "not decoded", "binary: 00 00 00 00 01 00")
+	b.follow("0")
+	b.refused("You may not", "send-again")
+	b.open("/topic/records?name=salaries&export=json")
+	b.see("[role=alert]", "may not see it")
 	b.open("/topic/delete-records?name=orders&before=the+end")
 	b.refused("You may not", "delete-records", "confirm=orders")
 	b.follow("Schemas")
@@ -189,6 +193,9 @@ func TestAnotherRegistryMayBeDownAndIsNotChangedByEverybody(t *testing.T) {
 	kit.Produce(t, kit.Client(t, s.Addr), &kgo.Record{Topic: "orders", Value: []byte{0, 0, 0, 0, 7, 84}})
 	b.open("/topic/records?name=orders")
 	b.see("#records", "not available", "binary: 00")
+	if resp, body := get(t, b.base+"/topic/records?name=orders&export=json"); resp.StatusCode == http.StatusOK {
+		t.Errorf("an export without the registry looks complete: %s", body)
+	}
 	up.Store(true)
 	b.see("#records", "42 Avro, id 7")
 	kit.MustTool(t, "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:ANONYMOUS",

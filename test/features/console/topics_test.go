@@ -63,13 +63,14 @@ func TestRecords(t *testing.T) {
 	kit.Produce(t, producer, records...)
 	values := func(want string) {
 		t.Helper()
+		b.count(".progress", 0)
 		if got := b.text("td:nth-child(5)"); got != want {
 			t.Errorf("got the values %q, want %q", got, want)
 		}
 	}
 	b.open("/topic/records?name=log&from=oldest")
 	b.follow("Continue")
-	values("v11 v13 v15 v17 v19 v21 v23 v25 v27 v29 v31 v33 v35 v37 v39")
+	values("v25 v26 v27 v28 v29 v30 v31 v32 v33 v34 v35 v36 v37 v38 v39")
 	b.submit("ask", "key=k3")
 	values("v3")
 	b.submit("ask", "key=", "text=7")

@@ -42,6 +42,8 @@ func TestTutorial(t *testing.T) {
 	b.follow("shipping")
 	b.count(".trend", 1)
 	b.open("/topic/records?name=orders")
+	b.submit("ask", "where=value.cents > 5000")
+	b.count("tbody tr", 25)
 	b.screenshot("records", "light")
 
 	b.follow("Cluster")

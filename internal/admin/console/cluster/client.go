@@ -120,6 +120,7 @@ func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build 
 func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
 	options := []kgo.Opt{
 		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond),
+		kgo.ProducerBatchMaxBytes(64 << 20), // The topic's max.message.bytes decides.
 	}
 	if r.Partition >= 0 {
 		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))

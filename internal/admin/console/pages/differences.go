@@ -48,8 +48,7 @@ func differences(ctx context.Context, r *Request, p *view.Page) error {
 	}
 	unified := diff.Diff("version "+from, texts[0], "version "+to, texts[1])
 	if r.Query.Has("download") {
-		r.Download = unified
-		r.DownloadName = "schema.diff"
+		r.Download = downloadOf("schema.diff", unified)
 	}
 	p.Add(diffSection(r, string(unified)))
 	return nil

@@ -29,12 +29,14 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 	key, value := latestSchemaOf(ctx, r, "key"), latestSchemaOf(ctx, r, "value")
 	note := ""
 	if r.Schemas != nil {
-		note = `With the format "schema" you type JSON, and the registry's schema encodes it. Avro writes a value of a union as {"string": "a"}.`
+		note = `With the format "schema" you type JSON, and the registry's schema encodes it. ` +
+			`Write decimals, dates and times as the console shows them, such as 12.34 and "2026-01-31".`
 	}
 	p.Add(view.Act("produce", "Produce record", note, slices.Concat(
 		formatFields(r, "Key", key, append(slices.Clone(formats), "empty")), []view.Field{view.Area("key", "Key", "null")},
 		formatFields(r, "Value", value, append(formats, "null")), []view.Field{
-			view.Area("value", "Value", ""), view.Area("headers", "Headers, one on each line", "name=value or name: value; only a name for null"),
+			view.Area("value", "Value", ""),
+			view.Area("headers", "Headers, one on each line", "name=value, name: value, or a name for null"),
 			view.Input("partition", "Partition", "", "chosen by the key"),
 		})...))
 	for _, v := range []client.Version{key, value} {
@@ -92,7 +94,7 @@ func encodeWithSchema(ctx context.Context, r *Request, part string, document []b
 	if err != nil {
 		return nil, err
 	}
-	encoder, err := r.Schemas.Serde.Encoder(ctx, v, serde.EncoderOptions{Message: r.field(part + "-message")})
+	encoder, err := r.Schemas.Serde.Encoder(ctx, v, serde.EncoderOptions{Message: r.field(part + "-message"), Natural: true})
 	if err != nil {
 		return nil, invalid("the console cannot write with version %d of %s: %v", v.Version, subject, err)
 	}
@@ -149,18 +151,27 @@ func typedHeader(line string) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: name, Value: []byte(value)}
 }
 
-func produce(ctx context.Context, r *Request) error {
-	t, err := r.topic(ctx, r.name())
+// newRecord returns an empty record for a topic, and for the partition that the form names, or -1.
+func (r *Request) newRecord(ctx context.Context, topic string) (*kgo.Record, error) {
+	t, err := r.topic(ctx, topic)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	rec := &kgo.Record{Topic: t.Name, Partition: -1}
 	if chosen := r.field("partition"); chosen != "" {
 		p, err := partitionOf(t, chosen)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		rec.Partition = p.Partition
+	}
+	return rec, nil
+}
+
+func produce(ctx context.Context, r *Request) error {
+	rec, err := r.newRecord(ctx, r.name())
+	if err != nil {
+		return err
 	}
 	if rec.Key, err = typedBytes(ctx, r, "key"); err != nil {
 		return err
@@ -174,12 +185,12 @@ func produce(ctx context.Context, r *Request) error {
 	if err := r.Kafka.Produce(ctx, rec); err != nil {
 		return err
 	}
-	shown := url.Values{"name": {t.Name}}
+	shown := url.Values{}
 	for decoder, format := range map[string]string{keyAs: r.field("key-format"), valueAs: r.field("value-format")} {
 		if slices.Contains(codec.Numbers(), format) {
 			shown.Set(decoder, format)
 		}
 	}
-	r.next = recordURL(shown, rec.Partition, rec.Offset)
+	r.next = recordURL(shown, rec.Topic, rec.Partition, rec.Offset)
 	return nil
 }

@@ -3,131 +3,157 @@ package pages
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
-	"strings"
+	"errors"
+	"io"
+	"net/url"
+	"time"
 
 	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
-	"gregor/internal/protocol/record"
-	"gregor/internal/protocol/request"
+	"gregor/internal/admin/records/filter"
 )
 
-const shownRecords = 25
+// These query parameters of the list of records are not in its form.
+const (
+	afterParameter  = "after"  // the token of a search.Cursor
+	searchParameter = "search" // the id of a search that has begun
+	stopParameter   = "stop"
+	exportParameter = "export" // the name of a search.Format
+)
 
-func records(ctx context.Context, r *Request, p *view.Page) error {
-	t, err := topicPage(ctx, r, p)
-	if err != nil {
-		return err
-	}
-	from := cmp.Or(r.Query.Get("from"), "newest")
-	fields := []view.Field{
-		view.Hidden("name", t.Name),
-		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"),
-		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"),
-		r.queryInput("partition", "Partition", "all"), r.queryInput("key", "Key is", ""), r.queryInput("text", "Contains text", ""),
-	}
-	p.Add(view.Ask("Show", append(fields, r.decoderFields()...)...))
-	partitions, err := partitionsOf(t, r.Query.Get("partition"))
-	if err != nil {
-		return err
-	}
-	decoder, err := r.decoder(ctx)
-	if err != nil {
-		return err
-	}
-	defer decoder.Close()
-	wanted := &search{query: r.Query, key: []byte(r.Query.Get("key")), text: []byte(r.Query.Get("text")), decoder: decoder}
-	if from == "newest" && r.Query.Get("at") == "" {
-		p.Add(r.tail.step(ctx, r, partitions, wanted))
-		return nil
-	}
-	return scanForward(ctx, r, p, partitions, from, wanted)
+// recordList builds the list of a topic's records for one page load or update.
+type recordList struct {
+	*Request
+	topic      *cluster.Topic
+	partitions []*cluster.Partition
+	source     search.Source
+	// address is the query of the page, without the parameters that control a running search.
+	address url.Values
 }
 
-// locate finds the offset in each partition that corresponds to the position the user chose. It
-// also returns the end offsets. The where argument is "oldest", "newest", "the end", "offset" or
-// "time".
-//
-// Offsets are clamped to the partition's range. Partitions whose leader does not respond are
-// omitted.
-func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
-	timestamp, least := int64(request.Earliest), int64(0)
-	switch where {
-	case "oldest", "newest", "the end":
-		if at := r.Query.Get("at"); at != "" {
-			err = invalid("%q does not go with %s; choose offset or time, or clear it", at, where)
-		} else if where != "oldest" {
-			timestamp = request.Latest
-		}
-	case "offset":
-		least, err = number[int64]("the offset", r.Query.Get("at"))
-	case "time":
-		timestamp, err = timestampMs(r.Query.Get("at"))
-	default:
-		err = invalid("%q is not a position in a partition; choose oldest, newest, offset or time", where)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	ends = r.Kafka.Offsets(ctx, r.state, partitions, request.Latest)
-	places = r.Kafka.Offsets(ctx, r.state, partitions, timestamp)
-	for p, offset := range places {
-		switch end := ends.Of(p); {
-		case end < 0:
-			delete(places, p)
-		case offset < 0:
-			places[p] = end
-		default:
-			places[p] = min(max(offset, least), end)
+func records(ctx context.Context, r *Request, page *view.Page) (err error) {
+	if r.needsFreshPartitions() {
+		if err := r.refresh(ctx); err != nil {
+			return err
 		}
 	}
-	return places, ends, nil
-}
-
-// scanForward adds one page of matching records. It reads the partitions in order, so that a single
-// partition and offset identify where the next page begins.
-func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []*cluster.Partition, from string, wanted *search) error {
-	const scannedPartitions = 1000
-	var resumePartition int32
-	var resumeOffset int64
-	if resume := r.Query.Get("resume"); resume != "" {
-		if _, err := fmt.Sscanf(resume, "%d:%d", &resumePartition, &resumeOffset); err != nil {
-			return invalid("the address is damaged; start the search again")
-		}
+	l := &recordList{Request: r, address: view.Without(r.Query, searchParameter, stopParameter, exportParameter)}
+	if l.topic, err = topicPage(ctx, r, page); err != nil {
+		return err
 	}
-	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p *cluster.Partition) bool { return p.Partition < resumePartition })
-	places, ends, err := locate(ctx, r, first(partitions, scannedPartitions), from)
+	page.Add(r.searchForm())
+	if l.partitions, err = r.searchedPartitions(l.topic); err != nil {
+		return err
+	}
+	if l.source, err = r.source(l.topic); err != nil {
+		return err
+	}
+	if r.Query.Has(exportParameter) {
+		return l.export()
+	}
+	s, err := l.findSearch()
 	if err != nil {
 		return err
 	}
-	section := view.Section{Note: "By partition and offset. The search has reached the end.", Table: recordTable()}
-	scan, table := r.Kafka.NewScan(), section.Table
-	for i, p := range partitions {
-		offset, known := places[p]
-		if !known && i < scannedPartitions {
-			warnUnreachable(&section, p)
-			continue
+	r.searchID = s.ID
+	if !r.Live {
+		s.SetStopped(r.Query.Has(stopParameter))
+	}
+	r.Finish = func(ctx context.Context) error {
+		l.watch(ctx, s)
+		return cmp.Or(ctx.Err(), l.show(page, s.Result()))
+	}
+	return nil
+}
+
+// needsFreshPartitions reports whether the cached state could make the request leave out records.
+// An export must know of new partitions, and a search of leaders that have come back.
+func (r *Request) needsFreshPartitions() bool {
+	t := r.state.Topic(r.name())
+	if t == nil || r.Live || r.Query.Has(searchParameter) {
+		return false
+	}
+	return r.Query.Has(exportParameter) || len(reachable(t.Partitions)) < len(t.Partitions)
+}
+
+func reachable(partitions []*cluster.Partition) []*cluster.Partition {
+	return only(partitions, func(p *cluster.Partition) bool { return p.End >= 0 })
+}
+
+// searchOwner is what a request must have in common with a search to be shown its matches.
+type searchOwner struct {
+	session *cluster.Client
+	topicID [16]byte
+	address string
+}
+
+// findSearch returns the search that the page has begun, or else a new search.
+func (l *recordList) findSearch() (*search.Search, error) {
+	owner := searchOwner{l.Kafka, l.topic.ID, view.With(l.address)}
+	s := l.Searches.Find(owner, cmp.Or(l.searchID, l.Query.Get(searchParameter)))
+	if s != nil && !l.startsOver(s.Result()) {
+		if l.follows() {
+			s.Follow(l.ends())
 		}
-		if p.Partition == resumePartition {
-			offset = max(offset, resumeOffset)
-		}
-		if len(table.Rows) < shownRecords {
-			offset, err = scan.Read(ctx, p, offset, ends.Of(p), func(_ record.Batch, rec record.Record) bool {
-				if row := wanted.find(scan, p, rec); row != nil {
-					table.Rows = append(table.Rows, row)
-				}
-				return len(table.Rows) < shownRecords
-			})
-		}
-		if err != nil || offset < ends.Of(p) || i == scannedPartitions {
-			section.Note = fmt.Sprintf("By partition and offset. The search has stopped before offset %d of partition %d.",
-				offset, p.Partition)
-			section.Links = []view.Link{{Text: "Continue", URL: view.With(r.Query, "resume", fmt.Sprintf("%d:%d", p.Partition, offset))}}
-			break
+		return s, nil
+	}
+	q, err := l.searchQuery(l.topic, reachable(l.partitions))
+	if err != nil {
+		return nil, err
+	}
+	address := l.address // The search must not keep l, which refers to the state of the whole cluster.
+	return l.Searches.Add(owner, l.source, q, func(d *search.Decoded) view.Row { return recordRow(address, d) }), nil
+}
+
+// startsOver reports whether the view of the newest records has met a failure that may have passed.
+// A filter may have to read the whole topic, so a registry that is down does not repeat its search.
+func (l *recordList) startsOver(result search.Result) bool {
+	hasFailed := result.Err != nil && !errors.Is(result.Err, filter.ErrTooCostly)
+	return l.follows() && !result.Unfinished && (hasFailed || result.RegistryDown && !l.hasFilter())
+}
+
+func (l *recordList) ends() map[int32]int64 {
+	ends := map[int32]int64{}
+	for _, p := range l.partitions {
+		ends[p.Partition] = p.End
+	}
+	return ends
+}
+
+// watch waits for the search, but not for long if the client can be shown the progress.
+func (l *recordList) watch(ctx context.Context, s *search.Search) {
+	patience := time.Second
+	switch {
+	case !l.Updates:
+		s.Watch(ctx)
+		return
+	case !l.hasFilter():
+		patience = briefSearch
+	case l.Live:
+		patience = 100 * time.Millisecond
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	s.Watch(ctx)
+}
+
+func (l *recordList) export() error {
+	format, err := search.FormatNamed(l.Query.Get(exportParameter))
+	if err != nil {
+		return invalid("%v", err)
+	}
+	for _, p := range l.partitions {
+		if p.End < 0 {
+			return invalid("%s", unreachableText(p))
 		}
 	}
-	section.Problem = strings.TrimSpace(section.Problem + " " + wanted.failure)
-	page.Add(section)
-	return err
+	q, err := l.searchQuery(l.topic, l.partitions)
+	if err != nil {
+		return err
+	}
+	l.Download = &Download{l.topic.Name + format.FileSuffix, format.ContentType, func(ctx context.Context, w io.Writer) error {
+		return l.source.Export(ctx, q, format, w)
+	}}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,7 +18,11 @@ import (
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/admin/console/background"
 	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/filter"
+	"gregor/internal/admin/records/scan"
+	"gregor/internal/base/when"
 	"gregor/internal/protocol/record"
 )
 
@@ -39,27 +44,46 @@ type Node struct {
 // Request is a user's request for a page or an action. A live stream reuses the same Request for
 // all its updates.
 type Request struct {
-	Kafka        *cluster.Client
-	Schemas      *Schemas // nil without a registry
-	User         string   // "" in a console without login
-	Previews     *Previews
-	Runs         *background.Runner
-	Doctor       *background.Doctor
-	Checkups     *background.Checkups
-	Node         Node
-	Query, Form  url.Values
-	Live         bool   // Live is set for a live update, as opposed to a full page load.
-	Download     []byte // Download, if set by the page, is sent instead of the HTML.
-	DownloadName string // DownloadName must be a constant, because it is not escaped.
+	Kafka       *cluster.Client
+	Schemas     *Schemas // nil without a registry
+	User        string   // "" in a console without login
+	Previews    *Previews
+	Searches    *search.Searches
+	Runs        *background.Runner
+	Doctor      *background.Doctor
+	Checkups    *background.Checkups
+	Node        Node
+	Query, Form url.Values
+	Live        bool // Live is set for a live update, as opposed to a full page load.
+	// Updates is set if the client will ask for updates. Other clients, such as curl, get a page
+	// only when its search has finished.
+	Updates bool
+	// Finish, if set by the page, adds the sections that have to wait for a search.
+	Finish   func(context.Context) error
+	Download *Download // Download, if set by the page, is sent instead of the HTML.
 	// Answer is the result of a dry run. If the handler of a submitted form sets Answer, the page
 	// shows it together with the form and the user's input.
 	Answer string
 
-	path  string
-	state *cluster.State
-	next  string // next is the redirect target after an action, built by view.URL.
-	tail  tail
-	drawn []string // drawn lists the topics in the last overview diagram.
+	path     string
+	state    *cluster.State
+	next     string   // next is the redirect target after an action, built by view.URL.
+	searchID string   // searchID names the search that the last update has shown.
+	drawn    []string // drawn lists the topics in the last overview diagram.
+}
+
+// Download is a file that a page sends.
+type Download struct {
+	Name        string // Name is not escaped, so it may have only the characters of a topic's name.
+	ContentType string
+	Write       func(context.Context, io.Writer) error
+}
+
+func downloadOf(name string, data []byte) *Download {
+	return &Download{name, "application/octet-stream", func(_ context.Context, w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	}}
 }
 
 // name returns the name of the topic, group, broker or user that the page is about.
@@ -117,18 +141,12 @@ func optionalNumber[N int16 | int32 | int64](what, text string) (N, error) {
 	return number[N](what, text)
 }
 
-// timestampMs parses an absolute time, or a duration before now, into Unix milliseconds.
-func timestampMs(text string) (int64, error) {
-	text = strings.TrimSpace(text)
-	if ago, err := time.ParseDuration(text); err == nil {
-		return max(0, time.Now().Add(-ago.Abs()).UnixMilli()), nil
+func parseTime(text string, now time.Time) (time.Time, error) {
+	at, err := when.Parse(text, now)
+	if err != nil {
+		return at, invalid("%v", err)
 	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return max(0, t.UnixMilli()), nil
-		}
-	}
-	return 0, invalid("%q is not a time; write 2026-01-31 14:00 for UTC, or 15m for a quarter of an hour ago", text)
+	return at, nil
 }
 
 func lines(text string) []string {
@@ -160,11 +178,17 @@ func Explain(err error) (int, string) {
 	if status, text := explainRegistry(err); status != 0 {
 		return status, text
 	}
-	if isRefusedRun(err) {
+	switch {
+	case isRefusedRun(err), errors.Is(err, scan.ErrDeleted):
 		return http.StatusConflict, err.Error()
-	}
-	if record.IsBadBatch(err) || errors.Is(err, record.ErrTooLarge) {
+	case record.IsBadBatch(err), errors.Is(err, record.ErrTooLarge):
 		return http.StatusBadGateway, err.Error()
+	case errors.Is(err, filter.ErrTooCostly):
+		return http.StatusBadRequest, err.Error()
+	case errors.Is(err, scan.ErrNoTopic):
+		return http.StatusNotFound, err.Error()
+	case errors.Is(err, search.ErrTooManyExports):
+		return http.StatusTooManyRequests, err.Error()
 	}
 	refusal, ok := errors.AsType[*kerr.Error](err)
 	switch {

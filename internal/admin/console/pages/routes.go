@@ -16,7 +16,7 @@ type Route struct {
 	// menu is the menu entry under which the page appears. The entry links to the first such page.
 	menu    string
 	tab     string // tab names the page's tab under that menu entry, if any.
-	scans   bool   // scans is set if the page reads records.
+	scans   bool   // scans is set if the page reads a whole record.
 	schemas bool   // schemas is set if the page needs a schema registry.
 	plans   bool   // plans is set if the page computes a balancing plan; see IsCostly.
 	show    func(context.Context, *Request, *view.Page) error
@@ -43,8 +43,9 @@ func Routes() []Route {
 			{"add-partitions", addPartitions, "The partitions are added."},
 			{"delete-topic", deleteTopic, "The topic is deleted."},
 		}},
-		{Path: "/topic/records", menu: "Topics", show: records, scans: true},
-		{Path: "/topic/record", menu: "Topics", show: oneRecord, scans: true},
+		{Path: "/topic/records", menu: "Topics", show: records},
+		{Path: "/topic/record", menu: "Topics", show: oneRecord, scans: true,
+			actions: []action{{"send-again", sendAgain, "The record is sent again. This page shows the copy."}}},
 		{Path: "/topic/produce", menu: "Topics", show: produceForm, actions: []action{{"produce", produce, "The record is written."}}},
 		{Path: "/topic/delete-records", menu: "Topics", show: previewDeletion,
 			actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
@@ -126,8 +127,8 @@ func Frame(routes []Route, current Route, done string) *view.Page {
 	return p
 }
 
-// IsCostly reports whether a request scans a topic's records or computes a balancing plan. Viewing
-// or cancelling running moves does not count, so that it never waits behind another user's search.
+// IsCostly reports whether a request reads a whole record or computes a balancing plan. Viewing
+// or cancelling running moves does not count, so that it never waits behind another user's plan.
 // The action argument is empty if the request only views the page.
 func (route Route) IsCostly(r *Request, action string) bool {
 	return route.scans || route.plans && !r.Live && action != cancelAction
@@ -137,6 +138,7 @@ func (route Route) IsCostly(r *Request, action string) bool {
 // so far.
 func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err error) {
 	r.path = route.Path
+	r.Finish = nil
 	if route.schemas && r.Schemas == nil {
 		p.Add(view.Section{Problem: codec.ErrNoRegistry.Error()})
 		return nil

@@ -64,8 +64,7 @@ func subject(ctx context.Context, r *Request, p *view.Page) error {
 		return err
 	}
 	if r.Query.Has("download") {
-		r.Download = []byte(v.Text)
-		r.DownloadName = "schema.txt"
+		r.Download = downloadOf("schema.txt", []byte(v.Text))
 		return nil
 	}
 	// Ignore the error, because the user may lack permission to read the compatibility level.

@@ -18,6 +18,7 @@ func (p *Page) HTML() string {
 			h.Link(h.Rel("icon"), href("/static/icon.svg")),
 			h.Link(h.Rel("stylesheet"), href("/static/console.css")),
 			h.Script(h.Defer(), h.Src("/static/console.js")),
+			g.If(p.Reloads, h.NoScript(h.Meta(g.Attr("http-equiv", "refresh"), h.Content("1; url="+p.UpdateURL)))),
 		),
 		h.Body(h.A(h.Class("skip"), h.Href("#main"), g.Text("Skip to content")), p.header(), p.main()),
 	))}.String()
@@ -35,6 +36,7 @@ func (p *Page) header() g.Node {
 
 func (p *Page) main() g.Node {
 	return h.Main(h.ID("main"), h.TabIndex("-1"), g.If(len(p.Menu) == 0, h.Class("narrow")),
+		g.If(p.UpdateURL != "", h.Data("updates", p.UpdateURL)),
 		g.If(p.Banner != "", h.P(h.Class("message warn banner"), g.Text(p.Banner))),
 		h.Div(h.Class("title"),
 			h.H1(line(p.Title, 300)),
@@ -56,6 +58,7 @@ func (s Section) HTML() string { return s.content().String() }
 func (s Section) content() g.Group {
 	return g.Group{
 		g.If(s.Title != "", h.H2(line(s.Title, 300))),
+		g.Iff(s.Progress != nil, s.Progress.node),
 		g.If(s.Note != "", h.P(h.Class("muted"), line(s.Note, 1000))),
 		g.If(s.Problem != "", h.P(h.Class("message problem warn"), Cell{Text: Line(s.Problem, 1000), URL: s.ProblemURL}.node())),
 		g.If(len(s.Facts) > 0, h.Dl(g.Map(s.Facts, Fact.node))),
@@ -79,6 +82,10 @@ func diffLine(text string) g.Node {
 		return h.Span(h.Class(Muted), g.Text(text))
 	}
 	return g.Text(text)
+}
+
+func (p *Progress) node() g.Node {
+	return h.P(h.Class("progress"), h.Span(h.Class("nowrap"), p.Bar.node()), h.Span(h.Class(Muted), g.Text(p.Text)), p.Button.node())
 }
 
 func (f Fact) node() g.Node { return h.Div(h.Dt(g.Text(f.Name)), h.Dd(f.Value.node())) }

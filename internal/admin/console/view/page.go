@@ -15,6 +15,10 @@ type Page struct {
 	Done       string // Done is the success message of the last action.
 	Problem    string
 	Sections   []Section
+
+	UpdateURL string // UpdateURL is where updates come from, if not from the page's own address.
+	Reloads   bool   // Reloads makes a browser without JavaScript load UpdateURL after a moment.
+	Final     bool   // Final is set if the live sections will not change again.
 }
 
 // Add appends sections.
@@ -22,7 +26,7 @@ func (p *Page) Add(s ...Section) { p.Sections = append(p.Sections, s...) }
 
 // Live reports whether the page has a section that updates itself.
 func (p *Page) Live() bool {
-	return slices.ContainsFunc(p.Sections, func(s Section) bool { return s.Live != "" })
+	return !p.Final && slices.ContainsFunc(p.Sections, func(s Section) bool { return s.Live != "" })
 }
 
 // Refill fills a rejected form with the values that the user submitted, except for passwords.
@@ -65,6 +69,7 @@ type Section struct {
 	Note       string
 	Problem    string
 	ProblemURL string // ProblemURL links to details of the problem.
+	Progress   *Progress
 	Facts      []Fact
 	List       []string // List is shown as bullet points.
 	Picture    *Picture
@@ -73,6 +78,13 @@ type Section struct {
 	Code       string
 	Form       *Form
 	Links      []Link
+}
+
+// Progress shows how far some work has come, with a button that stops or continues the work.
+type Progress struct {
+	Bar    Cell
+	Text   string
+	Button Link
 }
 
 // Fact is a value that a page shows next to a label.

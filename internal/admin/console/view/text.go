@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/base/words"
 )
 
@@ -33,40 +34,48 @@ func visible(s string, maxBytes int, keep string) string {
 	return b.String()
 }
 
-// IsText reports whether b is valid UTF-8 and has no control characters other than white space.
-func IsText(b []byte) bool {
-	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
+// Data returns a cell that shows the first bytes of a record's key or value, in hex if necessary.
+func Data(b []byte, maxBytes int) Cell {
+	if codec.IsText(b) {
+		return TextData(b, maxBytes)
+	}
+	return Cell{Text: Line(fmt.Sprintf("binary: % x", b[:min(len(b), maxBytes)]), maxBytes), Look: Code + " " + Muted}
 }
 
-// Data returns a cell that shows the first bytes of a record's key or value.
-func Data(b []byte, maxBytes int) Cell {
+// TextData is like Data for bytes that are known to be text. It escapes control characters.
+func TextData(b []byte, maxBytes int) Cell {
 	switch {
 	case b == nil:
 		return Text("null").As("badge")
 	case len(b) == 0:
 		return Text("empty").As("badge")
-	case IsText(b):
-		text := Line(string(b[:min(len(b), maxBytes+2*utf8.UTFMax)]), maxBytes)
-		return Cell{Text: text, Look: Code, words: text}
 	}
-	return Cell{Text: Line(fmt.Sprintf("binary: % x", b[:min(len(b), maxBytes)]), maxBytes), Look: Code + " " + Muted}
+	text := Line(string(b[:min(len(b), maxBytes+2*utf8.UTFMax)]), maxBytes)
+	return Cell{Text: text, Look: Code, words: text}
 }
+
+const dumpBytes = 10 << 10
 
 // Dump formats a key or value for display as text, indented JSON or a hex dump. kind describes the
 // format and size.
 func Dump(b []byte) (kind, text string) {
-	const maxBytes = 10 << 10
 	size := ", " + Size(int64(len(b)))
 	switch {
 	case b == nil:
 		return "null", ""
-	case !IsText(b):
-		return "binary" + size, visible(hex.Dump(b[:min(len(b), maxBytes)]), maxBytes, "\n")
+	case !codec.IsText(b):
+		return "binary" + size, visible(hex.Dump(b[:min(len(b), dumpBytes)]), dumpBytes, "\n")
 	}
+	kind, text = DumpText(b)
+	return kind + size, text
+}
+
+// DumpText is like Dump for bytes that are known to be text. kind is "JSON" or "text".
+func DumpText(b []byte) (kind, text string) {
 	if indented, ok := Indent(b); ok {
-		return "JSON" + size, Block(indented, maxBytes)
+		return "JSON", Block(indented, dumpBytes)
 	}
-	return "text" + size, Block(string(b), maxBytes)
+	return "text", Block(string(b), dumpBytes)
 }
 
 // Block is like Line, but keeps newlines and tabs.

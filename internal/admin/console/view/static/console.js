@@ -2,6 +2,8 @@
 // clients and brokers in the cluster diagram. Everything else works without this script.
 "use strict";
 
+const updateURL = document.getElementById("main").dataset.updates;
+
 function drawWires() {
   const svg = document.querySelector(".wires");
   if (!svg) return;
@@ -40,7 +42,9 @@ function patch(shown, wanted) {
 }
 
 function follow(pause, status) {
-  let events, retry;
+  let events, retry, isFinal;
+  // Browsers allow only a few connections per host, so a hidden tab keeps one open only for a search.
+  const isPaused = () => document.hidden && !document.querySelector(".progress") || document.body.classList.contains("paused");
   const say = (text, look) => {
     if (status.textContent !== text) status.textContent = text;
     status.className = "badge " + look;
@@ -51,9 +55,9 @@ function follow(pause, status) {
   };
   const connect = () => {
     stop();
-    // Browsers allow only a few connections per host, so a hidden tab does not keep one open.
-    if (document.hidden || document.body.classList.contains("paused")) return say("Paused", "muted");
-    events = new EventSource(location.pathname + location.search);
+    if (isFinal) return;
+    if (isPaused()) return say("Paused", "muted");
+    events = new EventSource(updateURL ?? location.pathname + location.search);
     events.onmessage = event => {
       const update = JSON.parse(event.data);
       if (update.login) return location.assign(location.pathname + (location.search || "?")); // leads to the login form
@@ -65,6 +69,8 @@ function follow(pause, status) {
       if (update.problem) say("Not up to date: " + update.problem, "warn");
       else say("Live", "good");
       drawWires();
+      isFinal = pause.hidden = status.hidden = Boolean(update.last);
+      if (isFinal || isPaused()) connect();
     };
     events.onerror = () => {
       stop();
@@ -82,6 +88,20 @@ function follow(pause, status) {
   addEventListener("pagehide", stop);
 }
 
+// Puts a long search into the address, so that going back from a record finds the matches again.
+// Reloading the page searches anew.
+function rememberSearch() {
+  const query = new URLSearchParams(location.search);
+  if (!query.has("search")) {
+    if (document.querySelector(".progress")) history.replaceState(null, "", updateURL);
+  } else if (performance.getEntriesByType("navigation")[0]?.type === "reload") {
+    query.delete("search");
+    query.delete("stop");
+    location.replace("?" + query);
+  }
+}
+
+if (updateURL) rememberSearch();
 addEventListener("resize", drawWires);
 drawWires();
 if (document.getElementById("pause")) follow(document.getElementById("pause"), document.getElementById("status"));

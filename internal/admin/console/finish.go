@@ -1,0 +1,105 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"gregor/internal/admin/console/pages"
+	"gregor/internal/base/clock"
+)
+
+// downloadTimeout limits how long a download waits for a browser that takes no more bytes.
+const downloadTimeout = 30 * time.Second
+
+// finish does the slow rest of a request: it waits for a search, or sends a download. Neither needs
+// a slot for work, because the budget of the searches limits them. finish reports whether it has
+// sent the response.
+func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Request) (isSent bool, err error) {
+	if req.Finish == nil && req.Download == nil {
+		return false, nil
+	}
+	if !c.waits.try() {
+		return false, errBusy
+	}
+	defer c.waits.free()
+	control := http.NewResponseController(w)
+	_ = control.SetReadDeadline(time.Time{})
+	_ = control.SetWriteDeadline(time.Time{})
+	defer func() { _ = control.SetWriteDeadline(time.Now().Add(waitTimeout)) }()
+	ctx, cancel := c.whileLoggedIn(r)
+	defer cancel()
+	if req.Download == nil {
+		return false, req.Finish(ctx)
+	}
+	file := &attachment{ctx: c.ctx, w: w, download: req.Download}
+	err = req.Download.Write(ctx, file)
+	if err != nil && file.hasBegun {
+		// The status 200 is sent. Only a broken response tells a browser or curl that the file is
+		// cut.
+		panic(http.ErrAbortHandler)
+	}
+	return err == nil, err
+}
+
+// whileLoggedIn returns a context that ends with the request or its session. Until then the session
+// does not count as idle.
+func (c *Console) whileLoggedIn(r *http.Request) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.Context())
+	if token := c.token(r); c.open == nil {
+		go func() {
+			for clock.Sleep(ctx, updateInterval) {
+				if c.sessions.use(token) == nil {
+					cancel()
+				}
+			}
+		}()
+	}
+	return ctx, cancel
+}
+
+// attachment is the body of a download. It sends the headers with the first write, so that an error
+// before that write can still be shown as a page.
+type attachment struct {
+	ctx      context.Context // ctx ends when the console closes.
+	w        http.ResponseWriter
+	download *pages.Download
+	hasBegun bool
+}
+
+func (a *attachment) Write(data []byte) (int, error) {
+	if !a.hasBegun {
+		a.hasBegun = true
+		a.w.Header().Set("Content-Type", a.download.ContentType)
+		a.w.Header().Set("Content-Disposition", `attachment; filename="`+a.download.Name+`"`)
+	}
+	if err := writeNow(a.ctx, a.w, data, downloadTimeout); err != nil {
+		return 0, err
+	}
+	return len(data), nil
+}
+
+// writeNow sends a part of a long response. When ctx ends it gives up within a moment, so that a
+// stalled browser cannot delay the stop of the broker.
+func writeNow(ctx context.Context, w http.ResponseWriter, data []byte, timeout time.Duration) error {
+	w.Header().Set("X-Accel-Buffering", "no") // Keep an nginx proxy from buffering the response.
+	control := http.NewResponseController(w)
+	_ = control.SetWriteDeadline(time.Now().Add(timeout))
+	// Clear the deadline afterwards, because HTTP/2 ends a stream at its deadline even while no
+	// write is in progress.
+	defer control.SetWriteDeadline(time.Time{})
+	hurried := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		_ = control.SetWriteDeadline(time.Now().Add(time.Second))
+		close(hurried)
+	})
+	defer func() {
+		if !stop() {
+			<-hurried // The response must not be used after its handler has returned.
+		}
+	}()
+	if _, err := w.Write(data); err != nil {
+		return err
+	}
+	return control.Flush()
+}

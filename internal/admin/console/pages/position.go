@@ -1,0 +1,71 @@
+package pages
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/protocol/request"
+)
+
+// position is a place in all partitions that the user has chosen. The zero value is the start.
+type position struct {
+	isEnd  bool
+	offset int64
+	time   time.Time
+}
+
+// position reads the field "at". The where argument is "oldest", "newest", "the end", "offset" or
+// "time".
+func (r *Request) position(where string, now time.Time) (p position, err error) {
+	switch at := r.Query.Get("at"); where {
+	case "oldest", "newest", "the end":
+		p.isEnd = where != "oldest"
+		if at != "" {
+			err = invalid("%q does not go with %s; choose offset or time, or clear it", at, where)
+		}
+	case "offset":
+		p.offset, err = number[int64]("the offset", at)
+	case "time":
+		p.time, err = parseTime(at, now)
+	default:
+		err = invalid("%q is not a position in a partition; choose oldest, newest, offset or time", where)
+	}
+	return p, err
+}
+
+// timestamp returns what to ask ListOffsets for.
+func (p position) timestamp() int64 {
+	switch {
+	case p.isEnd:
+		return request.Latest
+	case p.time.IsZero():
+		return request.Earliest
+	}
+	return p.time.UnixMilli()
+}
+
+// locate finds the offset in each partition that corresponds to the position the user chose. It
+// also returns the end offsets.
+//
+// Offsets are clamped to the partition's range. Partitions whose leader does not respond are
+// omitted.
+func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
+	chosen, err := r.position(where, time.Now())
+	if err != nil {
+		return nil, nil, err
+	}
+	ends = r.Kafka.Offsets(ctx, r.state, partitions, request.Latest)
+	places = r.Kafka.Offsets(ctx, r.state, partitions, chosen.timestamp())
+	for p, offset := range places {
+		switch end := ends.Of(p); {
+		case end < 0:
+			delete(places, p)
+		case offset < 0:
+			places[p] = end
+		default:
+			places[p] = min(max(offset, chosen.offset), end)
+		}
+	}
+	return places, ends, nil
+}

@@ -1,0 +1,100 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/admin/records/scan"
+)
+
+// readPass begins or continues the pass that is due. While it runs, no other goroutine changes
+// s.page, s.problems or s.due. So the functions in this file lock s.mu only to write.
+func (s *Search) readPass(ctx context.Context) error {
+	r, err := s.source.open(ctx, scan.Options{
+		Keep: s.query.Includes, Patience: pagePatience, Skip: s.noteSkipped, Progress: func(offsets int64) { s.passed.Add(offsets) },
+	})
+	if err != nil {
+		return err
+	}
+	defer r.decoder.Close()
+	if !s.page.inPass {
+		if err := s.beginPass(ctx, r); err != nil {
+			return err
+		}
+	}
+	rest, err := r.read(ctx, s.page.unread, s.query.Backward, func(d *Decoded) error {
+		s.noteNotDecoded(d, r.decoder.GaveUp())
+		return s.visit(d)
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.page.unread = rest
+	if err == nil {
+		s.page.endPass()
+	}
+	return err
+}
+
+func (s *Search) beginPass(ctx context.Context, r *reader) error {
+	ranges, err := s.query.ranges(ctx, r.topic, s.due)
+	if err != nil {
+		return err
+	}
+	// A transaction ends with a marker, which makes its partition due. The ranges are fixed first,
+	// so a marker that comes too late for this look at the matches causes another pass.
+	for _, place := range s.page.undecided() {
+		if _, err := r.read(ctx, []scan.Range{place}, false, s.revisit); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.page.beginPass(ranges)
+	s.passed.Store(0)
+	return nil
+}
+
+func (s *Search) matchOf(d *Decoded) Match {
+	return Match{s.row(d), d.Partition, d.Offset, d.Undecided}
+}
+
+func (s *Search) visit(d *Decoded) error {
+	if ok, err := s.query.matches(d); !ok || err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.page.add(s.matchOf(d)) {
+		return scan.ErrStop
+	}
+	return nil
+}
+
+func (s *Search) revisit(d *Decoded) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.page.replace(s.matchOf(d))
+	return nil
+}
+
+func (s *Search) noteSkipped(err error) {
+	const maxSkipped = 3
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.problems.Skipped) < maxSkipped && !slices.Contains(s.problems.Skipped, err.Error()) {
+		s.problems.Skipped = append(s.problems.Skipped, err.Error())
+	}
+}
+
+func (s *Search) noteNotDecoded(d *Decoded, isRegistryDown bool) {
+	if d.err() == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.problems.RegistryDown = s.problems.RegistryDown || isRegistryDown
+	if s.problems.NotDecoded == "" {
+		s.problems.NotDecoded = fmt.Sprintf("At offset %d of partition %d: %v", d.Offset, d.Partition, d.err())
+	}
+}

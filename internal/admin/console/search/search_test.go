@@ -1,0 +1,63 @@
+package search
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/admin/records/scan"
+	"gregor/test/kit"
+)
+
+// silentCluster never answers, and counts the requests that wait.
+type silentCluster struct{ waiting atomic.Int32 }
+
+func (c *silentCluster) At(int32) kmsg.Requestor { return c }
+
+func (c *silentCluster) Request(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
+	c.waiting.Add(1)
+	defer c.waiting.Add(-1)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestASearchRunsOnlyWhileItIsWatched(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		all, cluster := New(t.Context()), &silentCluster{}
+		s := all.Add("ann", Source{Budget: all.Budget, Cluster: cluster}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
+		watch := func() {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			s.Watch(ctx)
+		}
+		expect := func(when string, want int32) {
+			t.Helper()
+			synctest.Wait()
+			if got := cluster.waiting.Load(); got != want || !s.Result().Unfinished {
+				t.Errorf("%s, %d requests wait, want %d; the result is %+v", when, got, want, s.Result())
+			}
+		}
+		watch()
+		expect("between two updates", 1)
+		time.Sleep(unwatchedTime)
+		expect("after the browser has left", 0)
+		watch()
+		watch()
+		expect("when the browser is back", 1)
+		s.SetStopped(true)
+		watch()
+		expect("after a stop", 0)
+	})
+}
+
+func TestOnlyItsOwnerFindsASearch(t *testing.T) {
+	all := New(t.Context())
+	s := all.Add("ann", Source{}, &Query{}, nil)
+	if own, other := all.Find("ann", s.ID), all.Find("bob", s.ID); own != s || other != nil {
+		t.Errorf("the owner finds %p and another user %p, want %p and nothing", own, other, s)
+	}
+}

@@ -1,0 +1,66 @@
+package console
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/kit"
+)
+
+func TestAnExportHasAllMatches(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, keepOld)
+	names := s.write(0, 3000, 3)
+	s.expectValues(logRecords+"&export=json&where=value.n>9", names[10:]...)
+	s.expectValues(logRecords+"&export=csv&to=2026-01-31T14:01", names[:60]...)
+	s.expectValues(logRecords + "&export=json&text=absent")
+	kit.Produce(t, s.producer,
+		&kgo.Record{
+			Topic: "log", Key: []byte("007"), Value: []byte("=1+1"), Timestamp: firstOfLog, Headers: []kgo.RecordHeader{{Key: "h"}},
+		},
+		&kgo.Record{Topic: "log", Value: []byte{1, 2}, Timestamp: firstOfLog})
+	want := "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format,transaction\r\n" +
+		`0,1000,2026-01-31T14:00:00.000Z,"'007","'=1+1","[{""key"":""h"",""value"":null}]",text,text,` + "\r\n" +
+		`0,1001,2026-01-31T14:00:00.000Z,"","AQI=","",null,base64,` + "\r\n"
+	resp, got := get(t, s.base+logRecords+"&export=csv&from=offset&at=1000")
+	if got != want || resp.Header.Get("Content-Disposition") != `attachment; filename="log.csv"` {
+		t.Errorf("got %q with %v, want %q", got, resp.Header, want)
+	}
+}
+
+func TestAnExportThatBreaksOffDoesNotLookComplete(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.fill(200)
+	packer := kit.Client(t, s.Addr, kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	kit.Produce(t, packer, &kgo.Record{Topic: "log", Value: make([]byte, 17<<20)})
+	for _, format := range []string{"json", "csv"} {
+		resp, err := http.Get(s.base + logRecords + "&export=" + format)
+		kit.Must(t, err)
+		body, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if err == nil || !strings.Contains(string(body), "\n\"THIS EXPORT IS INCOMPLETE") {
+			t.Errorf("the %s export ends with the error %v after %q", format, err, body[max(0, len(body)-300):])
+		}
+	}
+	s.expect(http.StatusBadGateway, logRecords+"&export=csv&from=offset&at=200", "offsets 200 to 200")
+}
+
+func TestStalledDownloadsHoldUpNeitherSearchesNorTheBroker(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, keepOld)
+	s.fill(40_000)
+	s.write(0, 1, 1)
+	for range 2 {
+		resp, err := http.Get(s.base + logRecords + "&export=json")
+		kit.Must(t, err)
+		defer resp.Body.Close()
+	}
+	s.expect(http.StatusTooManyRequests, logRecords+"&export=json", "other exports")
+	s.expect(http.StatusOK, logRecords, "v0")
+	kit.Must(t, s.Stop())
+}
