@@ -11,7 +11,7 @@ import (
 
 func judgeSettings(f *facts) findings {
 	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f),
-		cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
+		cleanupDifferences(f), brokerDifferences(f), missingAuditLogs(f), topicContradictions(f))
 }
 
 // above takes the names of two settings, and reports whether the first has the larger value. It
@@ -129,6 +129,18 @@ func brokerDifferences(f *facts) (found findings) {
 	if len(noRack) < len(f.Brokers) {
 		found.addFor(noRack, StatusWarning, "Some brokers have no rack: replicas may not be spread over racks.",
 			"Set broker.rack on all brokers, or on none.")
+	}
+	return found
+}
+
+// missingAuditLogs reports the brokers that lack a kind of audit log which other brokers have. The
+// path of the file may differ between brokers.
+func missingAuditLogs(f *facts) (found findings) {
+	for _, key := range []string{"audit.log.file", "audit.log.topic"} {
+		if len(f.brokersWith(func(s settings) bool { return s[key] != "" })) > 0 {
+			found.addFor(f.brokersWith(func(s settings) bool { return s[key] == "" }), StatusWarning,
+				"Some brokers have no "+key+": that audit log lacks what clients do there.", "Set "+key+" on all brokers, or on none.")
+		}
 	}
 	return found
 }

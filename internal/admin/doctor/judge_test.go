@@ -142,6 +142,13 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 		}, "settings warning", "fenced between"},
 		{"too few brokers", func() { b.settings["offsets.topic.replication.factor"] = "4" }, "settings warning", "groups will fail"},
 		{"difference", func() { b.settings["num.partitions"] = "4" }, "settings warning", "num.partitions differs"},
+		{"one audit log", func() { b.settings["audit.log.file"] = "a" }, "settings warning", "no audit.log.file"},
+		{"audit logs at different paths", func() {
+			for _, each := range f.Brokers {
+				each.settings["audit.log.file"] = each.Address
+			}
+		}, "", ""},
+		{"one remote store", func() { b.settings["remote.log.storage.system.enable"] = "true" }, "settings warning", "enable differs"},
 		{"one rack", func() { b.Rack = new("a") }, "settings warning", "broker 2, broker 3"},
 		{"unclean", func() { s["unclean.leader.election.enable"] = "true" }, "settings warning", "durability"},
 		{"clock", func() { b.clock = &clockOffset{time.Minute, time.Minute} }, "clocks warning", "broker 1 is 60 seconds ahead"},
