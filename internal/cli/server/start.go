@@ -41,6 +41,11 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 		fmt.Fprintln(io.Err, "server-start:", err)
 		return 1
 	}
+	if f.hasZooKeepersFile(props) {
+		fmt.Fprintf(io.Err, "server-start: %s has the settings of a ZooKeeper server, and not of a broker. To start ZooKeeper: %s %s\n",
+			f.file, tool.ScriptPath("zookeeper-server-start.sh"), words.Command(f.file))
+		return 1
+	}
 	values, warnings, err := config.ParseBroker(props)
 	if err != nil {
 		fmt.Fprintf(io.Err, "server-start: %s: %v\n", f.origin(err), err)
@@ -60,6 +65,20 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 		warning:  advertisedPortWarning(f, values),
 	}
 	return b.run(ctx, io, serve)
+}
+
+// hasZooKeepersFile reports whether the file is meant only for ZooKeeper. A broker needs no
+// setting, so it would start from that file too, and listen on all addresses.
+func (f serverFlags) hasZooKeepersFile(props map[string]string) bool {
+	isSet := func(key string) bool { return props[key] != "" }
+	isInFile := func(key string) bool { return isSet(key) && !f.isOverridden(key) }
+	return slices.ContainsFunc([]string{"dataDir", "clientPort", "secureClientPort"}, isInFile) &&
+		!slices.ContainsFunc([]string{"node.id", "broker.id", "listeners", "log.dir", "log.dirs"}, isInFile) &&
+		!isSet("process.roles") && !isSet("zookeeper.connect")
+}
+
+func (f serverFlags) isOverridden(key string) bool {
+	return slices.ContainsFunc(f.overrides, func(o string) bool { return strings.HasPrefix(o, key+"=") })
 }
 
 // broker contains what a command needs to start a node.
@@ -127,10 +146,7 @@ func warn(logs *logging.Logs, warnings []config.Warning) {
 // and then be sent to a port where nobody listens. The mismatch is not an error, because the
 // advertised port may belong to a proxy.
 func advertisedPortWarning(f serverFlags, v *config.Values) string {
-	overridden := func(key string) bool {
-		return slices.ContainsFunc(f.overrides, func(o string) bool { return strings.HasPrefix(o, key+"=") })
-	}
-	if !overridden("listeners") || overridden("advertised.listeners") {
+	if !f.isOverridden("listeners") || f.isOverridden("advertised.listeners") {
 		return ""
 	}
 	ls, err := v.Listeners()

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/properties"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/tooltest"
 	"gregor/internal/config"
 )
 
@@ -107,6 +108,23 @@ func TestStaleAdvertisedListenersCauseAWarning(t *testing.T) {
 		got := advertisedPortWarning(serverFlags{file: "server.properties", overrides: c.overrides}, v)
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+// The invalid override ends the starts that are not refused for their file.
+func TestBrokerRefusesAFileThatIsOnlyForZooKeeper(t *testing.T) {
+	for text, want := range map[string]string{
+		"dataDir=zk\nclientPort=2181":              "zookeeper-server-start",
+		"dataDir=zk\nserver.1=a:2888:3888;2181":    "zookeeper-server-start",
+		"dataDir=zk\nclientPort=2181\nbroker.id=1": "num.partitions",
+		"": "num.partitions",
+	} {
+		dir := tooltest.WriteFiles(t, map[string]string{"file": text})
+		code, _, stderr := tooltest.Run(t, StartCommand(func() {}), "", filepath.Join(dir, "file"),
+			"--override", "log.dirs="+dir, "--override", "num.partitions=many")
+		if code != 1 || !strings.Contains(stderr, want) {
+			t.Errorf("%q: exit code %d and %q, want 1 and %q", text, code, stderr, want)
 		}
 	}
 }
