@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 
 	"gregor/internal/config"
@@ -11,10 +12,12 @@ import (
 
 // roundRobinPartitioner spreads records evenly over the partitions. Unless ignoreKeys is set,
 // records with a key are partitioned by the murmur2 hash of the key, as in Kafka's clients.
+//
+// It begins with a random partition. Otherwise all runs with one record would write to the first.
 type roundRobinPartitioner struct{ ignoreKeys bool }
 
 func (p roundRobinPartitioner) ForTopic(string) kgo.TopicPartitioner {
-	return &roundRobinTopic{ignoreKeys: p.ignoreKeys, byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
+	return &roundRobinTopic{ignoreKeys: p.ignoreKeys, next: rand.Int(), byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
 }
 
 type roundRobinTopic struct {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/tiered/catalog"
@@ -31,8 +32,13 @@ func newFormatter(class string, props map[string]string, log io.Writer) (formatt
 		name = strings.TrimPrefix(name, p)
 	}
 	if name == "DefaultMessageFormatter" || name == "LoggingMessageFormatter" {
-		tool.WarnNotBoolean(log, props, "print.timestamp", "print.partition", "print.offset",
-			"print.delivery", "print.epoch", "print.headers", "print.key", "print.value")
+		switches := []string{
+			"print.timestamp", "print.partition", "print.offset", "print.delivery",
+			"print.epoch", "print.headers", "print.key", "print.value",
+		}
+		tool.WarnNotBoolean(log, props, switches...)
+		tool.WarnMisspelled(log, props, append(switches, "key.separator", "line.separator", "headers.separator", "null.literal",
+			"key.deserializer", "value.deserializer", "headers.deserializer", "print.schema.ids", client.RegistryURLKey)...)
 	}
 	switch name {
 	case "DefaultMessageFormatter":

@@ -22,7 +22,9 @@ var errNotSkipped = errors.New("the record stays unread")
 
 // newRegistryFormatter is like newFormatter, but also supports Confluent's formatters and
 // deserializers, which use a schema registry.
-func newRegistryFormatter(ctx context.Context, class string, props map[string]string, kafka *client.Connection, log io.Writer) (formatter, error) {
+func newRegistryFormatter(ctx context.Context, class string, props map[string]string, kafka *client.Connection,
+	log io.Writer,
+) (formatter, error) {
 	isConfluents := typeOfClass(formatterClass, class) != ""
 	if isConfluents {
 		class = "DefaultMessageFormatter"

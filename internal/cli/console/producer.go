@@ -79,6 +79,8 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO) (recordReader
 	}
 	props = tool.Merge(props, tool.KeyValues(f.readerProperty.Values()))
 	tool.WarnNotBoolean(io.Err, props, "parse.key", "parse.headers", "ignore.error")
+	tool.WarnMisspelled(io.Err, props, "parse.key", "parse.headers", "ignore.error", "null.marker", "key.separator",
+		"headers.delimiter", "headers.separator", "headers.key.separator", client.RegistryURLKey)
 	kind := typeOfClass(readerClass, f.reader.Value())
 	if _, hasRegistry := props[client.RegistryURLKey]; kind == "" && !hasRegistry {
 		if len(tool.Below(props, "value.schema")) > 0 {

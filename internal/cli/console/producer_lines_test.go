@@ -108,7 +108,7 @@ func TestPartitionerTakesTurns(t *testing.T) {
 	for range 5 {
 		got = append(got, topic.Partition(&kgo.Record{}, 3))
 	}
-	if fmt.Sprint(got) != "[0 1 2 0 1]" {
+	if !strings.Contains("0 1 2 0 1 2 0", strings.Trim(fmt.Sprint(got), "[]")) {
 		t.Errorf("keyless records go to %v", got)
 	}
 	// Records with the same key must always go to the same partition.
@@ -130,5 +130,16 @@ func TestPartitionerTakesTurns(t *testing.T) {
 	if _, err := client.PartitionerFor(map[string]string{"partitioner.class": "com.example.Mine"}); err == nil ||
 		!strings.Contains(err.Error(), "partitioner.class") {
 		t.Error(err)
+	}
+}
+
+func TestRunsWithOneLineUseAllPartitions(t *testing.T) {
+	used := map[int]bool{}
+	for range 200 {
+		p, _ := client.PartitionerFor(nil)
+		used[p.ForTopic("orders").Partition(&kgo.Record{}, 3)] = true
+	}
+	if len(used) != 3 {
+		t.Errorf("200 runs began with the partitions %v, want all three", used)
 	}
 }

@@ -42,6 +42,19 @@ func WarnNotBoolean(log io.Writer, props map[string]string, keys ...string) {
 	}
 }
 
+// WarnMisspelled warns about keys that differ from a known key by one typo, or by case and
+// separators. Kafka silently ignores them. Other unknown keys may be meant for a serializer.
+func WarnMisspelled(log io.Writer, props map[string]string, known ...string) {
+	letters := strings.NewReplacer(".", "", "_", "", "-", "", " ", "").Replace
+	for _, key := range slices.Sorted(maps.Keys(props)) {
+		typed := letters(strings.ToLower(key))
+		i := slices.IndexFunc(known, func(k string) bool { return letters(k) == typed || oneEdit(letters(k), typed) })
+		if i >= 0 && !slices.Contains(known, key) {
+			fmt.Fprintf(log, "WARN The property %s has no effect. Did you mean %s?\n", Cell(key), known[i])
+		}
+	}
+}
+
 const hidden = "[hidden]"
 
 // MayHaveSecret reports whether an argument sets a password, a key or a login configuration.
