@@ -40,6 +40,7 @@ func (u terminal) gregor(args ...string) string {
 func (u terminal) shell(command string) *exec.Cmd {
 	cmd := kit.Shell(u.t, command)
 	cmd.Dir = u.dir
+	cmd.Env = append(cmd.Environ(), "GREGOR_PROFILES_FILE="+filepath.Join(u.bin, "profiles.json"))
 	return cmd
 }
 
@@ -92,7 +93,7 @@ func TestTheCommandsOfSecureCanBePasted(t *testing.T) {
 	made := u.run(secure + " " + words.Command("--data="+kit.OddName+"data", "--port", fmt.Sprint(kit.FreePorts(t, 6))))
 	formatArgs := words.Command("./" + kit.OddName + "/format.args")
 	u.run(`printf '\r\n\n' >>` + formatArgs)
-	u.follow(made, 3)
+	u.follow(made, 4)
 	u.run("rm " + formatArgs)
 	u.follow(u.run(secure+" --add-node localhost"), 1)
 	u.follow(u.run(secure+" --add-client ann"), 2)
@@ -105,7 +106,7 @@ func TestTheCommandsOfSecureWorkInACopyOfItsFolder(t *testing.T) {
 	u.run("cp -R a b && cd b && " + u.gregor("storage", "format", "--config", "secure/node-1.properties", "@secure/format.args"))
 	u.run("test ! -e a/data && cp -R b c")
 	u.dir = filepath.Join(u.dir, "c")
-	u.follow(made[strings.Index(made, "@secure/format.args"):], 2)
+	u.follow(made[strings.Index(made, "@secure/format.args"):], 3)
 	u.run("test -e data/node-1/__cluster_metadata-0 && test ! -e ../b/data/node-1/__cluster_metadata-0/00000000000000000000.log")
 }
 
@@ -114,7 +115,7 @@ func TestTheCommandsOfUpCanBePasted(t *testing.T) {
 	command := u.gregor("up", "--secure", "--tiered", "--brokers=3", "--port=0", "--data="+kit.OddName)
 	up := u.start(command, "Ctrl-C ends")
 	defer interrupt(t, up, 20*time.Second)
-	u.follow(strings.Replace(up.Out.String(), "--create", "--create --config remote.storage.enable=true", 1), 3)
+	u.follow(strings.Replace(up.Out.String(), "--create", "--create --config remote.storage.enable=true", 1), 4)
 	stop := kit.ShellWords(t, u.after(up.Out.String(), "take over: "))
 	if want := []string{"SIGNAL=KILL", u.bin + "/gregor", "kafka-server-stop",
 		"--config=./" + kit.OddName + "/secure/node-2.properties"}; !slices.Equal(stop, want) {

@@ -183,3 +183,27 @@ func run(t *testing.T, name string, args ...string) string {
 	out, _ := exec.CommandContext(kit.Context(t), name, args...).Output()
 	return string(out)
 }
+
+// When `gregor up` says that it is ready, the topics of --topic exist. A later start keeps them.
+func TestUpCreatesTopicsWithOverriddenDefaults(t *testing.T) {
+	parallelInGate(t)
+	if kit.Apache() || runtime.GOOS == "windows" {
+		t.Skip("of our command, by a signal")
+	}
+	for _, brokers := range []string{"1", "2"} {
+		cluster := []string{"--brokers", brokers, "--data", t.TempDir(), "--port", "0"}
+		up := startUp(t, append(cluster, "--topic", "a:3", "--topic", "b", "--override", "num.partitions=2")...)
+		seed := kit.AwaitMatch(t, up.Out.String, `listens at \S*(localhost:\d+);`)[1]
+		const want = "a:0:0\na:1:0\na:2:0\nb:0:0\nb:1:0\n"
+		if got := kit.MustTool(t, "get-offsets", "--bootstrap-server", seed, "--topic", "a|b"); got != want {
+			t.Errorf("%s brokers: got the partitions %q, want %q", brokers, got, want)
+		}
+		interrupt(t, up, kit.Patience)
+
+		up = startUp(t, append(cluster, "--topic", "a:5", "--topic", "c.d", "--topic", "c_d")...)
+		if code := up.Wait(t); code != 1 {
+			t.Errorf("%s brokers: exit code %d after a refused topic, want 1", brokers, code)
+		}
+		kit.AwaitMatch(t, up.Out.String, `(?s)keeps its 3 partitions.*c.d has 1 partition.*cannot create the topic c_d`)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -145,8 +146,9 @@ func (n *Node) RemoveComment(end string) bool {
 
 // These comments enclose the block of settings that gregor up derives from its command line.
 const (
-	startBegins = "gregor up writes the next lines anew at each start, and keeps the rest of this file."
-	startEnds   = "End of the lines of gregor up."
+	startBegins    = "gregor up writes the next lines anew at each start, and keeps the rest of this file."
+	overridesBegin = "The values of --override. The next start removes all lines from here to the end mark."
+	startEnds      = "End of the lines of gregor up."
 )
 
 // SetForStart replaces the block of key=value lines that `gregor up` writes into the node's
@@ -158,7 +160,24 @@ const (
 func (n *Node) SetForStart(owned, settings []string) {
 	before, rest, _ := strings.Cut(n.text, paragraph(startBegins, nil))
 	previous, after, _ := strings.Cut(rest, paragraph(startEnds, nil))
+	previous, _, _ = strings.Cut(previous, paragraph(overridesBegin, nil))
 	kept, _ := properties.Without([]byte(previous), func(key string) bool { return slices.Contains(owned, key) })
 	text := strings.TrimRight(before+strings.TrimLeft(kept+after, "\n"), "\n") + "\n\n"
 	n.setText(text + paragraph(startBegins, settings) + paragraph(startEnds, nil))
+}
+
+// OverrideForStart adds settings to the block that SetForStart has just written. The next call of
+// SetForStart removes them. They may have passwords, so the file becomes private.
+func (n *Node) OverrideForStart(overrides map[string]string) error {
+	text := paragraph(overridesBegin, nil)
+	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+		text += line(key, overrides[key])
+	}
+	end := paragraph(startEnds, nil)
+	n.setText(strings.TrimSuffix(n.text, end) + text + end)
+	n.mode = Secret
+	if n.saved == "" {
+		return nil
+	}
+	return os.Chmod(n.File, Secret)
 }

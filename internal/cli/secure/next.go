@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
+	"gregor/internal/cli/profile"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 )
@@ -30,6 +31,7 @@ func (c *Cluster) printCreated(io tool.IO) error {
 		c.printStart(n, io)
 	}
 	fmt.Fprintf(io.Out, "\nThen try it:\n\n  %s\n\n", c.adminCommand(tool.ScriptPath("kafka-topics.sh"), "--list"))
+	fmt.Fprintf(io.Out, "To leave these options out, add a profile:\n\n  %s\n\n", profile.AddCommand("secure", c.Admin(), nil))
 	fmt.Fprint(io.Out, "Keep ca.key safe: who has it can make certificates. Delete format.args when all nodes are formatted.\n")
 	return c.printExpiry(c.Nodes, io)
 }

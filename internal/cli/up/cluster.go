@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/words"
 	"gregor/internal/cli/process"
+	"gregor/internal/cli/profile"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
 )
@@ -41,16 +42,24 @@ func (s *start) runCluster(ctx context.Context, l *layout) int {
 	}
 	stopClaiming := func() {}
 	defer func() { stopClaiming() }()
-	return showCluster(ctx, out, l, nodes, s.data.Value(), func() {
+	return showCluster(ctx, out, l, nodes, s.data.Value(), func() error {
+		props, err := l.clientSettings()
+		if err != nil {
+			return err
+		}
+		if err := s.createTopics(ctx, l.Bootstrap(), props, out.Line); err != nil {
+			return err
+		}
 		text := s.withStore(upClusterText(l, s.data.Value(), time.Since(s.began)))
 		out.Line(withRegistry(withConsole(text, l.webURLs...), l.registryURLs))
 		stopClaiming = s.adoptStore(ctx, l.toolOptions(), out.Line)
+		return nil
 	})
 }
 
 // showCluster updates the status line until ctx ends or the brokers exit, then stops the brokers
 // and returns the exit code. It calls ready once all brokers are serving.
-func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*broker, data string, ready func()) int {
+func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*broker, data string, ready func() error) int {
 	watching, stop := context.WithCancel(ctx)
 	statuses := make(chan clusterStatus)
 	watched := make(chan struct{})
@@ -78,7 +87,11 @@ func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*brok
 			}
 			if !serves {
 				serves = true
-				ready()
+				if err := ready(); err != nil {
+					s.Line("gregor up: " + err.Error())
+					code = 1
+					break
+				}
 			}
 			s.SetStatus(c.String())
 		case n := <-ended:
@@ -139,7 +152,8 @@ func upClusterText(l *layout, data string, took time.Duration) string {
 	security := ""
 	if l.secured != nil {
 		admin := tool.FromHere(l.secured.Admin())
-		security = "\nClients need TLS and a login. Those of the user admin are in " + admin + ".\n"
+		security = "\nClients need TLS and a login. Those of the user admin are in " + admin + ".\n" +
+			"To use them without options, add a profile:\n\n  " + profile.AddCommand("local", l.secured.Admin(), l.registryURLs) + "\n"
 	}
 	kill := ""
 	if len(l.Brokers()) > 1 {

@@ -157,6 +157,9 @@ func (s *start) prepare(ctx context.Context, l *layout) error {
 	for i, n := range l.Nodes {
 		n.SetForStart(owned, slices.Concat(l.forStart[i], l.webSettings(i), registrySettings(l.registryURLs, i), s.storeSettings()))
 	}
+	if err := s.overrideCluster(l); err != nil {
+		return err
+	}
 	if l.secured != nil {
 		return l.prepareSecured(ctx, s.io)
 	}

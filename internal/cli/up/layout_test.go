@@ -147,3 +147,19 @@ func TestDataThatWasSplitAtACommaStaysInUse(t *testing.T) {
 		}
 	}
 }
+
+func TestOverridesAreInTheFilesForOneStart(t *testing.T) {
+	for _, kind := range []string{"--brokers=2", "--secure"} {
+		dir := t.TempDir()
+		check := func(want string, args ...string) {
+			for _, n := range prepared(t, dir, append(args, kind)...).Nodes {
+				props, err := config.ReadProperties(n.File)
+				if got := props["broker.rack"] + "," + props["min.insync.replicas"]; err != nil || got != want {
+					t.Errorf("%s %q: %s has %q (%v), want %q", kind, args, n.File, got, err, want)
+				}
+			}
+		}
+		check("a\nb=c,7", "--override", "broker.rack=a\nb=c", "--override", "min.insync.replicas=7")
+		check(",1")
+	}
+}

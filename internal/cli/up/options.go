@@ -24,7 +24,7 @@ func Command(serve func()) tool.Command {
 // options are the options of up.
 type options struct {
 	*tool.Flags
-	data, port, brokers, level, secure, tiered, registry *tool.Flag
+	data, port, brokers, level, secure, tiered, registry, topic, override *tool.Flag
 }
 
 func newOptions() *options {
@@ -40,9 +40,12 @@ func newOptions() *options {
 	f.registry = f.String("registry-port", "N",
 		"The port of the schema registry; 0 takes a free one, and off turns it off. By default it is as far below --port as 8081 is below 9092, or a free one if that is busy.")
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
+	f.topic = f.String("topic", "NAME[:PARTITIONS]", "Create this topic unless it exists. May be repeated.").Repeatable()
+	f.override = f.String("override", "KEY=VALUE", "A setting of the brokers, for this start only. May be repeated.").Repeatable()
 	f.Examples = []string{
 		"gregor up", "gregor up --data /tmp/k --port 19092",
 		"gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered",
+		"gregor up --topic orders:3 --override auto.create.topics.enable=false",
 	}
 	return f
 }
@@ -63,6 +66,11 @@ func (f *options) commandWith(changes ...string) string {
 		args = append(args, "--"+flag.Names[0])
 		if flag != f.secure && flag != f.tiered {
 			args = append(args, words.Path(cmp.Or(value, flag.Value())))
+		}
+	}
+	for _, flag := range []*tool.Flag{f.topic, f.override} {
+		for _, value := range flag.Values() {
+			args = append(args, "--"+flag.Name(), tool.HideSecret(value))
 		}
 	}
 	return "gregor " + words.Command(args...)

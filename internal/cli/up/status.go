@@ -53,14 +53,19 @@ const (
 	statusTimeout = 3 * time.Second
 )
 
+// clientSettings returns the settings with which gregor up connects to its cluster.
+func (l *layout) clientSettings() (map[string]string, error) {
+	if l.secured == nil {
+		return nil, nil
+	}
+	return client.LoadClient(l.secured.Admin())
+}
+
 // watchCluster shows the status of a cluster until ctx ends.
 func watchCluster(ctx context.Context, l *layout, show func(clusterStatus)) {
-	props := map[string]string{}
-	if l.secured != nil {
-		var err error
-		if props, err = client.LoadClient(l.secured.Admin()); err != nil {
-			return
-		}
+	props, err := l.clientSettings()
+	if err != nil {
+		return
 	}
 	// Discard connection warnings, which are expected while the brokers start.
 	quiet := tool.IO{Out: io.Discard, Err: io.Discard}

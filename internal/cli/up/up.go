@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -21,7 +20,6 @@ import (
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/config/jvm"
 	"gregor/internal/node"
 	"gregor/internal/storage/log/logfile"
 )
@@ -37,6 +35,8 @@ type start struct {
 	dir            string // --data as an absolute path
 	logLevel       slog.Level
 	registryChoice registryChoice
+	topics         []wantedTopic
+	overrides      map[string]string
 }
 
 // run starts a broker, or a cluster of several, to try things out. All settings are defaults,
@@ -81,6 +81,12 @@ func (s *start) parse(args []string) (err error) {
 	// sibling is next to the original directory, so use the original path.
 	if former := s.leftStore(); tool.SameFile(former, s.dir) {
 		s.dir = former
+	}
+	if s.topics, err = parseTopics(s.topic.Values()); err != nil {
+		return err
+	}
+	if s.overrides, err = parseOverrides(s.override.Values()); err != nil {
+		return err
 	}
 	s.registryChoice, err = readRegistryChoice(s.options)
 	return err
@@ -134,8 +140,7 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 		key, value, _ := strings.Cut(pair, "=")
 		props[key] = value
 	}
-	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
-	values, _, err := config.ParseBroker(props)
+	values, err := s.brokerSettings(props)
 	if err != nil {
 		return tool.Report(err, s.Flags, io)
 	}
@@ -152,10 +157,17 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 	if err != nil {
 		return s.fail(err)
 	}
+	say := func(line string) { fmt.Fprintln(io.Out, line) }
+	if err := s.createTopics(ctx, []string{n.Addr("")}, nil, say); err != nil {
+		ended, end := context.WithCancel(ctx)
+		end()
+		server.ServeUntil(ended, n, io)
+		return s.fail(err)
+	}
 	text := s.withStore(upText(n.Addr(""), s.data.Value(), time.Since(s.began)))
 	fmt.Fprint(io.Out, withRegistry(withConsole(text, n.WebURL()), registryURLs))
 	service.Ready()
-	stopClaiming := s.adoptStore(ctx, []string{"--bootstrap-server", n.Addr("")}, func(line string) { fmt.Fprintln(io.Out, line) })
+	stopClaiming := s.adoptStore(ctx, []string{"--bootstrap-server", n.Addr("")}, say)
 	code := server.ServeUntil(ctx, n, io)
 	stopClaiming()
 	if code == 0 {
