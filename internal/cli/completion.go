@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"embed"
 	"fmt"
 	"io"
 	"slices"
@@ -28,26 +29,14 @@ func newCompletion(root *cobra.Command, commands []tool.Command) *cobra.Command 
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		out := root.OutOrStdout()
-		switch args[0] {
-		case "bash":
-			if err := root.GenBashCompletionV2(out, true); err != nil {
-				return err
-			}
-			return scriptCompletion(out, bashScripts, commands)
-		case "zsh":
-			if err := root.GenZshCompletion(out); err != nil {
-				return err
-			}
-			return scriptCompletion(out, zshScripts, commands)
-		case "fish":
-			if err := root.GenFishCompletion(out, true); err != nil {
-				return err
-			}
-			return scriptCompletion(out, fishScripts, commands)
-		case "powershell":
+		if args[0] == "powershell" {
 			return root.GenPowerShellCompletionWithDesc(out)
 		}
-		return fmt.Errorf("no completion for %q: choose bash, zsh, fish or powershell", args[0])
+		script, err := shells.ReadFile("shells/" + args[0])
+		if err != nil {
+			return fmt.Errorf("no completion for %q: choose bash, zsh, fish or powershell", args[0])
+		}
+		return scriptCompletion(out, string(script), commands)
 	}
 	return c
 }
@@ -63,45 +52,12 @@ func scriptCompletion(w io.Writer, template string, commands []tool.Command) err
 	return err
 }
 
-// The completion scripts run `gregor __complete NAME WORDS...`. That command prints one line for
-// each choice, with a tab between value and description, and then a line with cobra's directive.
-// The scripts look for gregor next to the command being completed, then in PATH.
-
-const bashScripts = `
-_gregor_script() {
-	local name=${COMP_WORDS[0]##*/} tool=${COMP_WORDS[0]%/*}/gregor line
-	[[ ${COMP_WORDS[0]} == */* && -x $tool ]] || tool=gregor
-	COMPREPLY=()
-	while IFS= read -r line; do
-		[[ $line == :* ]] && continue
-		COMPREPLY+=("${line%%$'\t'*}")
-	done < <("$tool" __complete "$name" "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
-}
-complete -o default -F _gregor_script SCRIPTS
-`
-
-const zshScripts = `
-_gregor_script() {
-	local name=${words[1]:t} tool=${words[1]:h}/gregor line
-	local -a choices
-	[[ ${words[1]} == */* && -x $tool ]] || tool=gregor
-	while IFS= read -r line; do
-		[[ $line == :* ]] && continue
-		choices+=("${${line%%$'\t'*}//:/\\:}:${line#*$'\t'}")
-	done < <("$tool" __complete "$name" "${(@)words[2,CURRENT]}" 2>/dev/null)
-	_describe 'options' choices || _files
-}
-compdef _gregor_script SCRIPTS
-`
-
-const fishScripts = `
-function __gregor_script
-	set -l words (commandline -opc) (commandline -ct)
-	set -l tool (path dirname $words[1])/gregor
-	string match -q '*/*' -- $words[1]; and test -x $tool; or set tool gregor
-	$tool __complete (path basename $words[1]) $words[2..-1] 2>/dev/null | string match -v ':*'
-end
-for name in SCRIPTS
-	complete -c $name -a '(__gregor_script)'
-end
-`
+// shells has the completion scripts, which run `gregor __complete WORDS...`. That command prints
+// one line for each choice, with a tab between value and description, and then a line with cobra's
+// directive. The scripts look for gregor next to the command being completed, then in PATH.
+//
+// Cobra's own scripts do not know Kafka's script names, and let the shell evaluate words. A group's
+// name comes from the cluster, and must stay text.
+//
+//go:embed shells
+var shells embed.FS

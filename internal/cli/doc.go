@@ -10,7 +10,7 @@
 //
 // The commands share these packages:
 //   - tool parses options, and formats output and errors.
-//   - client connects to a cluster.
+//   - client connects to a cluster, and applies the user's profile.
 //   - input reads files that users write.
 //   - java parses and prints values in Java's formats.
 //   - process starts, finds and stops processes.

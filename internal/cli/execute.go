@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"gregor/internal/cli/runclass"
@@ -68,7 +67,9 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 			Use:                c.Name,
 			Short:              c.Summary,
 			DisableFlagParsing: true,
-			ValidArgsFunction:  completer(c),
+			ValidArgsFunction: func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
+				return choicesFor(root.Context(), io, c, args, word)
+			},
 			// Run is empty because Execute runs the command without going through cobra.
 			Run: func(*cobra.Command, []string) {},
 		}
@@ -107,44 +108,4 @@ type flagValue interface {
 	String() string
 	Set(string) error
 	Type() string
-}
-
-// completer returns the shell completion function of a command. It offers the command's options, or
-// an option's values if it has a fixed set of them.
-func completer(c tool.Command) cobra.CompletionFunc {
-	return func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
-		flags := c.Flags()
-		if flags == nil {
-			var found []string
-			if c.Words != nil {
-				found = slices.DeleteFunc(c.Words(), func(w string) bool {
-					isOption := strings.HasPrefix(w, "-")
-					// Offer no options for an empty word, because the user may want to complete a
-					// file name.
-					return !strings.HasPrefix(w, word) || isOption && word == ""
-				})
-			}
-			return found, cobra.ShellCompDirectiveDefault
-		}
-		if len(args) > 0 {
-			previous := flags.Lookup(strings.TrimLeft(args[len(args)-1], "-"))
-			if previous != nil && strings.HasPrefix(args[len(args)-1], "--") && previous.Arg != "" {
-				return previous.Choices(), cobra.ShellCompDirectiveDefault
-			}
-		}
-		var found []string
-		for _, w := range flags.Words {
-			if strings.HasPrefix(w, word) {
-				found = append(found, w)
-			}
-		}
-		for _, g := range flags.All() {
-			for _, name := range g.Names {
-				if strings.HasPrefix("--"+name, word) {
-					found = append(found, cobra.CompletionWithDesc("--"+name, g.Help))
-				}
-			}
-		}
-		return found, cobra.ShellCompDirectiveNoFileComp
-	}
 }

@@ -9,6 +9,8 @@ import (
 func TestToolsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/tools.md")
+	p.Start("gregor up").Prints("The topic orders has 3 partitions", "Ctrl-C ends").Interrupt()
+	p.Run("completion fish")
 	p.Broker("log.dirs=/var/lib/gregor")
 	p.Topic("orders", 1, "a", "b")
 	p.Topic("billing-totals-changelog", 1)
@@ -21,4 +23,20 @@ func TestToolsPage(t *testing.T) {
 	p.Sh("kafka-run-class.sh kafka.tools.StreamsResetter --bootstrap-servers localhost:9092 --application-id billing --dry-run", "Dry run")
 	p.Sh("kafka-run-class.sh -daemon -name list -loggc kafka.admin.TopicCommand --bootstrap-server localhost:9092 --list")
 	p.Background("cat logs/list.out").Until("billing-totals-changelog\norders\n")
+}
+
+func TestProfilesPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/profiles.md")
+	p.Background("gregor up --data plain").Prints("Ctrl-C ends", "registry is at http://localhost:8081")
+	p.Run("--create", "Using the profile dev (localhost:9092)", "Created topic orders")
+
+	const add = "profile add local --use --command-config data/secure/clients/admin.properties --registry https://localhost:8084"
+	p.Start("gregor up --secure").Prints(add)
+	p.Run(add)
+	p.Run("profile list", "*  local", "SASL_SSL", "admin")
+	p.Sh("cd plain && gregor acls --list && gregor schemas mode --set READONLY --profile local", "Using the profile local")
+	p.Run("--profile dev", "orders")
+	p.Run("profile remove", "Removed the profile local")
+	p.Run("GREGOR_BOOTSTRAP_SERVER", "orders")
 }

@@ -32,7 +32,7 @@ type Connection struct {
 	// file returns the settings of --command-config. It reads them once, because they may come from
 	// a pipe.
 	file func() (map[string]string, error)
-	// isTarget is set for the commands of [Target], which also take their address from the settings.
+	// isTarget is set for the commands of [Target], which have a default cluster.
 	isTarget bool
 
 	isSupplied bool           // whether the address is not from --bootstrap-server

@@ -35,7 +35,8 @@ func (c *Connection) ForRegistry(urls string, warnings io.Writer) (map[string]st
 	case urls == "" || p.hasRegistries(urls):
 		return inheritSecurity(tool.Merge(p.Settings, own), p.Bootstrap, cmp.Or(urls, p.Registry), warnings), nil
 	case isSecured(p.Settings) || hasRegistryLogin(p.Settings):
-		fmt.Fprintf(warnings, "WARN The login of the profile %s is not used for %s, which is not its registry.\n", p.name, WithoutLogin(urls))
+		fmt.Fprintf(warnings, "WARN The login of the profile %s is not used for %s, which is not its registry.\n",
+			p.name, WithoutLogin(urls))
 	}
 	return own, nil
 }

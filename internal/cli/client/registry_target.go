@@ -18,7 +18,8 @@ type RegistryTarget struct {
 
 // NewRegistryTarget declares --url, --command-config, --profile and --command-property.
 func NewRegistryTarget(f *tool.Flags) *RegistryTarget {
-	url := f.String("url", "url,...", "The registry. Without this option: "+RegistryURLKey+", that of --profile, or "+DefaultRegistryURL+".")
+	url := f.String("url", "url,...",
+		"The registry. Without this option: "+RegistryURLKey+", that of --profile, or "+DefaultRegistryURL+".")
 	f.Alias(url, "registry")
 	// The command has no option for brokers. As with other tools, a default address means that only
 	// --profile selects a profile.

@@ -50,7 +50,8 @@ func buildFeatures(flags *tool.Flags) tool.Action {
 	f.dryRun = f.Switch("dry-run", "With upgrade, downgrade, disable: check whether it would work, but change nothing.")
 	f.Output()
 	f.connection.IsComplete = func() bool {
-		return f.connection.Bootstrap.Seen() || slices.Contains(f.Rest, "version-mapping") || slices.Contains(f.Rest, "feature-dependencies")
+		return f.connection.Bootstrap.Seen() ||
+			slices.Contains(f.Rest, "version-mapping") || slices.Contains(f.Rest, "feature-dependencies")
 	}
 	tool.For("upgrade downgrade", f.metadata)
 	tool.For("upgrade downgrade version-mapping", f.release)

@@ -17,6 +17,13 @@ func Command() tool.Command {
 	return tool.Command{
 		Name: "storage", Script: "kafka-storage", Summary: "Format log directories, or show what they contain.",
 		Run: run,
+		Members: func() []tool.Command {
+			return []tool.Command{
+				{Name: "storage info", Words: tool.OptionsIn(storageInfoUsage)},
+				{Name: "storage format", Words: tool.OptionsIn(storageFormatUsage)},
+				{Name: "storage random-uuid"},
+			}
+		},
 	}
 }
 

@@ -65,6 +65,8 @@ type Command struct {
 	// such a command, for shell completion.
 	Run   func(ctx context.Context, args []string, io IO) int
 	Words func() []string
+	// Members returns the subcommands of such a command, if its first argument selects one.
+	Members func() []Command
 }
 
 // ScriptFile returns the name of the script's file.

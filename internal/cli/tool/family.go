@@ -3,16 +3,13 @@ package tool
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 )
 
 // Family returns a command whose first argument selects a subcommand from members. A member's name
 // includes the family's name, as in "migrate check".
 func Family(name, summary string, members func() []Command) Command {
 	run := func(ctx context.Context, args []string, io IO) int { return runMember(ctx, name, members(), args, io) }
-	words := func() []string { return memberWords(name, members()) }
-	return Command{Name: name, Summary: summary, Run: run, Words: words}
+	return Command{Name: name, Summary: summary, Run: run, Members: members}
 }
 
 func runMember(ctx context.Context, family string, members []Command, args []string, io IO) int {
@@ -36,17 +33,4 @@ func runMember(ctx context.Context, family string, members []Command, args []str
 		fmt.Fprintf(out, "  gregor %-18s %s\n", c.Name, c.Summary)
 	}
 	return code
-}
-
-// memberWords returns the commands and their options, for completion.
-func memberWords(family string, members []Command) []string {
-	var list []string
-	for _, c := range members {
-		list = append(list, strings.TrimPrefix(c.Name, family+" "))
-		for _, f := range c.Flags().All() {
-			list = append(list, "--"+f.Name())
-		}
-	}
-	slices.Sort(list)
-	return slices.Compact(list)
 }

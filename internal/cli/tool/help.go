@@ -88,7 +88,7 @@ func OptionsIn(usage string) func() []string {
 	return func() (options []string) {
 		for line := range strings.Lines(usage) {
 			if words := strings.Fields(line); len(words) > 1 && strings.HasPrefix(line, "  -") {
-				name, _, _ := strings.Cut(words[0], "=")
+				name, _, _ := strings.Cut(strings.TrimSuffix(words[0], ","), "=")
 				options = append(options, name)
 			}
 		}

@@ -113,7 +113,7 @@ func (s *Site) Localize(text string) string {
 var defaultPorts = []struct{ tool, unless, option string }{
 	{`gregor up\b`, `--port`, "--port 9092"},
 	{`gregor secure\b`, `--port|--add-client|--add-node|--renew`, "--port 9092"},
-	{`gregor schemas [a-z][a-z-]*`, `--url`, "--url http://localhost:8081"},
+	{`gregor schemas [a-z][a-z-]*`, `--url|--profile`, "--url http://localhost:8081"},
 	{`(avro|protobuf|json-schema)-console-(producer|consumer)`,
 		`schema\.registry\.url`, "--property schema.registry.url=http://localhost:8081"},
 	{`zookeeper-security-migration(\.sh)?`, `--zookeeper\.connect`, "--zookeeper.connect localhost:2181"},
