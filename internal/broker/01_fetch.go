@@ -39,6 +39,7 @@ import (
 func (b *Broker) fetch(_ context.Context, r *server.Request) {
 	f := &servedFetch{Request: r, b: b, principal: r.Conn.Principal()}
 	req := r.Body.(*kmsg.FetchRequest)
+	r.CountFetch(fetch.IsFromFollower(req))
 	if fetch.NeedsMessages(req) || fetch.NeedsOldCommits(req) && b.server.ServesOld() {
 		b.fetches.ServeOld(&f.call, f, req)
 		return

@@ -174,6 +174,7 @@ func (b *Broker) metadataOf(
 					bad.ErrorCode = code
 				}
 				bad.IsInternal = ident.IsInternal(*requested.Topic)
+				noteMissingTopic(r, *requested.Topic, bad.ErrorCode)
 			}
 		}
 		if t == nil {

@@ -18,6 +18,7 @@ import (
 func (b *Broker) initProducerID(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.InitProducerIDRequest)
 	reply := func(p txn.Producer, err *kerr.Error) {
+		noteTxnRefusal(r, deref(req.TransactionalID), err)
 		resp := req.ResponseKind().(*kmsg.InitProducerIDResponse)
 		resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch
 		resp.ErrorCode = txnErrorCode(err, r.Version < 4)

@@ -17,7 +17,14 @@ import (
 // 4 (KIP-890), the sender is a broker, and one request can cover several transactions. The broker
 // either adds partitions, or only verifies that they are already in the transaction.
 func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
-	b.AddPartitionsToTxn(r.Version, r.Body.(*kmsg.AddPartitionsToTxnRequest), func(resp *kmsg.AddPartitionsToTxnResponse) { r.Reply(resp) })
+	req := r.Body.(*kmsg.AddPartitionsToTxnRequest)
+	b.AddPartitionsToTxn(r.Version, req, func(resp *kmsg.AddPartitionsToTxnResponse) {
+		// Only the response to a producer has Topics. The coordinator's error is in each partition.
+		if len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {
+			noteTxnRefusal(r, req.TransactionalID, kerr.TypedErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
+		}
+		r.Reply(resp)
+	})
 }
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.

@@ -19,6 +19,7 @@ func (b *Broker) addOffsetsToTxn(_ context.Context, r *server.Request) {
 	producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
 	b.txns.AddPartitions(req.TransactionalID, producer,
 		[]ident.TopicPartition{b.offsetsPartition(req.Group)}, 0, true, func(err *kerr.Error) {
+			noteTxnRefusal(r, req.TransactionalID, err)
 			resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
 			resp.ErrorCode = txnErrorCode(err, r.Version < 2)
 			r.Reply(resp)

@@ -21,6 +21,7 @@ func (b *Broker) endTxn(_ context.Context, r *server.Request) {
 	}
 	b.txns.EndTxn(req.TransactionalID, txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch},
 		req.Commit, version, func(p txn.Producer, err *kerr.Error) {
+			noteTxnRefusal(r, req.TransactionalID, err)
 			resp := req.ResponseKind().(*kmsg.EndTxnResponse)
 			resp.ErrorCode = txnErrorCode(err, r.Version < 2)
 			resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch

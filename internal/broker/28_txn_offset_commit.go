@@ -54,6 +54,7 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 	}
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return len(t.Partitions) == 0 })
 	fail := func(code int16) {
+		noteTxnRefusal(r, req.TransactionalID, kerr.TypedErrorForCode(code))
 		for _, w := range codes {
 			*w = txnCommitCode(code, r.Version)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/network/refusal"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/wire"
 
@@ -54,6 +55,13 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	}
 	if trash.AsksForList(req) {
 		b.listTrash(r, resp)
+	}
+	if refusal.IsAsked(req) {
+		b.answerOnWorker(r, func() kmsg.Response {
+			b.refusalsFor(b.caller(r)).Put(resp)
+			return resp
+		})
+		return
 	}
 	if health.IsAsked(&req.UnknownTags) {
 		b.replyWithProblems(r, resp)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/sequencer"
 	"gregor/internal/metadata"
+	"gregor/internal/network/refusal"
 	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -84,13 +85,14 @@ func (n *authorizingNode) SchemaRegistry() (topic, group string) {
 	return v.String("schema.registry.topic"), v.String("schema.registry.group.id")
 }
 
-// LogDenial writes a denial to the log and to the audit log, at most once a minute for each client,
-// operation and resource.
+// LogDenial puts a denial into the table of refusals. It writes the denial to the log and to the
+// audit log at most once a minute for each client, operation and resource.
 //
 // Each combination of API and operation has its own rate limit, and existing topics are counted
 // apart from unknown topics. So a client cannot hide a denial in a flood of denials for another API
 // or for invented topic names.
 func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string, reason acl.Reason) {
+	n.noteDenial(c, op, refusal.Resource{Type: kind, Name: name})
 	resource := acl.Resource(kind, name)
 	class := "denials of " + acl.OperationName(op) + " in " + kmsg.NameForKey(c.Key)
 	if kind == topics && n.image().Topic(name) == nil {

@@ -177,6 +177,9 @@ func (tb *testBroker) publish(records ...metadata.Record) {
 	image := d.Image(tb.image.Offset()+int64(len(records)), 1)
 	tb.mu.Unlock()
 	tb.manager.Publish(d, image)
+	if tb.b != nil && tb.b.authorizer != nil {
+		tb.b.authorizer.Publish(d, image)
+	}
 	tb.mu.Lock()
 	tb.image = image
 	tb.mu.Unlock()

@@ -46,6 +46,11 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 	return err
 }
 
+// schemaError marks an error of schema validation for the table of refusals.
+type schemaError struct{ error }
+
+func (e schemaError) Unwrap() error { return e.error }
+
 // refuse rejects a batch that has failed schema validation, unless the batch is a retry of one that
 // is already in the log.
 //
@@ -53,7 +58,7 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 // of these gaps. So refuse must run in order, after the earlier batches have been appended or
 // rejected.
 func (w producedBatch) refuse() {
-	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, w.refusal)
+	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, schemaError{w.refusal})
 	if errors.Is(err, w.refusal) && errors.Is(err, record.ErrInvalidRecord) {
 		w.part.Traffic().UnregisteredRecords.Add(int64(w.batch.NumRecords()))
 	}

@@ -1,24 +1,21 @@
 package broker
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/network/server"
-	"gregor/internal/protocol/record"
-	"gregor/internal/storage/replica"
 )
 
-func countWritten(t *replica.Traffic, batch record.Batch, duplicate bool) {
-	t.Produces.Add(1)
-	if !duplicate {
-		t.RecordsIn.Add(int64(batch.NumRecords()))
-		t.BytesIn.Add(int64(len(batch)))
+// countRefused counts a refused batch. Kafka does not count the errors that it expects as failures,
+// and sends no log start offset with the same errors. Unlike in Kafka, a storage error is a failure.
+func (p *produceState) countRefused(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, code int16) {
+	part, err := p.b.partition(p.Version >= 13, t.Topic, t.TopicID, in.Partition)
+	if err != nil {
+		return
 	}
-}
-
-func (p *produceState) countRefused(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition) {
-	if part, err := p.b.partition(p.Version >= 13, t.Topic, t.TopicID, in.Partition); err == nil {
-		part.Traffic().Produces.Add(1)
+	part.Traffic().Produces.Add(1)
+	if hasLogStartOffset(code) || code == kerr.KafkaStorageError.Code {
 		part.Traffic().FailedProduces.Add(1)
 	}
 }

@@ -48,11 +48,11 @@ func (v *visit) web(ctx context.Context) {
 	// Use a bare http.Transport, so that requests follow no redirects and use no proxy.
 	s := &site{base: base, timeout: v.Timeout, transport: &http.Transport{DialTLSContext: v.dialTLS}}
 	defer s.transport.CloseIdleConnections()
-	b.refusals, b.pages = map[string]string{}, map[string][]byte{}
+	b.notReady, b.pages = map[string]string{}, map[string][]byte{}
 	for _, path := range []string{"/health", "/ready"} {
 		body, code, err := s.get(ctx, path)
 		if code == http.StatusServiceUnavailable {
-			b.refusals[path] = strings.TrimSpace(string(body[:min(len(body), maxRefusalBytes)]))
+			b.notReady[path] = strings.TrimSpace(string(body[:min(len(body), maxRefusalBytes)]))
 		} else {
 			v.failed(err, checkHealth)
 		}

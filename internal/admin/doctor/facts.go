@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/network/refusal"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/lag"
 )
@@ -48,13 +49,14 @@ type broker struct {
 	// are unknown. The doctor reads them between taking Samples[0] and Samples[1].
 	Transactions []transaction  `json:"transactions"`
 	Problems     []health.Tally `json:"problems,omitempty"`
+	Refusals     refusal.Answer `json:"refusals,omitzero"`
 	// Tiered describes the tiered partitions that the broker leads.
 	Tiered []tieredLog `json:"tieredPartitions,omitempty"`
 
 	reportedProblems bool
 	foreign          bool // foreign is set if the address leads to another cluster's broker.
 	settings         settings
-	refusals         map[string]string // refusals holds the 503 responses of /health and /ready.
+	notReady         map[string]string // notReady holds the 503 responses of /health and /ready.
 	clock            *clockOffset      // The offset of the broker's clock, or nil if unknown.
 	files            *fileUse          // the number of open files and its limit, or nil if unknown
 	pages            map[string][]byte // HTTP responses, by their file name in the support bundle

@@ -13,6 +13,7 @@ const (
 	checkQuorum       = "quorum"
 	checkHealth       = "health"
 	checkProblems     = "problems"
+	checkRefusals     = "refusals"
 	checkOffline      = "offline-partitions"
 	checkReplicas     = "replicas"
 	checkMinISR       = "min-insync-replicas"
@@ -110,6 +111,7 @@ func judge(f *facts) Report {
 		{checkQuorum, judgeQuorum},
 		{checkHealth, judgeHealth},
 		{checkProblems, judgeProblems},
+		{checkRefusals, judgeRefusals},
 		{checkOffline, judgeOffline},
 		{checkReplicas, judgeReplicas},
 		{checkMinISR, judgeMinISR},

@@ -27,10 +27,10 @@ const (
 
 func judgeHealth(f *facts) (found findings) {
 	for _, b := range f.Brokers {
-		if why, refused := b.refusals["/health"]; refused {
+		if why, refused := b.notReady["/health"]; refused {
 			found.add(StatusError, fmt.Sprintf("Broker %d is not healthy: %q.", b.ID, why),
 				"Read its log, remove the cause, and restart it.")
-		} else if why, refused := b.refusals["/ready"]; refused {
+		} else if why, refused := b.notReady["/ready"]; refused {
 			found.add(StatusWarning, fmt.Sprintf("Broker %d is not ready: %q.", b.ID, why),
 				"Restart no other node until it is ready. If that takes long, read its log.")
 		}

@@ -99,7 +99,7 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 		{"no controller", func() { f.Quorum.Leader = -1 }, "quorum error", ""},
 		{"voter behind", func() { f.Quorum.Voters[2].CaughtUpMs = -1 }, "quorum warning", "controller 3"},
 		{"even quorum", func() { f.Quorum.Voters = f.Quorum.Voters[:2] }, "quorum note", ""},
-		{"not healthy", func() { b.refusals = map[string]string{"/health": "why"} }, "health error", `"why"`},
+		{"not healthy", func() { b.notReady = map[string]string{"/health": "why"} }, "health error", `"why"`},
 		{"offline", func() { p.Leader, p.ISR = -1, nil }, "offline-partitions error", "t-0 (replicas [1 2 3])"},
 		{"offline for good", func() { p.Leader, p.ISR = -1, nil }, "offline-partitions error", "--bootstrap-server"},
 		{"lagging", func() { p.ISR = p.ISR[:2] }, "replicas warning", "Broker 3 is out of sync"},

@@ -47,13 +47,13 @@ func (r Report) Lines() []string {
 	return out
 }
 
-// affectedLines formats the affected items of a finding on one line. Problems reported by nodes get
+// affectedLines formats the affected items of a finding on one line. Problems and refusals get
 // one line each, because they include their cause.
 func affectedLines(check string, affected []string) []string {
 	switch {
 	case len(affected) == 0:
 		return nil
-	case check != checkProblems:
+	case check != checkProblems && check != checkRefusals:
 		return []string{some(affected)}
 	}
 	return firstLines(affected)

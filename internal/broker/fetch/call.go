@@ -163,16 +163,24 @@ func (c *Call) view() view {
 	return view{version: c.version, access: c.request.Access(), committed: c.committed, client: c.memory.client}
 }
 
+// IsFromFollower reports whether a request claims to come from a replica.
+func IsFromFollower(body *kmsg.FetchRequest) bool {
+	id, _ := senderOf(body)
+	return id >= 0
+}
+
 // followerOf returns the follower that sent the request, or nil for a client.
 func followerOf(body *kmsg.FetchRequest) *replica.ReplicaRead {
-	id := body.ReplicaID
-	epoch := int64(-1)
-	if body.Version >= versionReplicaState {
-		id = body.ReplicaState.ID
-		epoch = body.ReplicaState.Epoch
-	}
+	id, epoch := senderOf(body)
 	if id < 0 {
 		return nil
 	}
 	return &replica.ReplicaRead{ID: id, BrokerEpoch: epoch}
+}
+
+func senderOf(body *kmsg.FetchRequest) (replicaID int32, brokerEpoch int64) {
+	if body.Version >= versionReplicaState {
+		return body.ReplicaState.ID, body.ReplicaState.Epoch
+	}
+	return body.ReplicaID, -1
 }

@@ -71,7 +71,9 @@ func (c *Call) countTraffic(answers []wire.FetchPartition) {
 		traffic := c.parts[i].replica.Traffic()
 		traffic.Fetches.Add(1)
 		switch {
-		case answer.ErrorCode != 0:
+		// As in Kafka, a wrong offset or a change of the leader is no failure.
+		case answer.ErrorCode == kerr.UnknownServerError.Code, answer.ErrorCode == kerr.KafkaStorageError.Code,
+			answer.ErrorCode == kerr.CorruptMessage.Code:
 			traffic.FailedFetches.Add(1)
 		case answer.Records == nil:
 		case c.follower != nil:

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/admin/doctor"
 	"gregor/internal/base/health"
 	"gregor/internal/cli/tooltest"
+	"gregor/internal/network/refusal"
 )
 
 // startBroker starts a fake healthy broker that reports the given web.listener. The optional
@@ -30,6 +31,7 @@ func startBroker(t *testing.T, web string, change func(kmsg.Response)) string {
 		case *kmsg.DescribeClusterResponse:
 			r.ClusterAuthorizedOperations = 1 << kmsg.ACLOperationDescribe
 			health.Answer{}.Put(&r.UnknownTags)
+			refusal.Answer{}.Put(r)
 		case *kmsg.DescribeConfigsResponse:
 			r.Resources = []kmsg.DescribeConfigsResponseResource{{Configs: []kmsg.DescribeConfigsResponseResourceConfig{
 				{Name: "web.listener", Value: &web},
@@ -85,6 +87,7 @@ func TestMissingPermissionIsReported(t *testing.T) {
 		case *kmsg.DescribeClusterResponse:
 			r.ClusterAuthorizedOperations = 0
 			health.Answer{Denied: true}.Put(&r.UnknownTags)
+			refusal.Answer{OnlyOwn: true}.Put(r)
 		case *kmsg.DescribeConfigsResponse:
 			r.Resources[0].ErrorCode = denied
 		case *kmsg.DescribeLogDirsResponse:
@@ -94,7 +97,8 @@ func TestMissingPermissionIsReported(t *testing.T) {
 		}
 	})
 	checks := strings.Fields(
-		"quorum health problems offline-partitions replicas min-insync-replicas disks groups transactions settings clocks file-limits")
+		"quorum health problems refusals offline-partitions replicas min-insync-replicas " +
+			"disks groups transactions settings clocks file-limits")
 	expect(t, 0, strings.Join(checks, " not checked, ")+" not checked", addr)
 }
 

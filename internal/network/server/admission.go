@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
+	"gregor/internal/network/refusal"
 )
 
 // admit waits until the limits allow one more connection, counts it and returns true. If the
@@ -38,7 +39,8 @@ func (s *Server) admit(c *Conn) bool {
 			})
 		}
 		s.mu.Unlock()
-		s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, c.host+" was refused: "+refused)
+		s.limited.Note(health.ConnectionsLimited, "listener "+c.listener, c.host+" was refused: "+refused)
+		c.noteRefusal(refusal.Connection, "", refused)
 		if times, ok := s.MayLog(logging.SourceOf("", c.host), "refused connections", c.host); ok {
 			s.log.Warn("connection refused", "address", c.net.RemoteAddr().String(),
 				"listener", c.listener, "reason", refused, "occurrences", times)
@@ -87,8 +89,8 @@ func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 		if full != "" && !logged {
 			logged = true
 			// The connection limit becomes a health problem if one connection waits for a long time
-			// (s.problems), or if many connections each wait briefly (s.refusals).
-			s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
+			// (s.problems), or if many connections each wait briefly (s.limited).
+			s.limited.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)
 			if times, ok := s.MayLog(logging.Source{}, "full listeners", c.listener); ok {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gregor/internal/base/neterr"
+	"gregor/internal/network/refusal"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -288,6 +289,7 @@ func (c *Conn) closeAfter(err error) {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.Refuse(errors.New("timed out reading a request (after connections.max.idle.ms, or earlier if queued.max.request.bytes is set)"))
 	default:
+		c.noteInvalid(err)
 		c.Refuse(err)
 	}
 }
@@ -309,7 +311,7 @@ func (c *Conn) Refuse(err error) {
 		args = append(args, "subject", subject)
 	}
 	if request, ok := errors.AsType[*unsupportedError](err); ok && request.clientID != "" {
-		subject = printableID(request.clientID) // each client of a host gets its own line
+		subject = refusal.PrintableID(request.clientID) // each client of a host gets its own line
 		args = append(args, "client_id", subject)
 	}
 	c.warn("closed connections", message+subject, message, args...)

@@ -22,11 +22,12 @@ type Request struct {
 	Conn          *Conn
 	Body          kmsg.Request
 
-	frame  wire.Frame
-	pooled bool
-	began  time.Duration // start time if the request is sampled for metrics, otherwise 0
-	slot   slotID        // the request's position in the reply queue
-	work   *workTimer    // nil if the request's time is not charged to a quota
+	frame        wire.Frame
+	pooled       bool
+	fromFollower bool          // see CountFetch
+	began        time.Duration // start time if the request is sampled for metrics, otherwise 0
+	slot         slotID        // the request's position in the reply queue
+	work         *workTimer    // nil if the request's time is not charged to a quota
 	// Amend, if not nil, modifies the response before Reply sends it. The broker uses it to apply
 	// the results of authorization.
 	Amend func(kmsg.Response)
@@ -104,6 +105,7 @@ const inlineRecords = 8 << 10
 // ReplyFetch sends a response whose records are ranges of files.
 func (r *Request) ReplyFetch(resp *wire.FetchResponse) {
 	r.errorCounts().addFetch(resp)
+	r.Conn.server.recordStage(&r.fetchStats().Answered, r.began)
 	pool := &r.Conn.server.pool
 	resp.ThrottleMs = r.throttled(resp.ThrottleMs)
 	all, head, parts := resp.Append(pool.Get(1 << 10)[:0], r.CorrelationID)

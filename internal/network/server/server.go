@@ -16,6 +16,7 @@ import (
 	"gregor/internal/base/logging"
 	"gregor/internal/base/memory"
 	"gregor/internal/config"
+	"gregor/internal/network/refusal"
 	"gregor/internal/protocol/wire"
 )
 
@@ -60,8 +61,9 @@ type Server struct {
 	began          time.Time // origin of the monotonic times in Conn and Request
 	log            *slog.Logger
 	problems       health.Board
-	refusals       health.Recent // connections that a limit has recently refused or delayed
-	oldClients     oldClients
+	limited        health.Recent // connections that a limit has recently refused or delayed
+	refusals       refusal.Table
+	servedOld      refusal.Table // the requests that old.clients.enable=false would refuse
 
 	pool        wire.Pool
 	copies      copyBuffers
@@ -214,8 +216,10 @@ func (s *Server) Serve(name string, l net.Listener) error {
 // clients. Pass it to [health.Board.Watch].
 func (s *Server) ReportProblems(report health.Report) {
 	s.problems.ReportTo(report)
-	s.refusals.Report(report)
-	s.oldClients.report(report)
+	s.limited.Report(report)
+	served, refused := s.OldRequests()
+	reportOldClients(report, health.OldClient, served)
+	reportOldClients(report, health.OldClientRefused, refused)
 }
 
 func (s *Server) accept(name string, nc net.Conn) {

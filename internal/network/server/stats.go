@@ -20,7 +20,29 @@ type Stats struct {
 	Throttled, ThrottledMs atomic.Int64 // the number of throttled responses, and their total delay
 	FailedLogins           atomic.Int64
 
+	// ConsumerFetches and FollowerFetches divide a broker's Fetch requests by their sender.
+	ConsumerFetches, FollowerFetches FetchStats
+
 	codes codeFinder
+}
+
+// FetchStats contains the counters of the Fetch requests from one kind of sender.
+type FetchStats struct {
+	Requests atomic.Int64
+	Answered timing.Histogram
+}
+
+// CountFetch adds a Fetch request to the counters of its kind of sender.
+func (r *Request) CountFetch(fromFollower bool) {
+	r.fromFollower = fromFollower
+	r.fetchStats().Requests.Add(1)
+}
+
+func (r *Request) fetchStats() *FetchStats {
+	if r.fromFollower {
+		return &r.Conn.server.stats.FollowerFetches
+	}
+	return &r.Conn.server.stats.ConsumerFetches
 }
 
 // APIStats contains the counters of one API. All durations are measured from the moment when the

@@ -158,6 +158,7 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	if err != nil {
 		return Appended{AppendInfo: info, LeaderEpoch: ld.epoch}, err
 	}
+	p.traffic.countAppend(&a, &info)
 	return Appended{info, ld.epoch, ld.appended(info.LastOffset + 1)}, nil
 }
 

@@ -141,13 +141,13 @@ func Refusal(code int16, message *string) error {
 	if code == 0 || message == nil || *message == "" {
 		return kerr.ErrorForCode(code)
 	}
-	return refusal{kerr.TypedErrorForCode(code), *message}
+	return brokerError{kerr.TypedErrorForCode(code), *message}
 }
 
-type refusal struct {
+type brokerError struct {
 	code    *kerr.Error
 	message string
 }
 
-func (r refusal) Error() string { return r.message + " (" + r.code.Message + ")" }
-func (r refusal) Unwrap() error { return r.code }
+func (r brokerError) Error() string { return r.message + " (" + r.code.Message + ")" }
+func (r brokerError) Unwrap() error { return r.code }

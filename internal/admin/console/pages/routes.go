@@ -51,6 +51,7 @@ func Routes() []Route {
 			actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
 		{Path: "/topic/schemas", menu: "Topics", schemas: true, show: topicSubjects},
 		settingsRoute("Topics", topicSettings),
+		{Path: "/topic/refusals", menu: "Topics", show: topicRefusals},
 		{Path: "/trash", menu: "Topics", tab: "Trash", show: trashedTopics},
 		{Path: "/trash/topic", menu: "Topics", show: trashedTopic, actions: []action{
 			{"restore-topic", restoreTopic, "The topic is restored."},
@@ -89,6 +90,7 @@ func Routes() []Route {
 		}},
 		{Path: "/controllers", menu: "Cluster", tab: "Controllers", show: controllers},
 		{Path: "/transactions", menu: "Transactions", show: transactions},
+		{Path: "/refusals", menu: "Refusals", show: refusals},
 		{Path: "/users", menu: "Security", tab: "Users", show: users,
 			actions: []action{{"create-user", createUser, "The user is created."}}},
 		{Path: "/user", menu: "Security", show: user, actions: []action{

@@ -53,7 +53,7 @@ func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, e
 		p.Tabs = []view.Link{
 			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"),
 			r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
-			r.tab("Delete records", "/topic/delete-records"),
+			r.tab("Refusals", "/topic/refusals"), r.tab("Delete records", "/topic/delete-records"),
 		}
 		if r.Schemas != nil {
 			p.Tabs = slices.Insert(p.Tabs, 3, r.tab("Subjects", "/topic/schemas"))

@@ -1,13 +1,6 @@
 package collect
 
-import (
-	"strconv"
-
-	"gregor/internal/base/metrics"
-	"gregor/internal/network/server"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
-)
+import "gregor/internal/base/metrics"
 
 // clients adds the metrics that clients have pushed (KIP-714). Their names become label values, so
 // that a client cannot forge a metric of the broker.
@@ -24,25 +17,6 @@ func (s *scrape) clients() {
 				seen[l] = true
 				f.Float(l, v.Number)
 			}
-		}
-	}
-}
-
-// oldClients adds the clients that have recently used request versions that Kafka 4 has removed.
-func (s *scrape) oldClients() {
-	f := s.Counter("gregor_old_client_requests_total", "Requests in versions that Apache Kafka 4 has removed.")
-	counts := map[server.OldUse]int64{}
-	for _, srv := range s.servers() {
-		srv.CountOldRequests(counts)
-	}
-	for use, n := range counts {
-		result := "served"
-		if use.Refused {
-			result = "refused"
-		}
-		if s.admit(1) {
-			l := metrics.Label("client_id", use.ClientID).With("request", kmsg.NameForKey(use.Key))
-			f.Int(l.With("version", strconv.Itoa(int(use.Version))).With("result", result), n)
 		}
 	}
 }

@@ -1,0 +1,48 @@
+package doctor
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/network/refusal"
+)
+
+func TestOnlyLostRecordsAndLastingRefusalsAreWarnings(t *testing.T) {
+	const long = 10 * time.Minute
+	for _, c := range []struct {
+		reason      refusal.Reason
+		request     string
+		silent      bool
+		lasted, age time.Duration
+		want        Status
+	}{
+		{refusal.InvalidRecord, "Produce", false, 0, 0, StatusWarning},
+		{refusal.InvalidRecord, "Produce", false, 0, long, StatusNote},
+		{refusal.Denied, "Produce", false, 0, 0, StatusWarning},
+		{refusal.Denied, "Metadata", false, long, 0, StatusWarning},
+		{refusal.Denied, "DescribeConfigs", false, long, 0, StatusNote},
+		{refusal.UnknownTopic, "Metadata", false, long, 0, StatusNote},
+		{refusal.UnknownTopic, "Produce", false, 0, 0, StatusNote},
+		{refusal.UnknownTopic, "Produce", true, 0, 0, StatusWarning},
+		{refusal.Unavailable, "Produce", true, 0, 0, StatusNote},
+		{refusal.Fenced, "EndTxn", false, 0, 0, StatusNote},
+		{refusal.Fenced, "EndTxn", false, long, 0, StatusWarning},
+		{refusal.TooFewReplicas, "Produce", false, long, 2 * time.Minute, StatusNote},
+		{refusal.TooFewReplicas, "Produce", false, long, long, StatusOK},
+		{refusal.LoginFailed, "", false, long, 0, StatusWarning},
+		{refusal.Connection, "", false, long, 0, StatusNote},
+		{"of a newer broker", "", false, 0, 0, StatusNote},
+	} {
+		f := healthy()
+		last := f.Time.Add(-c.age)
+		key := refusal.Key{Reason: c.reason, Request: c.request}
+		f.Brokers[1].Refusals.Rows = []refusal.Row{{Key: key, Silent: c.silent, Since: last.Add(-c.lasted), Last: last}}
+		got := StatusOK
+		for _, finding := range judgeRefusals(f) {
+			got = finding.Severity
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
