@@ -8,6 +8,7 @@ package metrics
 import (
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -76,12 +77,28 @@ func (f *Family) Int(l Labels, v int64) {
 	f.line("", l, strconv.AppendInt(digits[:0], v, 10))
 }
 
-// Float adds a series with the given labels and a floating-point value.
-func (f *Family) Float(l Labels, v float64) { f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64)) }
+// Unknown returns the value for a measurement that does not exist. It is NaN, so a result that is
+// computed from it is unknown too.
+func Unknown() float64 { return math.NaN() }
 
-// Times adds a histogram of durations, in seconds. It merges adjacent buckets of c in pairs.
+// Float adds a series with the given labels and a floating-point value. It leaves the series out if
+// the value is [Unknown].
+func (f *Family) Float(l Labels, v float64) {
+	if !math.IsNaN(v) {
+		f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64))
+	}
+}
+
+// Count is like Int, but leaves the series out if n is negative, which stands for unknown.
+func (f *Family) Count(l Labels, n int64) {
+	if n >= 0 {
+		f.Int(l, n)
+	}
+}
+
+// Times adds a histogram of durations, in seconds.
 func (f *Family) Times(l Labels, c timing.Counts) {
-	for i := 0; i < timing.Buckets; i += 2 {
+	for i := range timing.Buckets {
 		bound := "+Inf"
 		if i < timing.Buckets-1 {
 			bound = strconv.FormatFloat(timing.Bound(i).Seconds(), 'g', 8, 64)

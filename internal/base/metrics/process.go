@@ -35,28 +35,30 @@ func Process(p *Page) {
 	if runtime.GOOS != "linux" {
 		return
 	}
-	p.Gauge("jvm_threads_current", "Threads of the operating system.").Int("", ProcValue("status", "Threads:"))
-	p.Gauge("process_resident_memory_bytes", "Resident memory.").Int("", ProcValue("status", "VmRSS:")<<10)
-	p.Gauge("process_max_fds", "The limit of file descriptors.").Int("", ProcValue("limits", "Max open files"))
-	p.Gauge("process_open_fds", "Open file descriptors.").Int("", openFiles())
+	p.Gauge("jvm_threads_current", "Threads of the operating system.").Count("", ProcValue("status", "Threads:"))
+	p.Gauge("process_resident_memory_bytes", "Resident memory.").Count("", ProcValue("status", "VmRSS:")<<10)
+	p.Gauge("process_max_fds", "The limit of file descriptors.").Count("", ProcValue("limits", "Max open files"))
+	p.Gauge("process_open_fds", "Open file descriptors.").Count("", openFiles())
 	p.Counter("process_cpu_seconds_total", "Processor time.").Float("", CPUSeconds())
 }
 
 // ProcValue finds the line of /proc/self/file that starts with name, and returns the number that
-// follows. It returns 0 if there is no such line.
+// follows. It returns -1 if there is no such line.
 func ProcValue(file, name string) (n int64) {
 	text, _ := os.ReadFile("/proc/self/" + file)
 	_, rest, _ := strings.Cut(string(text), "\n"+name)
-	_, _ = fmt.Sscan(rest, &n)
+	if _, err := fmt.Sscan(rest, &n); err != nil {
+		return -1
+	}
 	return n
 }
 
-// CPUSeconds returns the processor time of this process. It is 0 except on Linux.
+// CPUSeconds returns the processor time of this process. It is [Unknown] except on Linux.
 func CPUSeconds() float64 {
 	text, _ := os.ReadFile("/proc/self/stat")
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	if len(fields) < 13 {
-		return 0
+		return Unknown()
 	}
 	user, _ := strconv.ParseFloat(fields[11], 64)
 	system, _ := strconv.ParseFloat(fields[12], 64)
@@ -68,6 +70,9 @@ func openFiles() int64 {
 	if info, err := os.Stat("/proc/self/fd"); err == nil && info.Size() > 0 {
 		return info.Size()
 	}
-	entries, _ := os.ReadDir("/proc/self/fd")
+	entries, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		return -1
+	}
 	return int64(len(entries))
 }

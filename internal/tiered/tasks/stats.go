@@ -41,6 +41,9 @@ type PartitionStats struct {
 	// waiting for upload.
 	CopyDueSince time.Time
 
+	// Planned is set once the following fields have been computed.
+	Planned bool
+
 	DeleteLagSegments int
 	DeleteLagBytes    int64
 
@@ -82,6 +85,7 @@ func (p *partition) currentFindings() findings {
 func (s *PartitionStats) notePlan(f facts, plan deletionPlan, took time.Duration) {
 	_, finishedBytes := f.view.Total(tiered.CopyFinished)
 	_, deletingBytes := f.view.Total(tiered.DeleteStarted)
+	s.Planned = true
 	s.RemoteSegments = f.view.Len()
 	s.RemoteBytes = finishedBytes + deletingBytes
 	s.DeleteLagSegments = plan.due.segments

@@ -198,7 +198,9 @@ func (p prometheus) fills(path string, wanted chosen) int {
 	panels := withQueries(d.Panels)
 	for _, panel := range panels {
 		for _, target := range panel.Targets {
-			if runtime.GOOS == "linux" || !strings.Contains(panel.Description, "Only on Linux") {
+			if strings.Contains(panel.Description, "Empty while") {
+				p.holds("last_over_time((" + values.expand(target.Expr) + ")[10m:1s])")
+			} else if runtime.GOOS == "linux" || !strings.Contains(panel.Description, "Only on Linux") {
 				p.holds(values.expand(target.Expr))
 			}
 		}

@@ -169,7 +169,7 @@ func (p prometheus) hasWhatStrimziSelects(namespace, cluster string) {
 		`namespace=%q, strimzi_io_cluster="%[2]s", strimzi_io_name="%[2]s-kafka", kubernetes_pod_name=~"%[2]s-.+", container="kafka"`,
 		namespace, cluster)
 	for _, words := range strimziMetrics(p.t) {
-		p.holds(words[0] + "{" + labels + "}")
+		p.holds("last_over_time(" + words[0] + "{" + labels + "}[10m])")
 	}
 	p.holds(fmt.Sprintf(`count(kubelet_volume_stats_available_bytes{namespace=%q, persistentvolumeclaim=~"data-%s-.+"} > 0) == 3`,
 		namespace, cluster))

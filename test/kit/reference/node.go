@@ -36,6 +36,8 @@ type NodeOptions struct {
 	// Fast selects the JVM options of kafka-server-start, including a 1 GB heap, for benchmarks.
 	// The default options favor a quick start and little memory.
 	Fast bool
+	// Main replaces the main class kafka.Kafka, and Classes is the directory that has that class.
+	Main, Classes string
 }
 
 // StartNode starts a KRaft node and returns when its port answers.
@@ -74,6 +76,9 @@ func (k *Kafka) StartNode(ctx context.Context, o NodeOptions) (*Node, error) {
 		}
 	}
 	command := []string{"kafka.Kafka", file}
+	if o.Main != "" {
+		command = []string{"-cp", o.Classes + string(os.PathListSeparator) + k.ClassPath(), o.Main, file}
+	}
 	if o.Fast {
 		command = slices.Concat([]string{"-Xmx1G", "-Xms1G"}, fast, command)
 	}

@@ -36,35 +36,39 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	}
 }
 
-// cluster adds the cluster-wide metrics. Only the active controller reports nonzero gauges, so that
-// their sum over all nodes is correct.
+// cluster adds the cluster-wide metrics. Only the active controller reports the gauges. So their
+// sum over all nodes is correct, and has no value while no controller is active.
 func (s *scrape) cluster() {
-	var alive, fenced int64
-	active, image := s.Controller.Active(), s.image
-	if !active {
-		image = metadata.NewImage("")
-	}
+	active := s.Controller.Active()
 	sizes := s.Gauge("kafka_topic_partitions", "Partitions of a topic.")
-	for t := range image.Topics() {
-		if s.admit(1) {
+	for t := range s.image.Topics() {
+		if active && s.admit(1) {
 			sizes.Int(metrics.Label("topic", t.Name), int64(len(t.Partitions)))
 		}
 	}
-	for b := range image.Brokers() {
-		alive, fenced = alive+one(!b.Fenced), fenced+one(b.Fenced)
+	var alive, fenced int
+	for b := range s.image.Brokers() {
+		if b.Fenced {
+			fenced++
+		} else {
+			alive++
+		}
 	}
-	if active {
-		s.Gauge("kafka_brokers", "Brokers that clients are told about.").Int("", alive)
+	gauge := func(name, help string, value int) {
+		f := s.Gauge(name, help)
+		if active {
+			f.Int("", int64(value))
+		}
 	}
 	const prefix = "kafka_controller_kafkacontroller_"
 	s.Gauge(prefix+"activecontrollercount", "1 at the active controller.").Int("", one(active))
-	s.Gauge(prefix+"globaltopiccount", "Topics.").Int("", int64(image.NumTopics()))
-	s.Gauge(prefix+"globalpartitioncount", "Partitions.").Int("", int64(image.NumPartitions()))
-	s.Gauge(prefix+"offlinepartitionscount", "Partitions without a leader.").Int("", int64(image.NumLeaderless()))
-	s.Gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.").Int("",
-		int64(image.NumNotPreferred()))
-	s.Gauge(prefix+"activebrokercount", "Brokers that are not fenced.").Int("", alive)
-	s.Gauge(prefix+"fencedbrokercount", "Fenced brokers.").Int("", fenced)
+	gauge("kafka_brokers", "Brokers that clients are told about.", alive)
+	gauge(prefix+"globaltopiccount", "Topics.", s.image.NumTopics())
+	gauge(prefix+"globalpartitioncount", "Partitions.", s.image.NumPartitions())
+	gauge(prefix+"offlinepartitionscount", "Partitions without a leader.", s.image.NumLeaderless())
+	gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.", s.image.NumNotPreferred())
+	gauge(prefix+"activebrokercount", "Brokers that are not fenced.", alive)
+	gauge(prefix+"fencedbrokercount", "Fenced brokers.", fenced)
 	s.Counter("gregor_leader_elections_total", "Changes of partition leaders.").Int("", s.elections.Load())
 	s.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Elections that may have lost records.").Int("",
 		s.unclean.Load())
@@ -79,7 +83,7 @@ func one(yes bool) int64 {
 
 func (s *scrape) quorum() {
 	st := s.Controller.Status()
-	state, appended, fetched := "follower", 0.0, s.recent.rate("metadata", float64(st.EndOffset))
+	state, appended, fetched := "follower", 0.0, s.recent.rate(metadataRecords, float64(st.EndOffset))
 	if !slices.Contains(st.Voters, s.NodeID) || s.ControllerServer == nil {
 		state, st.Vote = "observer", -1
 	} else if st.Leader < 0 {
@@ -87,6 +91,7 @@ func (s *scrape) quorum() {
 	}
 	if st.Leader == s.NodeID {
 		state, appended, fetched = "leader", fetched, 0
+		st.Vote = s.NodeID // A single voter leads without an election.
 	}
 	const prefix = "kafka_server_raftmetrics_"
 	commits := s.recent.times("commits", s.Controller.CommitTimes())
@@ -98,8 +103,7 @@ func (s *scrape) quorum() {
 	s.Gauge(prefix+"log_end_offset", "The end of the metadata log.").Int("", st.EndOffset)
 	s.Gauge(prefix+"append_records_rate", "Recent records a second, as leader.").Float("", appended)
 	s.Gauge(prefix+"fetch_records_rate", "Recent records a second, from the leader.").Float("", fetched)
-	s.Gauge(prefix+"commit_latency_avg", "Recent milliseconds until a change is committed.").Float("",
-		commits.Sum.Seconds()*1e3/float64(max(commits.Total(), 1)))
+	s.Gauge(prefix+"commit_latency_avg", "Recent milliseconds until a change is committed.").Float("", averageMs(commits))
 	if s.ControllerServer == nil {
 		return
 	}

@@ -88,7 +88,14 @@ type Collector struct {
 
 // New returns a collector. The caller must subscribe it to metadata changes, as a
 // [metadata.Publisher].
-func New(p Parts) *Collector { return &Collector{Parts: p} }
+func New(p Parts) *Collector {
+	c := &Collector{Parts: p}
+	// The first scrape compares its counters with those of this moment.
+	c.recent.begin(time.Now())
+	c.recent.growth(cpuSeconds, metrics.CPUSeconds())
+	c.recent.growth(metadataRecords, float64(p.Controller.Status().EndOffset))
+	return c
+}
 
 // scrape is the state of one call of Collect.
 type scrape struct {
@@ -143,6 +150,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 		s.schemas()
 	}
 	s.leaderlessPartitions()
+	s.refusals()
 	s.Gauge("gregor_metrics_dropped_series", "Series that this page lacks because of metrics.max.series.").Int("", int64(s.dropped))
 }
 

@@ -27,12 +27,12 @@ func (s *scrape) topics() {
 		return s.Counter("kafka_server_brokertopicmetrics_"+name+"_total", help)
 	}
 	families := []*metrics.Family{
-		add("messagesin", "Records from producers."), add("bytesin", "Bytes from producers."),
+		add("messagesin", "Records from producers and coordinators."), add("bytesin", "Bytes from producers and coordinators."),
 		add("bytesout", "Bytes to consumers."), add("replicationbytesout", "Bytes to followers."),
 		add("totalproducerequests", "Partitions in Produce requests."),
-		add("failedproducerequests", "Partitions in Produce requests that got an error."),
+		add("failedproducerequests", "Partitions in Produce requests that failed, but not for their size, checksum or leader."),
 		add("totalfetchrequests", "Partitions in Fetch requests."),
-		add("failedfetchrequests", "Partitions in Fetch requests that got an error."),
+		add("failedfetchrequests", "Partitions in Fetch requests whose log could not be read."),
 	}
 	unregistered := s.Counter("gregor_schema_validation_refused_records_total",
 		"Records of the batches that schema validation has refused.")
@@ -200,9 +200,9 @@ func (s *scrape) disks() {
 	}
 	s.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed, or whose disks hang.").Int("", offline)
 	s.Histogram("gregor_fsync_seconds", "Time to sync a file of a partition.").Times("", timing.Read(s.Broker.Syncs))
-	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Int("",
+	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Count("",
 		metrics.ProcValue("io", "read_bytes:"))
-	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Int("",
+	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Count("",
 		metrics.ProcValue("io", "write_bytes:"))
 }
 

@@ -13,6 +13,12 @@ import (
 // less frequent.
 type recent struct{ base, next, now sample }
 
+// The keys of the counters that are not 0 when the collector is created.
+const (
+	cpuSeconds      = "cpu"
+	metadataRecords = "metadata"
+)
+
 type sample struct {
 	at     time.Time
 	values map[string]float64
@@ -46,8 +52,19 @@ func (r *recent) times(key string, c timing.Counts) timing.Counts {
 	return c
 }
 
-// addQuantiles adds the quantiles that Kafka's timers have, in milliseconds.
+// averageMs returns the average of the times in milliseconds, which is unknown if there are none.
+func averageMs(c timing.Counts) float64 {
+	if c.Total() == 0 {
+		return metrics.Unknown()
+	}
+	return c.Sum.Seconds() * 1e3 / float64(c.Total())
+}
+
+// addQuantiles adds the quantiles that Kafka's timers have, in milliseconds, if there are times.
 func addQuantiles(f *metrics.Family, l metrics.Labels, c timing.Counts) {
+	if c.Total() == 0 {
+		return
+	}
 	for _, q := range []float64{0.5, 0.95, 0.99} {
 		f.Float(l.With("quantile", strconv.FormatFloat(q, 'f', 2, 64)), quantileMs(c, q))
 	}

@@ -70,11 +70,32 @@ func (s *scrape) requests() {
 		float64(s.sum(func(x stats) *atomic.Int64 { return &x.ThrottledMs }))/1e3)
 	s.Counter("gregor_failed_logins_total", "Refused SASL logins.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.FailedLogins }))
 	s.connections()
+	s.fetches()
 
 	const help = "The share of its processors that this process has left unused recently, from 0 to 1. There are no thread pools."
-	idle := max(0, 1-s.recent.rate("cpu", metrics.CPUSeconds())/float64(runtime.GOMAXPROCS(0)))
+	idle := max(0, 1-s.recent.rate(cpuSeconds, metrics.CPUSeconds())/float64(runtime.GOMAXPROCS(0)))
 	s.Gauge("kafka_network_socketserver_networkprocessoravgidle_percent", help).Float("", idle)
 	s.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help).Float("", idle)
+}
+
+// fetches divides the Fetch requests by their sender. Kafka has the values FetchConsumer and
+// FetchFollower of the label request for that, which make a sum over the label count a fetch twice.
+func (s *scrape) fetches() {
+	count := s.Counter("gregor_fetch_requests_total", "Fetch requests of consumers, of followers, and of readers of the metadata log.")
+	times := s.Histogram("gregor_fetch_seconds", "Time until a Fetch request is answered, with its wait for records, sampled.")
+	add := func(from string, requests *atomic.Int64, answered *timing.Histogram) {
+		count.Int(metrics.Label("from", from), requests.Load())
+		times.Times(metrics.Label("from", from), timing.Read(answered))
+	}
+	if s.Broker != nil {
+		stats := s.Broker.Server.Stats()
+		add("consumer", &stats.ConsumerFetches.Requests, &stats.ConsumerFetches.Answered)
+		add("follower", &stats.FollowerFetches.Requests, &stats.FollowerFetches.Answered)
+	}
+	if s.ControllerServer != nil {
+		stats := &s.ControllerServer.Stats().APIs[kmsg.Fetch]
+		add("metadata", &stats.Requests, &stats.Answered)
+	}
 }
 
 // errorCodes adds one sample to f for each error code that an API has returned. The counts are

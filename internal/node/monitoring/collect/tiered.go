@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/base/metrics"
+	"gregor/internal/storage/replica"
 	"gregor/internal/tiered/feed"
 	"gregor/internal/tiered/reader"
 	"gregor/internal/tiered/tasks"
@@ -82,6 +83,16 @@ type tieredTopic struct {
 	// behind is the longest time that any of the topic's partitions has been waiting for a segment
 	// upload.
 	behind time.Duration
+	// planned counts the partitions whose remote sizes are known, and leads all that should be.
+	planned, leads int
+}
+
+// ifKnown returns a sum over the topic's partitions, or -1 while some of them are not measured.
+func (t *tieredTopic) ifKnown(sum int64) int64 {
+	if t.planned < t.leads {
+		return -1
+	}
+	return sum
 }
 
 func (t *tieredTopic) add(p *tasks.PartitionStats, now time.Time) {
@@ -92,6 +103,9 @@ func (t *tieredTopic) add(p *tasks.PartitionStats, now time.Time) {
 	t.led.RemoteBytes += p.RemoteBytes
 	t.led.RemoteSegments += p.RemoteSegments
 	t.led.PlanTime += p.PlanTime
+	if p.Planned {
+		t.planned++
+	}
 	if !p.CopyDueSince.IsZero() {
 		t.behind = max(t.behind, now.Sub(p.CopyDueSince))
 	}
@@ -149,17 +163,19 @@ func (s *scrape) tieredTopics(stats *TieredStats) {
 			return int64(t.led.CopyLagSegments)
 		}},
 		{gauge("remotedeletelagbytes", "Bytes of the remote segments that are due for deletion."), func(t topic) int64 {
-			return t.led.DeleteLagBytes
+			return t.ifKnown(t.led.DeleteLagBytes)
 		}},
 		{gauge("remotedeletelagsegments", "Remote segments that are due for deletion."), func(t topic) int64 {
-			return int64(t.led.DeleteLagSegments)
+			return t.ifKnown(int64(t.led.DeleteLagSegments))
 		}},
 		{gauge("remotelogsizebytes", "Bytes of the remote segments, before compression."), func(t topic) int64 {
-			return t.led.RemoteBytes
+			return t.ifKnown(t.led.RemoteBytes)
 		}},
-		{gauge("remotelogmetadatacount", "Remote segments in all states."), func(t topic) int64 { return int64(t.led.RemoteSegments) }},
+		{gauge("remotelogmetadatacount", "Remote segments in all states."), func(t topic) int64 {
+			return t.ifKnown(int64(t.led.RemoteSegments))
+		}},
 		{gauge("remotelogsizecomputationtime", "Milliseconds that the last computation of the remote size took."), func(t topic) int64 {
-			return t.led.PlanTime.Milliseconds()
+			return t.ifKnown(t.led.PlanTime.Milliseconds())
 		}},
 		{s.Gauge("gregor_remote_copy_lag_seconds", "The longest time for which a partition has always had a segment to copy."),
 			func(t topic) int64 {
@@ -167,13 +183,19 @@ func (s *scrape) tieredTopics(stats *TieredStats) {
 			}},
 	}
 	topics := tieredByTopic(stats, s.now)
+	s.Broker.Replicas.All(func(p *replica.Partition) {
+		_, isTiered := stats.Tasks.Topics[p.Topic()]
+		if leader, _ := p.Leader(); isTiered && leader == s.NodeID {
+			topics[p.Topic()].leads++
+		}
+	})
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		if !s.admit(len(columns)) {
 			continue
 		}
 		l := metrics.Label("topic", name)
 		for _, column := range columns {
-			column.family.Int(l, column.value(topics[name]))
+			column.family.Count(l, column.value(topics[name]))
 		}
 	}
 }
@@ -184,7 +206,7 @@ func (s *scrape) tieredPartitions(stats *TieredStats) {
 	local := s.Gauge(remoteLogManager+"localretentionsizeinpercent",
 		"The size of its local part in percent of local.retention.bytes; 0 without a limit.")
 	for _, p := range stats.Tasks.Partitions {
-		if s.admit(2) {
+		if p.Planned && s.admit(2) {
 			l := partitionLabels(p.Partition.Topic, p.Partition.Index)
 			whole.Int(l, p.RetentionPercent)
 			local.Int(l, p.LocalRetentionPercent)

@@ -17,9 +17,12 @@ func (s *scrape) compaction() {
 		bytes.Int(metrics.Label("logDirectory", u.Dir), u.Bytes)
 	}
 	const cleaner = "kafka_log_logcleaner_"
-	s.Gauge(cleaner+"max_clean_time_secs", "Time that the last compaction took.").Float("", stats.LastTook.Seconds())
-	s.Gauge(cleaner+"cleaner_recopy_percent", "The share of the bytes that the last compaction kept.").Int("",
-		int64(100*stats.LastKeptRatio))
+	took := s.Gauge(cleaner+"max_clean_time_secs", "Time that the last compaction took.")
+	kept := s.Gauge(cleaner+"cleaner_recopy_percent", "The share of the bytes that the last compaction kept.")
+	if stats.Compactions > 0 {
+		took.Float("", stats.LastTook.Seconds())
+		kept.Int("", int64(100*stats.LastKeptRatio))
+	}
 	s.Counter("gregor_compactions_total", "Compactions of logs.").Int("", stats.Compactions)
 	s.Counter("gregor_compaction_failures_total", "Compactions that have failed.").Int("", stats.Failures)
 	s.Counter("gregor_compaction_read_bytes_total", "Bytes of the segments that were compacted.").Int("", stats.ReadBytes)
@@ -34,8 +37,10 @@ func (s *scrape) scrubbing() {
 	s.Counter("gregor_scrub_passes_total", "Passes of the scrub over all logs.").Int("", scrub.Passes)
 	s.Gauge("gregor_scrub_progress_ratio", "The share of the bytes that the current pass has read; 1 between two passes.").Float("",
 		scrub.Progress)
-	s.Gauge("gregor_scrub_age_seconds", "Time since the last pass has ended, or since the scrub was turned on; 0 while it is off.").
-		Float("", scrub.Age.Seconds())
+	age := s.Gauge("gregor_scrub_age_seconds", "Time since the last pass has ended, or since the scrub was turned on.")
+	if scrub.Age > 0 {
+		age.Float("", scrub.Age.Seconds())
+	}
 	damage := s.Broker.Dirs.DamageStats()
 	s.Gauge("gregor_damaged_ranges", "Damaged ranges of open logs that are not repaired.").Int("", damage.Ranges)
 	s.Gauge("gregor_damaged_bytes", "Bytes of the damaged ranges that are not repaired.").Int("", damage.Bytes)

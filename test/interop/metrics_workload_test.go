@@ -1,0 +1,82 @@
+package interop
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	batches "gregor/internal/protocol/record"
+	"gregor/test/kit"
+)
+
+// countedWorkload produces and fetches with single requests, so that no retry changes a count. It
+// has good and refused batches, a duplicate, and an aborted and an open transaction.
+func countedWorkload(t *testing.T, addr string) {
+	c := kit.Dial(t, addr)
+	cl := kit.Client(t, addr, kgo.TransactionalID("counted"), kgo.TransactionTimeout(10*time.Minute))
+	topics := []string{"plain", "keyless", "large", "repeated", "beyond", "transactional"}
+	for _, topic := range topics {
+		kit.CreateTopic(t, addr, topic, 2, "cleanup.policy", "compact", "max.message.bytes", "1000")
+	}
+	kit.Eventually(t, func() error {
+		ends, err := kadm.NewClient(cl).ListEndOffsets(kit.Context(t), topics...)
+		if err != nil {
+			return err
+		}
+		return ends.Error()
+	})
+	nowMs := time.Now().UnixMilli()
+	produce := func(topic string, key []byte, valueBytes int, o batches.BuilderOptions) {
+		b := batches.NewBuilder(o)
+		for range 3 {
+			b.Append(nowMs, key, make([]byte, valueBytes))
+		}
+		req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 30_000}
+		req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}}}
+		if o.Transactional {
+			req.TransactionID = new("counted")
+		}
+		c.Ask(9, req)
+	}
+	key := []byte("k")
+	for size := range 5 {
+		produce("plain", key, size, batches.BuilderOptions{})
+		produce("repeated", key, 1, batches.BuilderOptions{Producer: &batches.Producer{ID: 900}})
+	}
+	produce("keyless", nil, 1, batches.BuilderOptions{})
+	produce("large", key, 1000, batches.BuilderOptions{})
+	produce("missing", key, 1, batches.BuilderOptions{})
+
+	id, epoch, err := cl.ProducerID(kit.Context(t))
+	kit.Must(t, err)
+	beginCounted(t, c, id, epoch)
+	produce("transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: &batches.Producer{ID: id, Epoch: epoch}})
+	c.Ask(3, &kmsg.EndTxnRequest{TransactionalID: "counted", ProducerID: id, ProducerEpoch: epoch})
+	beginCounted(t, c, id, epoch)
+	next := &batches.Producer{ID: id, Epoch: epoch, BaseSequence: 3}
+	produce("transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: next})
+
+	for topic, offset := range map[string]int64{"plain": 3, "transactional": 0, "beyond": 99, "missing": 0} {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.FetchOffset = offset
+		p.PartitionMaxBytes = 1 << 20
+		req := kmsg.NewPtrFetchRequest()
+		req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+		c.Ask(12, req)
+	}
+}
+
+func beginCounted(t *testing.T, c *kit.Conn, id int64, epoch int16) {
+	req := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: "counted", ProducerID: id, ProducerEpoch: epoch}
+	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "transactional", Partitions: []int32{0}}}
+	kit.Eventually(t, func() error {
+		if code := kit.Do[*kmsg.AddPartitionsToTxnResponse](c, req).Topics[0].Partitions[0].ErrorCode; code != 0 {
+			return fmt.Errorf("the transaction does not begin: error %d", code)
+		}
+		return nil
+	})
+}
