@@ -8,7 +8,7 @@ import (
 )
 
 // countRefused counts a refused batch. Kafka does not count the errors that it expects as failures,
-// and sends no log start offset with the same errors. Unlike in Kafka, a storage error is a failure.
+// and sends no log start offset with the same errors. A storage error counts here all the same.
 func (p *produceState) countRefused(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, code int16) {
 	part, err := p.b.partition(p.Version >= 13, t.Topic, t.TopicID, in.Partition)
 	if err != nil {

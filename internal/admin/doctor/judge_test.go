@@ -92,7 +92,7 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 			f.Brokers, f.Quorum.Voters, p.Replicas, p.ISR = f.Brokers[:1], f.Quorum.Voters[:1], []int32{1}, []int32{1}
 			s["min.insync.replicas"] = "1"
 		}, "", ""},
-		{"gap", func() { f.gaps = []gap{{checkDisks, "", "why"}} }, "disks not checked", "in what was checked. 1 of 15"},
+		{"gap", func() { f.gaps = []gap{{checkDisks, "", "why"}} }, "disks not checked", "in what was checked. 1 of 16"},
 		{"unreachable", func() { b.Unreachable = "refused" }, "listeners error", "at b:1: refused"},
 		{"same address", func() { b.Address = "b:2" }, "listeners error", "Brokers 1 and 2"},
 		{"fenced", func() { b.Fenced = true }, "fenced-brokers warning", "Broker 1"},

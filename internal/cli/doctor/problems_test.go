@@ -36,5 +36,5 @@ func TestBrokerThatReportsNothingIsNotCalledSound(t *testing.T) {
 			r.UnknownTags = kmsg.Tags{}
 		}
 	})
-	expect(t, exitNotChecked, "problems not checked", addr, "--strict")
+	expect(t, exitNotChecked, "problems not checked, refusals not checked", addr, "--strict")
 }

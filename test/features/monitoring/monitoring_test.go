@@ -126,7 +126,8 @@ func TestMetricsOfACluster(t *testing.T) {
 		`^gregor_fsync_seconds_count [1-9]`, `_count\{request="Produce",stage="answered"\} [1-9]`,
 		`commit_latency_avg [0.]*[1-9]`, `activecontrollercount 1$`)
 
-	await("/metrics", nodes, `^gregor_fetch_requests_total\{from="consumer"\} [1-9]`, `^gregor_fetch_requests_total\{from="follower"\} [1-9]`,
+	await("/metrics", nodes, `^gregor_fetch_requests_total\{from="consumer"\} [1-9]`,
+		`^gregor_fetch_requests_total\{from="follower"\} [1-9]`,
 		`^gregor_fetch_seconds_count\{from="follower"\} [1-9]`, `le="0.001024"`, `le="0.002048"`)
 	await("/metrics", nodes, `^kafka_brokers 3$`, `^kafka_topic_partition_leader\{topic="orders",partition="0"\} [123]$`,
 		`^kafka_consumergroup_lag_sum\{consumergroup="billing",topic="orders"\} 9$`, `_lag_sum\{consumergroup="queue",topic="orders"\} 15$`,

@@ -73,6 +73,9 @@ func TestPrometheusFillsTheDashboardOfTieredStorage(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()
 	n := node{kit.Start(t, withTiering(t)), t}
-	fillSegments(t, n, "orders", 3)
-	startPrometheus(t, []node{n}).fills(tieredDashboard, chosen{"job": "gregor", "topic": "orders"})
+	fillSegments(t, n, "orders", 3, "local.retention.bytes", "1")
+	p := startPrometheus(t, []node{n})
+	p.holds(`kafka_log_log_size{topic="orders"} < 2000`)
+	kit.ReadPartition(t, n.Addr, "orders", 0, 3) // The time of a download is unknown before the first one.
+	p.fills(tieredDashboard, chosen{"job": "gregor", "topic": "orders"})
 }
