@@ -27,6 +27,7 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 			return time.Duration(h.o.Live.Load().Int32("transaction.max.timeout.ms")) * time.Millisecond
 		},
 	})
+	h.collector.TakeBaseline()
 	return h.parts.Controller.AddPublisher(ctx, h.collector)
 }
 

@@ -88,13 +88,13 @@ type Collector struct {
 
 // New returns a collector. The caller must subscribe it to metadata changes, as a
 // [metadata.Publisher].
-func New(p Parts) *Collector {
-	c := &Collector{Parts: p}
-	// The first scrape compares its counters with those of this moment.
+func New(p Parts) *Collector { return &Collector{Parts: p} }
+
+// TakeBaseline reads the counters with which the first scrape compares its own, to get rates.
+func (c *Collector) TakeBaseline() {
 	c.recent.begin(time.Now())
 	c.recent.growth(cpuSeconds, metrics.CPUSeconds())
-	c.recent.growth(metadataRecords, float64(p.Controller.Status().EndOffset))
-	return c
+	c.recent.growth(metadataRecords, float64(c.Controller.Status().EndOffset))
 }
 
 // scrape is the state of one call of Collect.
