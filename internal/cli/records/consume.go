@@ -92,7 +92,7 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	c := &consumer{query: q, decoder: decoder, printer: newPrinter(io.Out, o.output.Value(), decoder), uncommitted: o.uncommitted.Seen()}
 	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush}
 	options := scan.Options{
-		Uncommitted: c.uncommitted, Patience: patience, MemoryBytes: scanMemoryBytes, Skip: c.gaps.skipped,
+		Uncommitted: c.uncommitted, Patience: patience, MemoryBytes: scanMemoryBytes, ReadAhead: true, Skip: c.gaps.skipped,
 		Pace: func(context.Context, int) error { return c.printer.flushIfDue() },
 	}
 	if !q.From.IsZero() || !q.To.IsZero() {
@@ -173,15 +173,24 @@ func (c *consumer) narrow(ctx context.Context, ranges []scan.Range) ([]scan.Rang
 }
 
 func (c *consumer) matches(r *scan.Record) (bool, error) {
+	c.decode(r)
+	if c.filter == nil {
+		return true, nil
+	}
+	return c.filter.Match(r, c.key, c.value)
+}
+
+func (c *consumer) decode(r *scan.Record) {
+	if c.decoder.IsPlain(&r.Record) {
+		c.key = codec.Part{Raw: r.Key, Text: r.Key}
+		c.value = codec.Part{Raw: r.Value, Text: r.Value}
+		return
+	}
 	c.key, c.value = c.decoder.Decode(r.Record)
 	if c.key.Err != nil || c.value.Err != nil {
 		c.gaps.undecoded(r, "key", c.key, c.filter != nil && c.filter.Reads("key"))
 		c.gaps.undecoded(r, "value", c.value, c.filter != nil && c.filter.Reads("value"))
 	}
-	if c.filter == nil {
-		return true, nil
-	}
-	return c.filter.Match(r, c.key, c.value)
 }
 
 func (c *consumer) print(r *scan.Record) error {

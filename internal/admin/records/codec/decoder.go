@@ -59,19 +59,19 @@ func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs
 
 // Decode decodes the key and value of a record. The results may alias the record's bytes.
 func (d *Decoder) Decode(r record.Record) (key, value Part) {
+	if d.IsPlain(&r) {
+		return Part{Raw: r.Key, Text: r.Key}, Part{Raw: r.Value, Text: r.Value}
+	}
 	if d.isInternal() {
 		key, value = d.internal(r)
-	}
-	if d.isPlain(r) {
-		return Part{Raw: r.Key, Text: r.Key}, Part{Raw: r.Value, Text: r.Value}
 	}
 	return d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), key), d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), value)
 }
 
 func (d *Decoder) isInternal() bool { return len(d.types) > 0 || d.topic == ident.RemoteLogTopic }
 
-// isPlain quickly recognizes the usual record, in which there is nothing to decode.
-func (d *Decoder) isPlain(r record.Record) bool {
+// IsPlain quickly recognizes the usual record, in which there is nothing to decode.
+func (d *Decoder) IsPlain(r *record.Record) bool {
 	return d.keyAs == Auto && d.valueAs == Auto && !d.isInternal() &&
 		needsNoGuess(r.Key) && needsNoGuess(r.Value) && !slices.ContainsFunc(r.Headers, namesSchema)
 }

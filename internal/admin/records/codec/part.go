@@ -63,5 +63,8 @@ func depthOf(json []byte) (deepest int) {
 
 // IsText reports whether b is valid UTF-8 and has no control characters other than white space.
 func IsText(b []byte) bool {
+	for len(b) > 0 && ' ' <= b[0] && b[0] <= '~' { // Most text is printable ASCII.
+		b = b[1:]
+	}
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
 }

@@ -131,6 +131,8 @@ func (l *fakeLog) endTransaction(producer int64, records []*written, commit bool
 func (l *fakeLog) limit(isolation int8) int64 { return []int64{l.end, l.stable}[isolation] }
 
 func (c *fakeCluster) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	topic := kmsg.MetadataResponseTopic{TopicID: [16]byte{c.id}}
 	for p, l := range c.logs {
 		topic.Partitions = append(topic.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(p), Leader: l.leader})

@@ -56,7 +56,7 @@ func (c *cursor) fetchOffset() int64 {
 
 // hasRoom reports whether the partition should be added to a fetch that another partition needs.
 func (c *cursor) hasRoom() bool {
-	isLow := c.batchBytes == 0 || !c.backward && c.batchBytes < c.fetchBytes/2
+	isLow := c.batchBytes == 0 || !c.backward && c.batchBytes < c.fetchBytes
 	return isLow && c.unfetched.Len() > 0 && !c.mustBeFirst && !c.failed
 }
 

@@ -12,5 +12,5 @@
 // the memory. A cursor that is above its share while memory is short forgets its records, except
 // for the next timestamp, and fetches them again when their turn has come.
 //
-// A scan runs on the caller's goroutine. A [Topic] is not safe for concurrent use.
+// All callbacks run on the caller's goroutine. A [Topic] is not safe for concurrent use.
 package scan

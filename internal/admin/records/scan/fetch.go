@@ -20,10 +20,13 @@ const fetchWait = 500 * time.Millisecond
 
 var errNoRecords = request.Transient(errors.New("the leader sends no records; its remote store may be slow or down"))
 
-// fetch asks a partition's leader for more batches, and waits for a leader if necessary. If it
-// returns nil, the cursor has changed.
+// fetch asks a partition's leader for more batches, and waits for a leader if necessary. The
+// caller repeats it until the cursor has batches, has failed, or is at its end.
 func (s *scan) fetch(ctx context.Context, c *cursor) error {
 	partition := c.unread.Partition
+	if s.early[s.leaders[partition]] != nil {
+		return s.takeEarly(ctx, s.leaders[partition])
+	}
 	size := 0
 	err := s.silent[s.leaders[partition]]
 	if err == nil {
@@ -87,26 +90,30 @@ func (s *scan) asksCommitted(c *cursor) bool {
 // fetchOnce returns the size of the response, and the error of the first cursor. The other cursors
 // meet their errors again when their turn has come.
 func (s *scan) fetchOnce(ctx context.Context, cursors []*cursor) (int, error) {
-	answers, size, err := s.ask(ctx, cursors)
+	answers, size, err := ask(ctx, s.at(s.leaders[cursors[0].unread.Partition]), s.newFetch(cursors))
 	if err != nil {
 		return 0, err
 	}
 	for _, other := range cursors[1:] {
-		if s.take(other, answers[other.unread.Partition], size) != nil {
-			other.mustBeFirst = other.fetchBytes == s.maxFetchBytes
-			other.fetchBytes = min(8*other.fetchBytes, s.maxFetchBytes)
-		}
+		s.offer(other, answers)
 	}
 	c := cursors[0]
-	err = s.take(c, answers[c.unread.Partition], size)
+	err = s.take(c, answers[c.unread.Partition])
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		err = s.moveToStart(ctx, c)
 	}
 	return size, err
 }
 
-// ask sends one fetch, and sends it again as long as a quota holds the records back.
-func (s *scan) ask(ctx context.Context, cursors []*cursor) (answers map[int32]*kmsg.FetchResponseTopicPartition, size int, err error) {
+// offer is like take, for a cursor that does not wait for the answer.
+func (s *scan) offer(c *cursor, all answers) {
+	if s.take(c, all[c.unread.Partition]) != nil {
+		c.mustBeFirst = c.fetchBytes == s.maxFetchBytes
+		c.fetchBytes = min(8*c.fetchBytes, s.maxFetchBytes)
+	}
+}
+
+func (s *scan) newFetch(cursors []*cursor) *kmsg.FetchRequest {
 	var wanted []kmsg.FetchRequestTopicPartition
 	for _, c := range cursors {
 		wanted = append(wanted, request.FetchFrom(c.unread.Partition, request.NoEpoch, c.fetchOffset(), int32(c.fetchBytes)))
@@ -115,8 +122,16 @@ func (s *scan) ask(ctx context.Context, cursors []*cursor) (answers map[int32]*k
 	req.IsolationLevel = isolationLevel(s.asksCommitted(cursors[0]))
 	req.MinBytes = 1
 	req.MaxWaitMillis = int32(fetchWait.Milliseconds())
+	return req
+}
+
+// answers are the entries of a response, by partition.
+type answers map[int32]*kmsg.FetchResponseTopicPartition
+
+// ask sends one fetch, and sends it again as long as a quota holds the records back.
+func ask(ctx context.Context, leader kmsg.Requestor, req *kmsg.FetchRequest) (all answers, size int, err error) {
 	for {
-		resp, err := req.RequestWith(ctx, s.at(s.leaders[cursors[0].unread.Partition]))
+		resp, err := req.RequestWith(ctx, leader)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -126,19 +141,22 @@ func (s *scan) ask(ctx context.Context, cursors []*cursor) (answers map[int32]*k
 			}
 			continue
 		}
-		answers = map[int32]*kmsg.FetchResponseTopicPartition{}
+		all = answers{}
 		for _, topic := range resp.Topics {
 			for _, answer := range topic.Partitions {
-				answers[answer.Partition] = &answer
+				all[answer.Partition] = &answer
 				size += len(answer.RecordBatches)
 			}
 		}
-		return answers, size, request.Answer(resp.ErrorCode, nil)
+		for _, answer := range all {
+			answer.RecordBatches = ownCopy(answer.RecordBatches, size)
+		}
+		return all, size, request.Answer(resp.ErrorCode, nil)
 	}
 }
 
 // take gives a cursor the answer for its partition, which may be nil.
-func (s *scan) take(c *cursor, answer *kmsg.FetchResponseTopicPartition, responseBytes int) error {
+func (s *scan) take(c *cursor, answer *kmsg.FetchResponseTopicPartition) error {
 	if answer == nil {
 		return request.ErrIncomplete
 	}
@@ -150,7 +168,6 @@ func (s *scan) take(c *cursor, answer *kmsg.FetchResponseTopicPartition, respons
 	if s.asksCommitted(c) != askedCommitted {
 		return nil // The next fetch uses the other isolation level.
 	}
-	answer.RecordBatches = ownCopy(answer.RecordBatches, responseBytes)
 	batches, err := batchesOf(answer, s.options.MaxBatchBytes)
 	if err != nil {
 		return err

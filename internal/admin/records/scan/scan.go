@@ -20,6 +20,7 @@ type scan struct {
 	// silent has the leaders that the scan has given up, so that it does not wait for a leader
 	// again at each of its partitions.
 	silent map[int32]error
+	early  map[int32]*earlyFetch // early is indexed by leader.
 }
 
 func (t *Topic) newScan(ranges []Range, backward bool) (*scan, error) {
@@ -32,7 +33,7 @@ func (t *Topic) newScan(ranges []Range, backward bool) (*scan, error) {
 			sharers++
 		}
 	}
-	s := &scan{Topic: t, shareBytes: t.options.MemoryBytes / max(1, sharers), silent: map[int32]error{}}
+	s := &scan{Topic: t, shareBytes: t.options.MemoryBytes / max(1, sharers), silent: map[int32]error{}, early: map[int32]*earlyFetch{}}
 	s.maxFetchBytes = min(s.shareBytes/3+1, maxResponseBytes/2)
 	for _, r := range ranges {
 		s.cursors = append(s.cursors, newCursor(r, backward, s.maxFetchBytes))
@@ -67,6 +68,7 @@ func (s *scan) nextBatch(ctx context.Context, c *cursor) (batch, error) {
 		case len(c.batches) > 0:
 			b := c.takeBatch()
 			s.heldBytes -= len(b.Batch)
+			s.readAhead(ctx, c)
 			if !b.IsControl() && b.NumRecords() != 0 && (!b.aborted || s.options.Uncommitted) {
 				return b, nil
 			}

@@ -82,6 +82,7 @@ func randomCluster(random *rand.Rand) *fakeCluster {
 	for p := range c.logs {
 		c.fillAtRandom(p, random)
 	}
+	random = rand.New(rand.NewPCG(random.Uint64(), 0)) // Early fetches run beside the test.
 	c.spoil = func(resp *kmsg.FetchResponse) {
 		switch random.IntN(30) {
 		case 0:
@@ -104,6 +105,7 @@ func TestPagesInBothDirectionsHaveEachRecordOnceInOrder(t *testing.T) {
 			}
 			var left int64
 			o := Options{Uncommitted: random.IntN(3) == 0, MemoryBytes: 1 << (10 + random.IntN(16)), Keep: s.Includes}
+			o.ReadAhead = seed%2 == 0
 			o.Progress = func(offsets int64) { left -= offsets }
 			topic, ranges := open(t, c, o, s)
 			for _, backward := range []bool{false, true} {

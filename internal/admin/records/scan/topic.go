@@ -44,6 +44,8 @@ type Options struct {
 	Uncommitted bool
 	// Keep chooses records by their timestamps before the merge. See [Selection.Includes].
 	Keep func(timestampMs int64) bool
+	// ReadAhead fetches the next committed records while the visitor works.
+	ReadAhead bool
 	// Patience is how long a scan waits for a leader that fails. The default is 30 s.
 	Patience time.Duration
 	// MemoryBytes is about how much a scan holds beside its current batch. The default is 32 MiB.
