@@ -46,7 +46,8 @@ func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Requ
 // does not count as idle.
 func (c *Console) whileLoggedIn(r *http.Request) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(r.Context())
-	if token := c.token(r); c.open == nil {
+	token := c.token(r)
+	if c.open == nil {
 		go func() {
 			for clock.Sleep(ctx, updateInterval) {
 				if c.sessions.use(token) == nil {

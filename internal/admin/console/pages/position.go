@@ -18,7 +18,8 @@ type position struct {
 // position reads the field "at". The where argument is "oldest", "newest", "the end", "offset" or
 // "time".
 func (r *Request) position(where string, now time.Time) (p position, err error) {
-	switch at := r.Query.Get("at"); where {
+	at := r.Query.Get("at")
+	switch where {
 	case "oldest", "newest", "the end":
 		p.isEnd = where != "oldest"
 		if at != "" {

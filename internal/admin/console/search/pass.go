@@ -10,7 +10,14 @@ import (
 
 // readPass begins or continues the pass that is due. While it runs, no other goroutine changes
 // s.page, s.problems or s.due. So the functions in this file lock s.mu only to write.
-func (s *Search) readPass(ctx context.Context) error {
+func (s *Search) readPass(ctx context.Context) (err error) {
+	// Decoders and filters work on users' input. A bug in them must not end the broker, and
+	// net/http recovers only the goroutines of requests.
+	defer func() {
+		if failure := recover(); failure != nil {
+			err = fmt.Errorf("the search has met a bug in gregor, please report it: %v", failure)
+		}
+	}()
 	r, err := s.source.open(ctx, scan.Options{
 		Keep: s.query.Includes, Patience: pagePatience, Skip: s.noteSkipped, Progress: func(offsets int64) { s.passed.Add(offsets) },
 	})

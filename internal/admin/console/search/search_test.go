@@ -61,3 +61,11 @@ func TestOnlyItsOwnerFindsASearch(t *testing.T) {
 		t.Errorf("the owner finds %p and another user %p, want %p and nothing", own, other, s)
 	}
 }
+
+func TestAPanicEndsOnlyTheSearch(t *testing.T) {
+	s := New(t.Context()).Add("ann", Source{Cluster: nil}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
+	s.Watch(t.Context())
+	if got := s.Result(); got.Err == nil || got.Unfinished {
+		t.Errorf("got %+v, want a search that has failed", got)
+	}
+}
