@@ -44,7 +44,9 @@ func newEncodingReader(
 	if err != nil {
 		return nil, err
 	}
-	choice := schemaChoice{registry: connection, serde: serde.New(connection), props: props, topic: lines.topic, kind: kind, side: "value"}
+	choice := schemaChoice{
+		registry: connection, serde: serde.New(connection), warnings: log, props: props, topic: lines.topic, kind: kind, side: "value",
+	}
 	r := &encodingReader{lines: lines}
 	r.value, err = choice.encoder(ctx)
 	if err == nil && lines.parseKey {

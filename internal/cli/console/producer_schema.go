@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 type schemaChoice struct {
 	registry *registry.Client
 	serde    *serde.Serde
+	warnings io.Writer
 	props    map[string]string
 	topic    string
 	side     string      // key or value
@@ -53,6 +55,7 @@ func (c schemaChoice) settings() (s serializerSettings, err error) {
 	s.normalize, errs[2] = boolean(c.props, "normalize.schemas", false)
 	s.useLatest, errs[3] = boolean(c.props, "use.latest.version", false)
 	s.InHeader, errs[4] = c.inHeader()
+	s.Warnings = c.warnings
 	s.Message = c.get("schema.full.name")
 	s.useName = c.props["use.schema.guid"]
 	if id := c.props["use.schema.id"]; id != "" && id != "-1" {

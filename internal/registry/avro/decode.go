@@ -16,13 +16,24 @@ import (
 // value has two exceptions: bytes have no length prefix, and a union's value is not wrapped in an
 // object. Bytes after the value are ignored, because some producers send their whole buffer.
 func (s *parsed) Decode(data []byte, _ []int) ([]byte, error) {
+	return s.read(data).result()
+}
+
+// DecodeWhole is like Decode, but refuses bytes after the value. s must be a result of [Parse].
+func DecodeWhole(s schema.Parsed, data []byte) ([]byte, error) {
+	d := s.(*parsed).read(data)
+	d.expectEnd()
+	return d.result()
+}
+
+func (s *parsed) read(data []byte) *decoder {
 	d := s.newDecoder(data)
 	if s.root.kind == kindUnion {
 		d.value(choose(d, s.root, s.root.branches), 0)
 	} else {
 		d.value(s.root, 0)
 	}
-	return d.result()
+	return d
 }
 
 // restOfLongBytes is what remains of a 64-bit integer after a magic byte and a schema id.
@@ -38,8 +49,8 @@ func (s *parsed) DecodeNatural(data []byte, _ []int) ([]byte, error) {
 	d := s.newDecoder(data)
 	d.natural = true
 	d.value(s.root, 0)
-	if len(d.rest) > 0 && len(data) == restOfLongBytes {
-		d.fail("the value is followed by %s", words.Count(len(d.rest), "byte"))
+	if len(data) == restOfLongBytes {
+		d.expectEnd()
 	}
 	return d.result()
 }
@@ -48,6 +59,12 @@ func (s *parsed) newDecoder(data []byte) *decoder {
 	const bytesPerField = 24 // a usual name, its punctuation, and the growth of a number
 	expectedBytes := min(len(data)+bytesPerField*(1+len(s.root.fields)), 64<<10)
 	return &decoder{rest: data, out: make([]byte, 0, expectedBytes), unprefixed: s.root.kind == kindBytes}
+}
+
+func (d *decoder) expectEnd() {
+	if len(d.rest) > 0 {
+		d.fail("the value is followed by %s", words.Count(len(d.rest), "byte"))
+	}
 }
 
 func (d *decoder) result() ([]byte, error) {

@@ -17,6 +17,7 @@ import (
 const (
 	stepsPerMismatch     = 10 // the cost of trying a union branch that does not match
 	stepsPerLogicalValue = 5
+	digitsPerStep        = 4 // of a decimal
 	// stepsPerSlowNumber is charged for a number that has an exponent or is longer than
 	// longestQuickNumber. strconv parses some of these, such as 5e-324, a thousand times more
 	// slowly than usual.
@@ -29,6 +30,14 @@ const (
 // and a decimal may be a number.
 func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 	return s.encode(json, &encoder{})
+}
+
+// EncodeWithWarning is like Encode. The warning is not empty if the bytes of a decimal spell another
+// number than the decimal.
+func (s *parsed) EncodeWithWarning(json []byte) (data []byte, warning string, err error) {
+	var e encoder
+	data, _, err = s.encode(json, &e)
+	return data, e.warning, err
 }
 
 // EncodeNatural converts natural JSON to Avro data. It also accepts what Encode accepts, except for
@@ -67,6 +76,7 @@ type encoder struct {
 	budget    *schema.Budget
 	exhausted bool
 	natural   bool
+	warning   string // about the first value that may not mean what its writer thinks
 }
 
 // place describes the position of a value in the JSON document.

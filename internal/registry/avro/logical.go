@@ -8,14 +8,12 @@ import (
 	"unicode"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 )
 
 // rawKey marks bytes that are no value of their logical type, as in {"raw":"12"}. Without the mark,
 // these two bytes would be read back as the number twelve.
 const rawKey = "raw"
-
-// maxTypedBytes limits the text of a time or a duration.
-const maxTypedBytes = 100
 
 // logicalType converts between the data of the type n and natural JSON.
 type logicalType interface {
@@ -107,7 +105,7 @@ func connectDecimal(declaredScale *jsontree.Value) logicalType {
 	if err != nil {
 		return nil
 	}
-	return decimalType{precision: maxDecimalDigits, scale: scale}
+	return decimalType{precision: natural.MaxDigits, scale: scale}
 }
 
 func (n *node) hasScaleAndValue() bool {
@@ -115,15 +113,15 @@ func (n *node) hasScaleAndValue() bool {
 }
 
 var timeTypes = map[string]logicalType{
-	"date":                   timeType{dateForm, day},
-	"time-millis":            timeType{timeOfDayForm, time.Millisecond},
-	"time-micros":            timeType{timeOfDayForm, time.Microsecond},
-	"timestamp-millis":       timeType{instantForm, time.Millisecond},
-	"timestamp-micros":       timeType{instantForm, time.Microsecond},
-	"timestamp-nanos":        timeType{instantForm, time.Nanosecond},
-	"local-timestamp-millis": timeType{localForm, time.Millisecond},
-	"local-timestamp-micros": timeType{localForm, time.Microsecond},
-	"local-timestamp-nanos":  timeType{localForm, time.Nanosecond},
+	"date":                   timeType{natural.Date, day},
+	"time-millis":            timeType{natural.TimeOfDay, time.Millisecond},
+	"time-micros":            timeType{natural.TimeOfDay, time.Microsecond},
+	"timestamp-millis":       timeType{natural.Instant, time.Millisecond},
+	"timestamp-micros":       timeType{natural.Instant, time.Microsecond},
+	"timestamp-nanos":        timeType{natural.Instant, time.Nanosecond},
+	"local-timestamp-millis": timeType{natural.Local, time.Millisecond},
+	"local-timestamp-micros": timeType{natural.Local, time.Microsecond},
+	"local-timestamp-nanos":  timeType{natural.Local, time.Nanosecond},
 }
 
 var connectTimeTypes = map[string]logicalType{
@@ -133,7 +131,7 @@ var connectTimeTypes = map[string]logicalType{
 	"io.debezium.time.Date":                   timeTypes["date"],
 	"io.debezium.time.Time":                   timeTypes["time-millis"],
 	"io.debezium.time.MicroTime":              timeTypes["time-micros"],
-	"io.debezium.time.NanoTime":               timeType{timeOfDayForm, time.Nanosecond},
+	"io.debezium.time.NanoTime":               timeType{natural.TimeOfDay, time.Nanosecond},
 	"io.debezium.time.Timestamp":              timeTypes["local-timestamp-millis"],
 	"io.debezium.time.MicroTimestamp":         timeTypes["local-timestamp-micros"],
 	"io.debezium.time.NanoTimestamp":          timeTypes["local-timestamp-nanos"],
@@ -167,7 +165,7 @@ func (e *encoder) logical(n *node, v *jsontree.Value, at place) error {
 		e.budget.Spend(stepsPerLogicalValue)
 		return n.logical.encode(e, n, v)
 	}
-	if err := checkNotQuotedDecimal(n, v); err != nil {
+	if err := e.checkQuotedDecimal(n, v); err != nil {
 		return err
 	}
 	return e.underlying(n, v, at)

@@ -1,12 +1,12 @@
 package avro
 
 import (
-	"bytes"
 	"encoding/binary"
-	"regexp"
+	"fmt"
 	"strings"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 	"gregor/internal/registry/schema"
 )
 
@@ -28,17 +28,17 @@ func (t decimalType) shapes() []shape {
 }
 
 func (t decimalType) decode(d *decoder, n *node, depth int) bool {
-	number, ok := decimalOf(d.content(n), t.scale)
+	number, ok := natural.DecimalOf(d.content(n), t.scale)
 	if !ok {
 		return false
 	}
-	if int64(len(number.digits)) <= t.precision {
-		d.out = number.appendJSON(d.out)
+	if int64(len(number.Digits)) <= t.precision {
+		d.out = number.AppendJSON(d.out)
 		return true
 	}
 	d.open('{', depth+1)
 	d.key(beyondPrecisionKey)
-	d.out = number.appendJSON(d.out)
+	d.out = number.AppendJSON(d.out)
 	d.close('}')
 	return true
 }
@@ -50,49 +50,40 @@ func (decimalType) reads(v *jsontree.Value) bool {
 func (t decimalType) encode(e *encoder, n *node, v *jsontree.Value) error {
 	if inner := marked(v, beyondPrecisionKey); inner != nil {
 		v = inner
-		t.precision = maxDecimalDigits
+		t.precision = natural.MaxDigits
 	}
 	number, err := parseDecimal(v, e.budget)
 	if err != nil {
 		return err
 	}
-	number, err = t.rescale(number, v.Text)
+	number, err = number.Rescale(t.precision, t.scale)
 	if err != nil {
-		return err
+		return mismatchf("%v", err)
 	}
-	data := number.unscaled(e.budget)
-	switch {
-	case n.kind == kindBytes:
-		e.count(len(data))
-	case len(data) > n.size:
-		return mismatchf("%.100s does not fit into the %s, which has the size %d", v.Text, n, n.size)
-	case n.size > schema.MaxDecodedBytes || !e.budget.Spend(n.size/bytesPerStep):
+	if n.size > schema.MaxDecodedBytes || !e.budget.Spend(n.size/bytesPerStep+len(number.Digits)/digitsPerStep) {
 		return e.giveUp()
-	default:
-		e.out = append(e.out, bytes.Repeat([]byte{signByte(data[0])}, n.size-len(data))...)
+	}
+	data := number.Unscaled(n.size)
+	if n.kind == kindBytes {
+		e.count(len(data))
+	} else if len(data) > n.size {
+		return mismatchf("%.100s does not fit into the %s, which has the size %d", v.Text, n, n.size)
 	}
 	e.out = append(e.out, data...)
 	return nil
 }
 
-// rescale returns the same number with the scale of the type. It never rounds. It counts the digits
-// before it writes any, so 1e999999999 is refused at once.
-func (t decimalType) rescale(number decimal, written string) (decimal, error) {
-	significant := strings.TrimRight(number.digits, "0")
-	if significant == "" {
-		return decimal{digits: "0", scale: t.scale}, nil
+// parseDecimal reads a JSON number, or a string that spells a number.
+func parseDecimal(v *jsontree.Value, budget *schema.Budget) (natural.Decimal, error) {
+	budget.Spend(len(v.Text) / digitsPerStep)
+	if !v.Is(jsontree.Number) && !v.Is(jsontree.String) {
+		return natural.Decimal{}, mismatchf("expected a decimal, but found %s", v.Kind)
 	}
-	length := int64(len(number.digits)) + t.scale - number.scale
-	switch {
-	case length < int64(len(significant)):
-		return decimal{}, mismatchf("%.100s has more decimal places than the scale of %d allows; round the number", written, t.scale)
-	case length > t.precision:
-		return decimal{}, mismatchf("%.100s is too large for a decimal with the precision %d and the scale %d",
-			written, t.precision, t.scale)
-	case length > maxDecimalDigits:
-		return decimal{}, tooManyDigits(written)
+	number, err := natural.ParseDecimal(v.Text)
+	if err != nil {
+		return number, mismatchf("%v", err)
 	}
-	return decimal{number.negative, significant + strings.Repeat("0", int(length)-len(significant)), t.scale}, nil
+	return number, nil
 }
 
 // bigDecimalType is a decimal whose scale is in the data. Avro's big-decimal is bytes that contain
@@ -116,9 +107,9 @@ func (bigDecimalType) decode(d *decoder, n *node, _ int) bool {
 			return false
 		}
 	}
-	number, ok := decimalOf(unscaled, scale)
+	number, ok := natural.DecimalOf(unscaled, scale)
 	if ok {
-		d.out = number.appendJSON(d.out)
+		d.out = number.AppendJSON(d.out)
 	}
 	return ok
 }
@@ -130,39 +121,41 @@ func (bigDecimalType) encode(e *encoder, n *node, v *jsontree.Value) error {
 	if err != nil {
 		return err
 	}
-	unscaled := string(number.unscaled(e.budget))
+	unscaled := string(number.Unscaled(0))
 	if n.kind == kindRecord {
-		e.out = binary.AppendVarint(e.out, number.scale)
+		e.out = binary.AppendVarint(e.out, number.Scale)
 		e.string(unscaled)
 		return nil
 	}
 	var content encoder
 	content.string(unscaled)
-	e.string(string(binary.AppendVarint(content.out, number.scale)))
+	e.string(string(binary.AppendVarint(content.out, number.Scale)))
 	return nil
 }
 
-var numberWithPoint = regexp.MustCompile(`^[+-]?\d+\.\d+([eE][+-]?\d+)?$`)
-
-// checkNotQuotedDecimal refuses a string that is about to become the bytes of a decimal, although
-// the writer seems to mean the number that the string spells.
+// checkQuotedDecimal examines a string that is about to become the bytes of a decimal, because the
+// writer may mean the number that the string spells.
 //
-// Not every string of digits can be refused: "12" is how Avro's JSON writes 125.94, and one price
-// in a thousand looks like that. So digits are refused if they have a decimal point between them,
-// or if their bytes are no value of the type.
-func checkNotQuotedDecimal(n *node, v *jsontree.Value) error {
-	t, hasScale := n.logical.(decimalType)
-	isDecimal := hasScale || n.logical == bigDecimalType{}
+// Such a string is refused only if its bytes are no value of the type. Otherwise a consumer may have
+// printed it: "12" is how Avro's JSON writes 125.94, and "1.5" is 32230.93. Copying records must
+// work for every value, so that string only causes a warning.
+func (e *encoder) checkQuotedDecimal(n *node, v *jsontree.Value) error {
+	_, hasScale := n.logical.(decimalType)
+	isDecimal := n.kind.isBinary() && (hasScale || n.logical == bigDecimalType{})
 	spellsNumber := strings.ContainsAny(v.Text, "0123456789") && strings.Trim(v.Text, "0123456789+-.,eE $") == ""
 	if !isDecimal || !spellsNumber {
 		return nil
 	}
-	if hasScale {
-		asBytes, ok := decimalOf([]byte(v.Text), t.scale)
-		if ok && int64(len(asBytes.digits)) <= t.precision && !numberWithPoint.MatchString(v.Text) {
-			return nil
-		}
+	const advice = "because a string holds the bytes of a decimal; write the number without quotes"
+	e.budget.Spend(len(v.Text))
+	stored := decoder{rest: []byte(v.Text), unprefixed: true}
+	stored.logical(n, 0)
+	if stored.err != nil || len(stored.rest) > 0 || stored.out[0] == '{' {
+		return mismatchf("%.100q would be stored as another number, %s, or {%q: %.100q} if you mean the bytes",
+			v.Text, advice, rawKey, v.Text)
 	}
-	return mismatchf("%.100q would be stored as another number, because a string holds the bytes of a decimal; "+
-		"write the number without quotes, or {%q: %.100q} if you mean the bytes", v.Text, rawKey, v.Text)
+	if e.warning == "" {
+		e.warning = fmt.Sprintf("%.100q is stored as %.100s, %s, unless a consumer printed this string", v.Text, stored.out, advice)
+	}
+	return nil
 }

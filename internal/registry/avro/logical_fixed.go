@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 
 	"github.com/google/uuid"
 )
@@ -60,7 +61,7 @@ func (durationType) decode(d *decoder, _ *node, _ int) bool {
 	d.out = appendCount(d.out, ms/60_000%60, 'M')
 	if ms%60_000 > 0 {
 		d.out = strconv.AppendUint(d.out, ms/1000%60, 10)
-		d.out = appendFraction(d.out, int(ms%1000)*1e6)
+		d.out = natural.AppendFraction(d.out, int(ms%1000)*1e6)
 		d.out = append(d.out, 'S')
 	}
 	d.out = append(d.out, '"')
@@ -81,7 +82,7 @@ var durationSyntax = regexp.MustCompile(
 
 func (durationType) encode(e *encoder, _ *node, v *jsontree.Value) error {
 	var groups []string
-	if len(v.Text) <= maxTypedBytes && strings.TrimRight(v.Text, "PT") == v.Text {
+	if len(v.Text) <= natural.MaxTimeBytes && strings.TrimRight(v.Text, "PT") == v.Text {
 		groups = durationSyntax.FindStringSubmatch(v.Text)
 	}
 	if groups == nil {

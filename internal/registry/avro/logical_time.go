@@ -2,10 +2,10 @@ package avro
 
 import (
 	"encoding/binary"
-	"strings"
 	"time"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 )
 
 const (
@@ -16,29 +16,9 @@ const (
 	lastSecond  = 253_402_300_799
 )
 
-// timeForm is a way to write a time.
-type timeForm struct {
-	description string
-	layouts     []string // what is read, in the notation of package time
-}
-
-var (
-	dateForm      = &timeForm{`a date such as "2024-01-31"`, []string{time.DateOnly}}
-	timeOfDayForm = &timeForm{`a time of day such as "14:30:00"`, []string{time.TimeOnly, "15:04"}}
-	localForm     = &timeForm{
-		`a timestamp without a time zone, such as "2024-01-31T14:30:00"`,
-		[]string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly},
-	}
-	instantForm = &timeForm{
-		`a timestamp such as "2024-01-31T14:30:00Z"`,
-		append([]string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07:00"},
-			localForm.layouts...),
-	}
-)
-
 // timeType is an int or long that counts units since 1970, or since midnight.
 type timeType struct {
-	form *timeForm
+	form *natural.TimeForm
 	unit time.Duration
 }
 
@@ -51,7 +31,7 @@ func (t timeType) timeAt(count int64) (time.Time, bool) {
 	}
 	perSecond := int64(time.Second / t.unit)
 	at := time.Unix(count/perSecond, count%perSecond*int64(t.unit)).UTC()
-	if t.form == timeOfDayForm {
+	if t.form == natural.TimeOfDay {
 		return at, 0 <= at.Unix() && at.Unix() < secondsPerDay
 	}
 	return at, firstSecond <= at.Unix() && at.Unix() <= lastSecond
@@ -67,48 +47,20 @@ func (t timeType) countAt(at time.Time) int64 {
 
 func (t timeType) decode(d *decoder, n *node, _ int) bool {
 	at, ok := t.timeAt(d.integer(n.kind))
-	if !ok {
-		return false
+	if ok {
+		d.out = t.form.AppendJSON(d.out, at)
 	}
-	// Package time has a fast path for RFC 3339, so every form is cut from that text.
-	var buffer [len(time.RFC3339)]byte
-	text := at.AppendFormat(buffer[:0], time.RFC3339)[:len(time.DateTime)]
-	switch t.form {
-	case dateForm:
-		text = text[:len(time.DateOnly)]
-	case timeOfDayForm:
-		text = text[len(text)-len(time.TimeOnly):]
-	}
-	d.out = append(d.out, '"')
-	d.out = append(d.out, text...)
-	d.out = appendFraction(d.out, at.Nanosecond())
-	if t.form == instantForm {
-		d.out = append(d.out, 'Z')
-	}
-	d.out = append(d.out, '"')
-	return true
-}
-
-// appendFraction appends a fraction of a second with 0, 3, 6 or 9 digits, as Java and Protobuf do.
-func appendFraction(out []byte, nanoseconds int) []byte {
-	if nanoseconds > 0 {
-		out = append(out, '.')
-	}
-	for ; nanoseconds > 0; nanoseconds = nanoseconds % 1e6 * 1000 {
-		group := nanoseconds / 1e6
-		out = append(out, byte('0'+group/100), byte('0'+group/10%10), byte('0'+group%10))
-	}
-	return out
+	return ok
 }
 
 func (timeType) reads(v *jsontree.Value) bool { return v.Is(jsontree.String) }
 
 func (t timeType) encode(e *encoder, n *node, v *jsontree.Value) error {
-	at, ok := t.form.parse(v.Text)
-	if !ok {
-		return mismatchf("%.100q is not %s", v.Text, t.form.description)
+	at, err := t.form.Parse(v.Text)
+	if err != nil {
+		return mismatchf("%v", err)
 	}
-	if time.Duration(at.Nanosecond())%t.unit != 0 || isFinerThanNanoseconds(v.Text) {
+	if time.Duration(at.Nanosecond())%t.unit != 0 {
 		return mismatchf("%q is more precise than the type's unit of %s; round the time", v.Text, t.unit)
 	}
 	count := t.countAt(at)
@@ -117,30 +69,4 @@ func (t timeType) encode(e *encoder, n *node, v *jsontree.Value) error {
 	}
 	e.out = binary.AppendVarint(e.out, count)
 	return nil
-}
-
-// parse reads a time. A time without a zone is in UTC, and a time of day is on 1 January 1970.
-func (f *timeForm) parse(text string) (time.Time, bool) {
-	if len(text) > maxTypedBytes {
-		return time.Time{}, false
-	}
-	text = strings.Replace(strings.ToUpper(text), " ", "T", 1)
-	for _, layout := range f.layouts {
-		at, err := time.ParseInLocation(layout, text, time.UTC)
-		if err != nil {
-			continue
-		}
-		if f == timeOfDayForm {
-			at = at.AddDate(1970, 0, 0)
-		}
-		return at, true
-	}
-	return time.Time{}, false
-}
-
-// isFinerThanNanoseconds reports whether a time has digits that package time drops.
-func isFinerThanNanoseconds(text string) bool {
-	_, rest, _ := strings.Cut(strings.Replace(text, ",", ".", 1), ".")
-	fraction := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]
-	return len(strings.TrimRight(fraction, "0")) > 9
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 
 	"pgregory.net/rapid"
 )
@@ -61,7 +62,10 @@ func (g *generator) data(n *node) string {
 	case kindString:
 		return sized(pick("", "12", "1.5", "NaN", "2024-01-31", "ä\"\x01"))
 	case kindBytes:
-		number := string(shortest(random(0, 20)))
+		var number string
+		if decimal, ok := natural.DecimalOf(random(0, 20), 0); ok {
+			number = string(decimal.Unscaled(0))
+		}
 		if (n.logical == bigDecimalType{}) {
 			return sized(sized(number) + g.data(unnamed(kindInt)) + pick("", "more"))
 		}

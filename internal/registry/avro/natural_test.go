@@ -181,10 +181,10 @@ func TestAvrosJSONTakesADecimalAsBytesOrAsANumber(t *testing.T) {
 	}
 }
 
-func TestAvrosJSONRefusesANumberInQuotesForADecimal(t *testing.T) {
+func TestAvrosJSONRefusesANumberInQuotesWhoseBytesAreNoDecimal(t *testing.T) {
 	for _, c := range [][2]string{
-		{price, `"12.34"`}, {price, `"1.5"`}, {price, `"12,34"`}, {price, `"12345"`}, {widePrice, `"-12.34"`}, {fixedPrice, `"1.25"`},
-		{bigDecimal, `"12"`}, {unionOf(`"null"`, widePrice), `{"bytes":"12.34"}`},
+		{price, `"12.34"`}, {price, `"12,34"`}, {price, `"12345"`}, {fixedPrice, `"1.5"`}, {fixedPrice, `"12.34"`},
+		{bigDecimal, `"12"`}, {unionOf(`"null"`, price), `{"bytes":"12.34"}`},
 	} {
 		_, _, err := mustParse(t, record("R", c[0])).Encode(inRecord(c[1]), "")
 		wantError(t, err, "write the number without quotes")
@@ -209,6 +209,18 @@ func BenchmarkDecodeNatural(b *testing.B) {
 	for b.Loop() {
 		if _, err := s.DecodeNatural(data, nil); err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+func TestEveryValidDecimalReturnsFromAvrosJSON(t *testing.T) {
+	for _, c := range [][2]string{
+		{price, sized("1.5")}, {price, sized("-1.5")}, {price, sized("12")}, {widePrice, sized("12.34")}, {fixedPrice, "1.25"},
+	} {
+		s := mustParse(t, record("R", c[0]))
+		printed, _ := s.Decode([]byte(c[1]), nil)
+		if data, _, err := s.Encode(printed, ""); string(data) != c[1] {
+			t.Errorf("%s: %s is encoded as %q, %v, want %q", c[0], printed, data, err, c[1])
 		}
 	}
 }

@@ -27,12 +27,16 @@ func (p *parsed) Decode(data []byte, indexes []int) ([]byte, error) {
 }
 
 func (p *parsed) decode(data []byte, indexes []int, isNatural bool) ([]byte, error) {
-	m, err := p.messageOf(indexes, data)
+	m, others, err := p.messageOf(indexes, data)
 	if err != nil {
 		return nil, err
 	}
 	d := decoder{symbols: p.symbols, isNatural: isNatural, out: make([]byte, 0, min(2*len(data)+32, schema.MaxDecodedBytes))}
-	d.message(m, naturalFormOf(m, nil), []datum{{bytes: data}})
+	if isNatural && len(others) > 0 {
+		d.ambiguous(m, others, data)
+	} else {
+		d.message(m, naturalFormOf(m, nil), []datum{{bytes: data}})
+	}
 	if d.hasFailed() {
 		return nil, d.err
 	}
@@ -98,6 +102,9 @@ func (d *decoder) object(m *message, parts []datum) {
 // members prints the fields that are set, merged by number with those that are always shown.
 func (d *decoder) members(m *message, parts []datum) {
 	found, shown := d.split(m, parts), m.layout().alwaysShown
+	if d.isNatural {
+		shown = m.layout().naturallyShown
+	}
 	for len(found)+len(shown) > 0 && !d.hasFailed() {
 		var s *slot
 		if len(found) == 0 || len(shown) > 0 && shown[0].number <= found[0].slot.number {
@@ -115,15 +122,13 @@ func (d *decoder) members(m *message, parts []datum) {
 }
 
 func (d *decoder) member(m *message, s *slot, values []datum) {
-	switch {
-	case len(values) == 0 && s.presence == required:
+	if len(values) == 0 && s.presence == required {
 		d.failf("the data lacks the required field %s", place{m, s.field})
-	case len(values) == 0 && s.presence == optional && d.isNatural:
-	default:
-		d.separate()
-		d.out = append(d.out, s.key...)
-		d.field(s, values)
+		return
 	}
+	d.separate()
+	d.out = append(d.out, s.key...)
+	d.field(s, values)
 }
 
 func (d *decoder) field(s *slot, values []datum) {

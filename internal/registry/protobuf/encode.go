@@ -57,6 +57,14 @@ func (e *encoder) failf(format string, args ...any) {
 	}
 }
 
+// check records err, and reports whether the encoder is still without an error.
+func (e *encoder) check(err error) bool {
+	if err != nil {
+		e.failf("%w", err)
+	}
+	return e.err == nil
+}
+
 func (e *encoder) failExpecting(what any, found *jsontree.Value) {
 	if e.err == nil {
 		e.failf("expected %v, but found %.60s", what, found.Print(jsontree.Style{BigDecimal: true}))
@@ -117,6 +125,7 @@ func (e *encoder) match(m *message, members []jsontree.Member) map[*slot]*jsontr
 	chosen := map[*oneof]*slot{}
 	for _, member := range members {
 		switch s := m.layout().byName[member.Key]; {
+		case s == nil && member.Key == mayAlsoBeKey && e.isNatural:
 		case s == nil:
 			e.failf("the message %s has no field %.100q", m, member.Key)
 		case member.Value.Is(jsontree.Null) && !s.hasNullAsValue():

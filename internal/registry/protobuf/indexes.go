@@ -41,16 +41,6 @@ func (p *parsed) messageAt(indexes []int) (*message, error) {
 	return m, nil
 }
 
-// MessageName returns the full name of the message type that a record's message indexes select, or
-// "" if they select none. Encode takes that name, to write a record of the same type.
-func (p *parsed) MessageName(indexes []int) string {
-	m, err := p.messageAt(indexes)
-	if err != nil {
-		return ""
-	}
-	return m.String()
-}
-
 func itemAt(messages []*message, index int) *message {
 	if index < 0 || index >= len(messages) {
 		return nil
@@ -78,37 +68,30 @@ func (m *message) nestedAt(index int) *message {
 	// Subtract all generated types to get the first declared message that the index could mean. It
 	// could also mean any later one. So return a message only if this first candidate is the last
 	// declared message.
-	earliest := index - m.generatedTypes()
+	earliest := index - m.layout().generatedTypes
 	if last := len(m.messages) - 1; max(earliest, 0) == last {
 		return m.messages[last]
 	}
 	return nil
 }
 
-// generatedTypes returns the number of nested types that a compiler adds for maps and groups.
-func (m *message) generatedTypes() (count int) {
-	for _, f := range m.allFields() {
-		if f.keyType != "" || f.isGroup {
-			count++
-		}
-	}
-	return count
-}
-
 // messageOf is like messageAt, but lets the data decide if the indexes are ambiguous. Python's
 // serializer counts generated types and Java's does not, and a text with map<K, V> does not say
 // where these types were. Another message than that of messageAt is chosen only if the data does
 // not fit that one, and fits exactly one of the others.
-func (p *parsed) messageOf(indexes []int, data []byte) (*message, error) {
-	m, err := p.messageAt(indexes)
-	if len(indexes) < 2 || err == nil && m.fits(data) {
-		return m, err
+//
+// If several messages fit, nothing in the record or the schema tells which one was written. Then m
+// is the one that Java's deserializer reads, and others has the rest.
+func (p *parsed) messageOf(indexes []int, data []byte) (m *message, others []*message, err error) {
+	m, err = p.messageAt(indexes)
+	if len(indexes) < 2 {
+		return m, nil, err
 	}
-	fitting := slices.DeleteFunc(p.candidatesAt(indexes), func(m *message) bool { return m.isMapEntry || !m.fits(data) })
-	if len(fitting) == 1 {
-		return fitting[0], nil
+	others = slices.DeleteFunc(p.candidatesAt(indexes), func(c *message) bool { return c == m || c.isMapEntry || !c.fits(data) })
+	if len(others) == 1 && (err != nil || !m.fits(data)) {
+		return others[0], nil, nil
 	}
-	return m, err
+	return m, others, err
 }
 
 // candidatesAt returns the messages that the indexes can mean if they count generated types. It
@@ -123,10 +106,9 @@ func (p *parsed) candidatesAt(indexes []int) []*message {
 	for _, index := range indexes[1:] {
 		var nested []*message
 		for _, m := range candidates {
-			for before := range m.generatedTypes() + 1 {
-				if candidate := itemAt(m.messages, index-before); candidate != nil {
-					nested = append(nested, candidate)
-				}
+			if first := max(0, index-m.layout().generatedTypes); index >= 0 && first < len(m.messages) {
+				last := min(index, len(m.messages)-1, first+maxCandidates)
+				nested = append(nested, m.messages[first:last+1]...)
 			}
 		}
 		if len(nested) > maxCandidates {

@@ -15,7 +15,11 @@ type layout struct {
 	// alwaysShown lists the fields that appear in the JSON even if they are unset, and the required
 	// fields, by number.
 	alwaysShown []*slot
-	required    []*slot
+	// naturallyShown is the same for natural JSON, which leaves out the unset fields that have
+	// presence. Skipping those one by one would be work that no limit on the output bounds.
+	naturallyShown []*slot
+	required       []*slot
+	generatedTypes int // the number of nested types that a compiler adds for maps and groups
 }
 
 // slot is a field together with the encoding details derived from its options and its file's
@@ -37,8 +41,12 @@ func (m *message) layout() *layout {
 			if 0 < f.number && f.number <= maxFieldNumber && l.byNumber[f.number] == nil {
 				l.add(m, f)
 			}
+			if f.keyType != "" || f.isGroup {
+				l.generatedTypes++
+			}
 		}
 		slices.SortFunc(l.alwaysShown, compareSlots)
+		l.naturallyShown = slices.DeleteFunc(slices.Clone(l.alwaysShown), func(s *slot) bool { return s.presence == optional })
 		m.lazyLayout = l
 	})
 	return m.lazyLayout

@@ -108,3 +108,18 @@ func TestALongListNeedsLittleMoreMemoryThanItsJSON(t *testing.T) {
 		}
 	}
 }
+
+// If each message cost a step for each declared field, this record would take 30 billion steps.
+func TestUnsetFieldsThatAreNotShownCostNothing(t *testing.T) {
+	const fields, messages = 18_000, 1_700_000
+	var text strings.Builder
+	for i := range fields {
+		fmt.Fprintf(&text, "optional int32 f%d = %d;", i, i+1)
+	}
+	p := mustParse(t, "message List { repeated Wide items = 1; } message Wide {"+text.String()+"}")
+	json, err := p.DecodeNatural([]byte(strings.Repeat("\x0a\x00", messages)), nil)
+	check(t, err)
+	if got := strings.Count(string(json), "{}"); got != messages {
+		t.Errorf("got %d empty messages, want %d", got, messages)
+	}
+}

@@ -2,18 +2,19 @@ package protobuf
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/base/when"
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 )
 
-// DecodeNatural differs from Decode in three ways:
+// DecodeNatural differs from Decode in four ways:
 //
 //   - Integers of 64 bits are numbers.
 //   - An unset field that has presence is left out, because encoding its default would set it.
 //   - Decimals, dates and times are one value each; see [naturalForm].
+//   - A record whose type is uncertain says so; see [mayAlsoBeKey].
 func (p *parsed) DecodeNatural(data []byte, indexes []int) ([]byte, error) {
 	return p.decode(data, indexes, true)
 }
@@ -21,6 +22,21 @@ func (p *parsed) DecodeNatural(data []byte, indexes []int) ([]byte, error) {
 // EncodeNatural accepts what DecodeNatural prints, and all that Encode accepts.
 func (p *parsed) EncodeNatural(json []byte, message string) (data []byte, indexes []int, err error) {
 	return p.encode(json, message, true)
+}
+
+// mayAlsoBeKey is a member that lists the other types that a record may have; see
+// [parsed.messageOf]. The encoder ignores that member.
+const mayAlsoBeKey = "@mayAlsoBe"
+
+// ambiguous prints a record as a value of m, and names the other messages that fit.
+func (d *decoder) ambiguous(m *message, others []*message, data []byte) {
+	d.depth++
+	d.write("{")
+	d.members(m, []datum{{bytes: data}})
+	d.key(mayAlsoBeKey)
+	d.out = jsontree.NewStrings(convert(others, (*message).String)).Append(d.out, jsontree.Style{})
+	d.write("}")
+	d.depth--
 }
 
 // naturalForm converts a message that people write as one number or string. A value that has no
@@ -93,17 +109,10 @@ func (e *encoder) natural(m *message, form naturalForm, v *jsontree.Value) (out 
 	return out
 }
 
-// typedTime reads a time in one of the layouts. A space may replace the T, and a time without a
-// zone is in UTC.
-func (e *encoder) typedTime(v *jsontree.Value, what string, layouts ...string) time.Time {
-	text := strings.Replace(strings.ToUpper(v.Text), " ", "T", 1)
-	for _, layout := range layouts {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t
-		}
-	}
-	e.failExpecting(what, v)
-	return time.Time{}
+func (e *encoder) typedTime(v *jsontree.Value, form *natural.TimeForm) time.Time {
+	t, err := form.Parse(textOf(v))
+	e.check(err)
+	return t
 }
 
 type dateForm struct{}
@@ -113,13 +122,13 @@ func (dateForm) print(d *decoder, fields components) bool {
 	t := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 	exists := 1 <= year && year <= 9999 && t.Month() == month && t.Day() == day
 	if exists {
-		d.writeString(t.Format(time.DateOnly))
+		d.out = natural.Date.AppendJSON(d.out, t)
 	}
 	return exists
 }
 
 func (dateForm) parse(e *encoder, v *jsontree.Value) components {
-	t := e.typedTime(v, `a date such as "2024-01-31"`, time.DateOnly)
+	t := e.typedTime(v, natural.Date)
 	return componentsOf(t.Year(), int(t.Month()), t.Day())
 }
 
@@ -128,14 +137,14 @@ type timeOfDayForm struct{}
 func (timeOfDayForm) print(d *decoder, fields components) bool {
 	exists := fields[0].raw < 24 && fields[1].raw < 60 && fields[2].raw < 60 && fields[3].raw <= maxNanos
 	if exists {
-		t := time.Date(1, 1, 1, fields.int32At(0), fields.int32At(1), fields.int32At(2), 0, time.UTC)
-		d.writeString(t.Format(time.TimeOnly) + fraction(int64(fields[3].raw)))
+		t := time.Date(1, 1, 1, fields.int32At(0), fields.int32At(1), fields.int32At(2), fields.int32At(3), time.UTC)
+		d.out = natural.TimeOfDay.AppendJSON(d.out, t)
 	}
 	return exists
 }
 
 func (timeOfDayForm) parse(e *encoder, v *jsontree.Value) components {
-	t := e.typedTime(v, `a time of day such as "14:30:00"`, time.TimeOnly, "15:04")
+	t := e.typedTime(v, natural.TimeOfDay)
 	return componentsOf(t.Hour(), t.Minute(), t.Second(), t.Nanosecond())
 }
 
@@ -146,8 +155,7 @@ func (timestampForm) print(d *decoder, fields components) bool {
 }
 
 func (timestampForm) parse(e *encoder, v *jsontree.Value) (c components) {
-	const minutes, seconds = "2006-01-02T15:04", "2006-01-02T15:04:05"
-	c[0].raw, c[1].raw = e.timestamp(v, time.RFC3339, seconds+"Z0700", seconds+"Z07", seconds, minutes+"Z07:00", minutes, time.DateOnly)
+	c[0].raw, c[1].raw = e.timestamp(e.typedTime(v, natural.Instant), v)
 	return c
 }
 
@@ -158,7 +166,7 @@ func (durationForm) print(d *decoder, fields components) bool {
 }
 
 func (durationForm) parse(e *encoder, v *jsontree.Value) (c components) {
-	if typed, err := when.ParseDuration(v.Text); err == nil {
+	if typed, err := when.ParseDuration(v.Text); err == nil && !natural.IsFinerThanNanoseconds(v.Text) {
 		return components{{raw: uint64(typed / time.Second)}, {raw: uint64(typed % time.Second)}}
 	}
 	// Protobuf's own form reaches beyond the 292 years of a time.Duration.

@@ -22,6 +22,8 @@ func TestNaturalJSONHasValuesAsPeopleWriteThem(t *testing.T) {
 		{"any", `128e3`, `128E3`, `{"value":"AIA=","precision":3,"scale":-3}`},
 		{"any", `-0.0`, `0.0`, `{"value":"AA==","precision":1,"scale":1}`},
 		{"any", `"-18446744073709551617"`, `-18446744073709551617`, `{"value":"/v//////////","precision":20,"scale":0}`},
+		{"price", `"+.5"`, `0.50`, `{"value":"Mg==","precision":5,"scale":2}`},
+		{"text", `"+.5"`, `0.5`, `{"value":"0.5"}`},
 		{"price", `1`, `1.00`, `{"value":"ZA==","precision":5,"scale":2}`},
 		{"price", `0.0100`, `0.01`, `{"value":"AQ==","precision":5,"scale":2}`},
 		{"text", `"2.50"`, `2.50`, `{"value":"2.50"}`},
@@ -80,7 +82,7 @@ func TestANaturalValueThatDoesNotFitIsRefused(t *testing.T) {
 		`{"price":1.234}`:                          "p.M.price: 1.234 has more decimal places than the scale of 2",
 		`{"price":1000}`:                           "too large for a decimal with the precision 5",
 		`{"price":1e999999999}`:                    "too large",
-		`{"any":1e999999999}`:                      "more than 900 digits",
+		`{"any":0.1e-999999999}`:                   "more than 900 digits",
 		`{"any":"1e99999999999999999999"}`:         "p.M.any",
 		`{"any":` + strings.Repeat("1", 901) + `}`: "more than 900 digits",
 		`{"any":"12,34"}`:                          "a decimal such as",
@@ -88,6 +90,9 @@ func TestANaturalValueThatDoesNotFitIsRefused(t *testing.T) {
 		`{"date":"2023-02-29"}`:                    "a date such as",
 		`{"time":true}`:                            "a time of day",
 		`{"at":"15m"}`:                             "a timestamp",
+		`{"at":"2024-01-31T14:30:00.0000000001Z"}`: "more precise",
+		`{"time":"14:30:00.0000000001"}`:           "more precise",
+		`{"for":"1.0000000001s"}`:                  "a duration",
 		`{"for":5}`:                                "a duration",
 	} {
 		_, _, err := mustParse(t, naturalKinds).EncodeNatural([]byte(record), "")
@@ -108,7 +113,7 @@ func TestEncodingNaturalJSONGivesTheRecordThatWasDecoded(t *testing.T) {
 				want, got := drawMessage(t, d, drawAnyValue, 1), dynamicpb.NewMessage(d)
 				json, err := p.DecodeNatural(marshal(t, want), nil)
 				check(t, err)
-				data, _, err := p.EncodeNatural(json, p.(*parsed).MessageName(nil))
+				data, _, err := p.EncodeNatural(json, DecodedMessageName(p, nil, nil))
 				check(t, err)
 				check(t, proto.Unmarshal(data, got))
 				if !proto.Equal(got, want) || len(data) != proto.Size(want) {
@@ -117,4 +122,25 @@ func TestEncodingNaturalJSONGivesTheRecordThatWasDecoded(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAFieldIsReadUnderBothItsNames(t *testing.T) {
+	for _, record := range []string{`{"order_id":5}`, `{"orderId":5}`} {
+		wantEqual(t, record, naturalAgain(t, in3("int32 order_id = 1;"), record), `{"orderId":5}`)
+	}
+}
+
+func TestNaturalJSONNamesTheOtherMessagesThatARecordMayBe(t *testing.T) {
+	p := mustParse(t, in3(`map<string, N> m = 1; message Paid { int32 paid = 1; } message Refunded { int32 refunded = 1; }`))
+	for index, want := range []string{`{"paid":5}`, `{"refunded":5,"@mayAlsoBe":["p.M.Paid"]}`, `{"refunded":5}`} {
+		json, err := p.DecodeNatural([]byte("\x08\x05"), []int{0, index})
+		check(t, err)
+		wantEqual(t, fmt.Sprint("index ", index), string(json), want)
+	}
+	json, err := p.Decode([]byte("\x08\x05"), []int{0, 1})
+	check(t, err)
+	wantEqual(t, "Confluent's JSON", string(json), `{"refunded":5}`)
+	data, indexes, err := p.EncodeNatural([]byte(`{"refunded":5,"@mayAlsoBe":["p.M.Paid"]}`), "M.Refunded")
+	check(t, err)
+	wantEqual(t, "the record written again", fmt.Sprint(indexes, data), "[0 1] [8 5]")
 }

@@ -158,8 +158,8 @@ func TestTheDataDecidesBetweenNestedMessagesAfterAMap(t *testing.T) {
 			wantEqual(t, fmt.Sprint("index ", index), string(json), want)
 		}
 	}
-	wantEqual(t, "the name", p.(*parsed).MessageName([]int{0, 1}), "p.M.Refunded")
-	wantEqual(t, "the name of no message", p.(*parsed).MessageName([]int{7}), "")
+	wantEqual(t, "the name", DecodedMessageName(p, []int{0, 1}, nil), "p.M.Refunded")
+	wantEqual(t, "the name of no message", DecodedMessageName(p, []int{7}, nil), "")
 }
 
 func BenchmarkDecodeNatural(b *testing.B) {

@@ -3,7 +3,6 @@ package protobuf
 import (
 	"encoding/base64"
 	"strings"
-	"time"
 
 	"gregor/internal/registry/jsontree"
 )
@@ -90,7 +89,7 @@ func (e *encoder) wellKnown(m *message, v *jsontree.Value) []byte {
 	case "Any":
 		first.bytes, second.bytes = e.any(v)
 	case "Timestamp":
-		first.raw, second.raw = e.timestamp(v, time.RFC3339)
+		first.raw, second.raw = e.timestamp(e.standardTime(v), v)
 	case "Duration":
 		first.raw, second.raw = e.duration(v)
 	case "FieldMask":

@@ -1,13 +1,13 @@
 package protobuf
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/natural"
 )
 
 // The valid ranges of the well-known types: the years 1 to 9999 for a Timestamp, and 10,000 years
@@ -19,26 +19,25 @@ const (
 	maxNanos            = 999_999_999
 )
 
-// fraction formats nanoseconds as a decimal fraction with 0, 3, 6 or 9 digits.
-func fraction(nanos int64) string {
-	text := fmt.Sprintf(".%09d", nanos)
-	for range 3 {
-		text = strings.TrimSuffix(text, "000")
-	}
-	return strings.TrimSuffix(text, ".")
-}
-
 // timestamp prints a Timestamp, or returns false if it is out of range.
 func (d *decoder) timestamp(seconds, nanos int64) bool {
 	if seconds < minTimestampSeconds || seconds > maxTimestampSeconds || nanos < 0 || nanos > maxNanos {
 		return false
 	}
-	d.writeString(time.Unix(seconds, 0).UTC().Format("2006-01-02T15:04:05") + fraction(nanos) + "Z")
+	d.out = natural.Instant.AppendJSON(d.out, time.Unix(seconds, nanos))
 	return true
 }
 
-func (e *encoder) timestamp(v *jsontree.Value, layouts ...string) (seconds, nanos uint64) {
-	t := e.typedTime(v, `a timestamp such as "2024-05-17T12:00:00Z"`, layouts...)
+func (e *encoder) standardTime(v *jsontree.Value) time.Time {
+	t, err := time.Parse(time.RFC3339, v.Text)
+	if err != nil {
+		e.failExpecting(`a timestamp such as "2024-05-17T12:00:00Z"`, v)
+	}
+	return t
+}
+
+// timestamp returns the fields of the time t, which was read from v.
+func (e *encoder) timestamp(t time.Time, v *jsontree.Value) (seconds, nanos uint64) {
 	if t.Unix() < minTimestampSeconds || t.Unix() > maxTimestampSeconds {
 		e.failExpecting("a timestamp in the years 1 to 9999", v)
 	}
@@ -54,7 +53,7 @@ func (d *decoder) duration(seconds, nanos int64) bool {
 	if whole < 0 || whole > maxDurationSeconds || part < 0 || part > maxNanos {
 		return false
 	}
-	d.writeString(sign + strconv.FormatInt(whole, 10) + fraction(part) + "s")
+	d.writeString(sign + strconv.FormatInt(whole, 10) + string(natural.AppendFraction(nil, int(part))) + "s")
 	return true
 }
 

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
+	"gregor/internal/registry/protobuf"
 	"gregor/internal/registry/schema"
 )
 
@@ -111,15 +112,17 @@ func (s *Serde) decodeWith(ctx context.Context, p Part, method decodeMethod) (De
 // or from p.Data if there is no header. The last argument holds the bytes that followed the id.
 func decode(parsed schema.Parsed, method decodeMethod, p Part, rest []byte) (json []byte, message string, err error) {
 	var indexes []int
-	if file, isProtobuf := parsed.(interface{ MessageName([]int) string }); isProtobuf {
+	if parsed.Type() == schema.Protobuf {
 		indexes, rest, err = framing.CutIndexes(rest)
 		if err != nil {
 			return nil, "", err
 		}
-		message = file.MessageName(indexes)
 	}
 	if p.Header != nil {
 		rest = p.Data
+	}
+	if parsed.Type() == schema.Protobuf {
+		message = protobuf.DecodedMessageName(parsed, indexes, rest)
 	}
 	json, err = method(parsed, rest, indexes)
 	return json, message, err

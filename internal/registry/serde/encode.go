@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"sync"
 
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
@@ -15,6 +17,9 @@ type EncoderOptions struct {
 	Message  string // the full name of a Protobuf message; defaults to the first message
 	InHeader bool   // write the guid to a header instead of prefixing the data with the id
 	Natural  bool   // read values as people write them; see schema.Parsed.EncodeNatural
+	// Warnings, if not nil, gets one line about the first value that its writer may have meant
+	// otherwise. Natural JSON has no such values.
+	Warnings io.Writer
 }
 
 // Encoder encodes keys or values with one schema. It is safe for concurrent use, and sends no
@@ -23,6 +28,7 @@ type Encoder struct {
 	options EncoderOptions
 	parsed  schema.Parsed
 	name    framing.Name
+	warned  sync.Once
 }
 
 // Encoder returns an Encoder for v. It refuses a schema with rules that writers must execute, such
@@ -42,17 +48,13 @@ func (s *Serde) Encoder(ctx context.Context, v client.Version, o EncoderOptions)
 			return nil, errors.New("this registry gives its schemas no guids, so a header cannot name one")
 		}
 	}
-	return &Encoder{o, parsed, name}, nil
+	return &Encoder{options: o, parsed: parsed, name: name}, nil
 }
 
 // Encode converts a JSON document to a record key or value. If EncoderOptions.InHeader is set,
 // header is the value of the record header that identifies the schema; otherwise it is nil.
 func (e *Encoder) Encode(json []byte) (data, header []byte, err error) {
-	encode := e.parsed.Encode
-	if e.options.Natural {
-		encode = e.parsed.EncodeNatural
-	}
-	bare, indexes, err := encode(json, e.options.Message)
+	bare, indexes, err := e.encodeBare(json)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,4 +69,24 @@ func (e *Encoder) Encode(json []byte) (data, header []byte, err error) {
 		bare = []byte{}
 	}
 	return bare, frame, nil
+}
+
+// warningEncoder is a schema whose usual JSON has values that people misread.
+type warningEncoder interface {
+	EncodeWithWarning(json []byte) (data []byte, warning string, err error)
+}
+
+func (e *Encoder) encodeBare(json []byte) (data []byte, indexes []int, err error) {
+	if e.options.Natural {
+		return e.parsed.EncodeNatural(json, e.options.Message)
+	}
+	parsed, warns := e.parsed.(warningEncoder)
+	if !warns || e.options.Warnings == nil {
+		return e.parsed.Encode(json, e.options.Message)
+	}
+	data, warning, err := parsed.EncodeWithWarning(json)
+	if warning != "" && err == nil {
+		e.warned.Do(func() { fmt.Fprintf(e.options.Warnings, "WARN %s.\n", warning) })
+	}
+	return data, nil, err
 }

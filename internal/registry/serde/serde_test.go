@@ -210,3 +210,30 @@ func TestUnknownIDIsNamedOnce(t *testing.T) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
+
+func TestTheNameOfAMessageIsThatOfItsJSON(t *testing.T) {
+	const text = `syntax = "proto3"; message M { map<string, bool> m = 1; message A { int32 a = 1; } message B { string b = 1; } }`
+	s, _ := serdeOn(t, func(string) client.Version {
+		return client.Version{ID: 1, Schema: client.Schema{Type: schema.Protobuf, Text: text}}
+	})
+	// Python's serializer gives M.A the indexes [0, 1], because it counts the entry type of the map.
+	got, err := s.DecodeNatural(t.Context(), Value[Header]("t", []byte{0, 0, 0, 0, 1, 4, 0, 2, 8, 5}, nil))
+	if string(got.JSON) != `{"a":5}` || got.Message != "M.A" {
+		t.Errorf(`got %s of the message %s, %v, want {"a":5} of M.A`, got.JSON, got.Message, err)
+	}
+}
+
+func TestBytesOfADecimalThatSpellANumberCauseOneWarning(t *testing.T) {
+	var warnings strings.Builder
+	s, _ := serdeOn(t, nil)
+	price := avro(`{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}`)
+	encoder, err := s.Encoder(t.Context(), price, EncoderOptions{Warnings: &warnings})
+	kit.Must(t, err)
+	for _, line := range []string{`2.5`, `"ab"`, `"1.5"`, `"12"`} {
+		_, _, err := encoder.Encode([]byte(line))
+		kit.Must(t, err)
+	}
+	if got := warnings.String(); !strings.Contains(got, `"1.5" is stored as 32230.93`) || strings.Count(got, "\n") != 1 {
+		t.Errorf("got %q, want one warning with the stored number", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/registry/avro"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"
@@ -150,7 +151,7 @@ func (c *batchCheck) isBare(s *side) bool {
 	if p.err != nil || len(s.data) == maxBareBytes || c.decodedBytes > maxDecodedBytes {
 		return false
 	}
-	decoded, err := p.schema.Decode(s.data, nil)
+	decoded, err := avro.DecodeWhole(p.schema, s.data)
 	c.decodedBytes += len(decoded)
 	return err == nil
 }
