@@ -97,7 +97,11 @@ func (p *parsed) Decode(data []byte, _ []int) ([]byte, error) {
 // Encode compacts a JSON document and validates it. It validates the compact text, because that is
 // what consumers receive.
 func (p *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
-	data, err := p.Decode(json, nil)
+	return p.encode(json, p.Decode)
+}
+
+func (p *parsed) encode(json []byte, compact func([]byte, []int) ([]byte, error)) ([]byte, []int, error) {
+	data, err := compact(json, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -121,9 +125,10 @@ func (p *parsed) DecodeNatural(data []byte, _ []int) ([]byte, error) {
 	return p.Decode(data, nil) // replaces what is not UTF-8, or says where the error is
 }
 
-// EncodeNatural is the same as Encode, because the data is already JSON as people write it.
-func (p *parsed) EncodeNatural(json []byte, message string) ([]byte, []int, error) {
-	return p.Encode(json, message)
+// EncodeNatural is like Encode, but keeps numbers and strings as they are written. So a key that is
+// sent again is not respelled into another key.
+func (p *parsed) EncodeNatural(json []byte, _ string) ([]byte, []int, error) {
+	return p.encode(json, p.DecodeNatural)
 }
 
 func readDocument(json []byte) (*jsontree.Value, error) {

@@ -188,3 +188,17 @@ func TestTagsCanBeAddedListedAndRemoved(t *testing.T) {
 	_, err = tagged.WithTags([]schema.Tagged{{Path: "object.x"}}, nil)
 	wantError(t, "an unknown path", err, `no entity "object.x"`)
 }
+
+func TestNaturalJSONIsWrittenAsItWasTyped(t *testing.T) {
+	s, err := Parse(schema.Source{Text: `{"type":"array"}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `[-0.0,0.00000001,1.5e1,"\u00e4"]`
+	if data, _, err := s.EncodeNatural([]byte(" "+want), ""); string(data) != want {
+		t.Errorf("got %s, %v, want %s", data, err, want)
+	}
+	if _, _, err := s.EncodeNatural([]byte(`{}`), ""); err == nil {
+		t.Error("an object is accepted for an array")
+	}
+}
