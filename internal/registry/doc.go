@@ -17,7 +17,8 @@
 //
 // Package decide checks the schema against that state, and returns records with the next id and
 // version. It parses and compares schemas through package parsing, which bounds the work of the
-// packages avro, protobuf and jsonschema. Package natural has the decimals and times of the first two.
+// packages avro, protobuf and jsonschema. Package natural has the decimals and times of the first
+// two.
 //
 // At the leader of the topic, package broker/sequencer appends the records only if the leader epoch
 // and the end offset are still the same as when the state was read. Otherwise the broker reads and

@@ -32,8 +32,8 @@ func (s *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
 	return s.encode(json, &encoder{})
 }
 
-// EncodeWithWarning is like Encode. The warning is not empty if the bytes of a decimal spell another
-// number than the decimal.
+// EncodeWithWarning is like Encode. The warning is not empty if the bytes of a decimal spell
+// another number than the decimal.
 func (s *parsed) EncodeWithWarning(json []byte) (data []byte, warning string, err error) {
 	var e encoder
 	data, _, err = s.encode(json, &e)

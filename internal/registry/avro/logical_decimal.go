@@ -136,7 +136,7 @@ func (bigDecimalType) encode(e *encoder, n *node, v *jsontree.Value) error {
 // checkQuotedDecimal examines a string that is about to become the bytes of a decimal, because the
 // writer may mean the number that the string spells.
 //
-// Such a string is refused only if its bytes are no value of the type. Otherwise a consumer may have
+// Such a string is refused only if its bytes are no value of the type. Else a consumer may have
 // printed it: "12" is how Avro's JSON writes 125.94, and "1.5" is 32230.93. Copying records must
 // work for every value, so that string only causes a warning.
 func (e *encoder) checkQuotedDecimal(n *node, v *jsontree.Value) error {

@@ -12,8 +12,8 @@ func MessageName(s schema.Parsed, indexes []int) (string, error) {
 	return m.String(), nil
 }
 
-// DecodedMessageName returns the full name of the message type as which Decode reads a record, or ""
-// if there is none. It differs from [MessageName] only where the data decides; see
+// DecodedMessageName returns the full name of the message type as which Decode reads a record, or
+// "" if there is none. It differs from [MessageName] only where the data decides; see
 // [parsed.messageOf]. Encode takes that name, to write a record of the same type.
 func DecodedMessageName(s schema.Parsed, indexes []int, data []byte) string {
 	m, _, err := s.(*parsed).messageOf(indexes, data)

@@ -216,7 +216,7 @@ func TestTheNameOfAMessageIsThatOfItsJSON(t *testing.T) {
 	s, _ := serdeOn(t, func(string) client.Version {
 		return client.Version{ID: 1, Schema: client.Schema{Type: schema.Protobuf, Text: text}}
 	})
-	// Python's serializer gives M.A the indexes [0, 1], because it counts the entry type of the map.
+	// Python's serializer gives M.A the indexes [0, 1], because it counts the map's entry type.
 	got, err := s.DecodeNatural(t.Context(), Value[Header]("t", []byte{0, 0, 0, 0, 1, 4, 0, 2, 8, 5}, nil))
 	if string(got.JSON) != `{"a":5}` || got.Message != "M.A" {
 		t.Errorf(`got %s of the message %s, %v, want {"a":5} of M.A`, got.JSON, got.Message, err)
