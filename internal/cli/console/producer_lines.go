@@ -1,13 +1,13 @@
 package console
 
 import (
-	"bufio"
-	"bytes"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"gregor/internal/base/javaregex"
+	"gregor/internal/cli/input"
 	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,12 +16,9 @@ import (
 // lineReader turns each input line into a record, like org.apache.kafka.tools.LineMessageReader.
 // The separators between headers, key and value are configurable.
 type lineReader struct {
-	in *bufio.Reader
-	// pending holds lines that were read ahead. One read can yield several lines, because a lone \r
-	// also ends a line.
-	pending [][]byte
-	prompt  func() // called before each line is read
-	number  int
+	in     *input.Lines
+	prompt func() // called before each line is read
+	number int
 
 	topic                                 string
 	parseKey, parseHeaders, ignoreError   bool
@@ -41,7 +38,8 @@ func newLineReader(in io.Reader, topic string, props map[string]string, prompt f
 	}
 	isTrue := func(key string) bool { return config.IsTrue(props[key]) }
 	r := &lineReader{
-		in: bufio.NewReaderSize(in, 64<<10), topic: topic, prompt: prompt,
+		// A line has no limit here. The producer reports a record that is too large, and goes on.
+		in: input.NewLines(in, math.MaxInt), topic: topic, prompt: prompt,
 		parseKey: isTrue("parse.key"), parseHeaders: isTrue("parse.headers"), ignoreError: isTrue("ignore.error"),
 		keySeparator:        get("key.separator", "\t"),
 		headersDelimiter:    get("headers.delimiter", "\t"),
@@ -88,18 +86,7 @@ func (r *lineReader) Next() (*kgo.Record, error) {
 func (r *lineReader) line() ([]byte, error) {
 	r.number++
 	r.prompt()
-	if len(r.pending) == 0 {
-		text, err := r.in.ReadBytes('\n')
-		if err != nil && (err != io.EOF || len(text) == 0) {
-			return nil, err
-		}
-		text = bytes.TrimSuffix(text, []byte("\n"))
-		text = bytes.TrimSuffix(text, []byte("\r"))
-		r.pending = bytes.Split(text, []byte("\r"))
-	}
-	line := r.pending[0]
-	r.pending = r.pending[1:]
-	return line, nil
+	return r.in.Next()
 }
 
 func (r *lineReader) parse(line []byte) (*kgo.Record, error) {

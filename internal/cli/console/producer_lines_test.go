@@ -61,6 +61,8 @@ func TestLinesAreSplitIntoHeadersKeyAndValue(t *testing.T) {
 	}{
 		{"a\nb", nil, "null=\"a\"\nnull=\"b\"\n"},
 		{"a\r\nb\rc\n\nd\n", nil, "null=\"a\"\nnull=\"b\"\nnull=\"c\"\nnull=\"\"\nnull=\"d\"\n"},
+		{"a\r\r\nb\r", nil, "null=\"a\"\nnull=\"\"\nnull=\"b\"\n"},
+		{strings.Repeat("a", 64<<10-1) + "\r\n", nil, "null=\"" + strings.Repeat("a", 64<<10-1) + "\"\n"}, // \r ends the buffer
 		{"", nil, ""},
 		{"\n", nil, "null=\"\"\n"},
 		{"k\tv\tw", map[string]string{"parse.key": "true"}, "\"k\"=\"v\\tw\"\n"},

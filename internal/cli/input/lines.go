@@ -38,7 +38,7 @@ func (l *Lines) Next() ([]byte, error) {
 		if l.afterReturn && data[0] == '\n' {
 			start = 1
 		}
-		end := start + bytes.IndexAny(data[start:], "\r\n")
+		end := start + lineEnd(data[start:])
 		isComplete := end >= start
 		if !isComplete {
 			end = len(data)
@@ -53,4 +53,17 @@ func (l *Lines) Next() ([]byte, error) {
 			return line, nil
 		}
 	}
+}
+
+// lineEnd returns the index of the first \r or \n, or -1. Unlike bytes.IndexAny, it uses searches
+// that compare many bytes at once.
+func lineEnd(data []byte) int {
+	newline := bytes.IndexByte(data, '\n')
+	if newline >= 0 {
+		data = data[:newline]
+	}
+	if i := bytes.IndexByte(data, '\r'); i >= 0 {
+		return i
+	}
+	return newline
 }
