@@ -115,7 +115,7 @@ func TestTheCommandsOfUpCanBePasted(t *testing.T) {
 	command := u.gregor("up", "--secure", "--tiered", "--brokers=3", "--port=0", "--data="+kit.OddName)
 	up := u.start(command, "Ctrl-C ends")
 	defer interrupt(t, up, 20*time.Second)
-	u.follow(strings.Replace(up.Out.String(), "--create", "--create --config remote.storage.enable=true", 1), 4)
+	u.follow(strings.Replace(up.Out.String(), "--create", "--create --config remote.storage.enable=true", 1), 6)
 	stop := kit.ShellWords(t, u.after(up.Out.String(), "take over: "))
 	if want := []string{"SIGNAL=KILL", u.bin + "/gregor", "kafka-server-stop",
 		"--config=./" + kit.OddName + "/secure/node-2.properties"}; !slices.Equal(stop, want) {
@@ -124,6 +124,17 @@ func TestTheCommandsOfUpCanBePasted(t *testing.T) {
 	u.run(fmt.Sprintf("kill -9 $(pgrep -P %d -f node-2.properties)", up.Cmd.Process.Pid))
 	restart := kit.AwaitMatch(t, up.Out.String, `To restart it: (.*)\n`)[1]
 	u.start(restart, "[node] started")
+}
+
+func TestTheShortCommandsOfUpGoToItsBroker(t *testing.T) {
+	u := newTerminal(t)
+	up := u.start(u.gregor("up", "--port=0"), "Ctrl-C ends")
+	defer interrupt(t, up, 20*time.Second)
+	commands := regexp.MustCompile(`(?m)^  .* (produce|consume) hello.*`).FindAllString(up.Out.String(), -1)
+	out := u.run("export GREGOR_BOOTSTRAP_SERVER=nonsense; " + strings.Join(commands, " && "))
+	if !strings.Contains(out, "hello again\n") {
+		t.Errorf("%q printed %q, want the record", commands, out)
+	}
 }
 
 func TestAdviceWithANameCanBePasted(t *testing.T) {

@@ -171,8 +171,9 @@ Type next, in a second terminal:
   %[6]s %[5]s --create --topic hello --partitions 3
   %[6]s %[5]s --describe --topic hello
   %[7]s %[5]s describe --status
-%[8]s
+%[11]s%[8]s
 Ctrl-C ends all of them.
 `, len(l.Brokers()), seeds, data, took.Milliseconds(), connect,
-		tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-metadata-quorum.sh"), kill, tool.Plural(len(l.Brokers())), security)
+		tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-metadata-quorum.sh"), kill, tool.Plural(len(l.Brokers())), security,
+		shortCommands(l.toolOptions()...))
 }

@@ -205,7 +205,19 @@ Type next, in a second terminal:
   %[4]s --bootstrap-server %[7]s --create --topic hello
   echo "hello, world" | %[5]s --bootstrap-server %[7]s --topic hello
   %[6]s --bootstrap-server %[7]s --topic hello --from-beginning
-
+%[8]s
 Ctrl-C ends the broker.
-`, addr, data, took.Milliseconds(), tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-console-producer.sh"), tool.ScriptPath("kafka-console-consumer.sh"), words.Command(addr))
+`, addr, data, took.Milliseconds(), tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-console-producer.sh"),
+		tool.ScriptPath("kafka-console-consumer.sh"), words.Command(addr), shortCommands("--bootstrap-server", addr))
+}
+
+// shortCommands suggests produce and consume. They name even the default address, because the
+// second terminal may have a profile for another cluster.
+func shortCommands(options ...string) string {
+	return fmt.Sprintf(`
+The short way to write and read records:
+
+  echo "hello again" | %[1]s produce hello %[2]s
+  %[1]s consume hello %[2]s
+`, tool.ProgramPath(), words.Command(options...))
 }
