@@ -124,6 +124,24 @@ var (
 	address    = regexp.MustCompile(`(?:https?://(?:\S+@)?([\w.-]+)(?::(\d+))?)|(?:^|[\s=,@/'"])([a-z][\w.-]*|[\d.]{7,}):(\d{4,5})\b`)
 )
 
+var (
+	// usesDefaultCluster matches the names of the tools that go to localhost:9092 if nothing is set.
+	// It ignores what is around the name, so that no way to call the program escapes it.
+	usesDefaultCluster = regexp.MustCompile(`(?:^|[^\w-])(?:consume|produce|dump|load)(?:[^\w-]|$)|application-reset|StreamsResetter`)
+	clearsVariable     = regexp.MustCompile(`\benv -|\bunset |` + bootstrapVariable + `=(?:[^\w]|$)`)
+)
+
+const bootstrapVariable = "GREGOR_BOOTSTRAP_SERVER"
+
+// defaultCluster returns the environment that keeps a command away from the real localhost:9092.
+// Other commands get none, so that their test fails if the manual forgets their address.
+func (s *Site) defaultCluster(command string) []string {
+	if !usesDefaultCluster.MatchString(command) {
+		return nil
+	}
+	return []string{bootstrapVariable + "=" + s.Addr(9092)}
+}
+
 // localCommand rewrites a command from the manual to use the ports and directories of this test
 // installation. It returns an error if the command still refers to something outside the
 // installation. This is not a sandbox: the contents of files are not checked.
@@ -139,6 +157,9 @@ func (s *Site) localCommand(text string) (string, error) {
 	text = s.Localize(text)
 	if found := beyondSite.FindString(text); found != "" {
 		return "", fmt.Errorf("%q would act outside the test; list the command in %s", found, ExceptionsFile)
+	}
+	if found := clearsVariable.FindString(text); found != "" && usesDefaultCluster.MatchString(text) {
+		return "", fmt.Errorf("after %q the command could reach the real localhost:9092", found)
 	}
 	for _, m := range address.FindAllStringSubmatch(text, -1) {
 		host := m[1] + m[3]

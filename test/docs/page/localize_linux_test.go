@@ -1,6 +1,10 @@
 package page
 
-import "testing"
+import (
+	"testing"
+
+	"gregor/test/kit"
+)
 
 // localCommand must rewrite a command from the docs to use the test's own ports, hosts and paths.
 // It must reject a command that could reach outside the test. No command is executed here.
@@ -14,6 +18,8 @@ func TestLocalCommand(t *testing.T) {
 		"gregor up --tiered":                            "gregor up --port 9392 --tiered",
 		"gregor up --port 9095":                         "gregor up --port 9395",
 		"gregor schemas list":                           "gregor schemas list --url http://localhost:8381",
+		"GREGOR_BOOTSTRAP_SERVER= gregor consume a":     refused,
+		"env -i gregor consume a":                       refused,
 		"tool localhost:7000":                           refused,
 		"tool other.invalid:9092":                       refused,
 		"tool https://other.invalid/":                   refused,
@@ -24,5 +30,22 @@ func TestLocalCommand(t *testing.T) {
 		if got != want || (err != nil) != (want == refused) {
 			t.Errorf("%s: got %q (%v), want %q", text, got, err, want)
 		}
+	}
+}
+
+// The shell function takes the place of the program, and prints where the program would connect.
+func TestToolsWithADefaultClusterGetTheSitesAddress(t *testing.T) {
+	s := &Site{t: t, Dir: t.TempDir(), Timeout: kit.Patience, portOffset: 300}
+	const program = `gregor() { echo "at $(printenv GREGOR_BOOTSTRAP_SERVER)."; }; `
+	for text, want := range map[string]string{
+		"gregor consume a": "at localhost:9092.",
+		"gregor topics --bootstrap-server localhost:9093; gregor produce a": "at localhost:9092.",
+		"g=gregor; $g dump a":                                     "at localhost:9092.",
+		"(gregor  load a)":                                        "at localhost:9092.",
+		"gregor streams-application-reset":                        "at localhost:9092.",
+		"GREGOR_BOOTSTRAP_SERVER=localhost:9093 gregor consume a": "at localhost:9093.",
+		"gregor topics --list":                                    "at .",
+	} {
+		s.Sh(program+text, want)
 	}
 }

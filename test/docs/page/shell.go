@@ -5,6 +5,7 @@ import (
 	"io"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -65,7 +66,7 @@ func (s *Site) launch(origin, text string) *Job {
 	}
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = s.Dir
-	cmd.Env = append([]string{"BASH_ENV=" + s.Path(".shell-state")}, s.Env...)
+	cmd.Env = slices.Concat([]string{"BASH_ENV=" + s.Path(".shell-state")}, s.defaultCluster(script), s.Env)
 	cmd.SysProcAttr = ownGroup()
 	j := &Job{site: s, origin: origin, text: text}
 	j.input, err = cmd.StdinPipe()
