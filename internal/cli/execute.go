@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/runclass"
@@ -29,7 +30,7 @@ func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Com
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
 			return run(ctx, c, argv[1:], io)
 		}
-		argv = argv[1:]
+		argv = profileAfterCommand(argv[1:], commands)
 	}
 	if len(argv) > 0 {
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
@@ -70,8 +71,10 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 			ValidArgsFunction: func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 				return choicesFor(root.Context(), io, c, args, word)
 			},
-			// Run is empty because Execute runs the command without going through cobra.
-			Run: func(*cobra.Command, []string) {},
+			// Execute runs a command without cobra, unless an option comes before its name.
+			RunE: func(*cobra.Command, []string) error {
+				return fmt.Errorf("Nothing was done. Put the options after the command %s.", c.Name)
+			},
 		}
 		if c.Script != "" {
 			command.Aliases = []string{c.Script, c.Script + ".sh"}
@@ -82,6 +85,26 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(newCompletion(root, commands))
 	return root
+}
+
+// profileAfterCommand turns "--profile dev trash list" into "trash list --profile dev".
+func profileAfterCommand(args []string, commands []tool.Command) []string {
+	var option, rest []string
+	switch {
+	case len(args) > 2 && args[0] == "--profile":
+		option, rest = args[:2], args[2:]
+	case len(args) > 1 && strings.HasPrefix(args[0], "--profile="):
+		option, rest = args[:1], args[1:]
+	default:
+		return args
+	}
+	switch c, _ := tool.Lookup(commands, rest[0]); {
+	case c.Build != nil:
+		return slices.Concat(rest[:1], option, rest[1:])
+	case c.Members != nil && len(rest) > 1:
+		return slices.Concat(rest[:2], option, rest[2:])
+	}
+	return args
 }
 
 // setUsage makes root list its commands in groups. It makes the usage of cobra's own commands say

@@ -34,3 +34,20 @@ func TestHelpListsEachCommandOnceAndBeginsWithUp(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpShowsArgumentsAndChoices(t *testing.T) {
+	for _, c := range []struct{ command, want string }{
+		{"consume", "Usage: gregor consume TOPIC [options]"},
+		{"load", "Usage: gregor load TOPIC [options]"},
+		{"profile add", "Usage: gregor profile add NAME [options]"},
+		{"consume", "How to decode the values. One of: auto, "},
+		{"produce", "One of: partition, timestamp, headers."},
+		{"acls", "one of Kafka's own authorizers. --"},
+	} {
+		var out strings.Builder
+		Execute(t.Context(), strings.Fields("gregor "+c.command+" --help"), tool.IO{Out: &out, Err: &out}, Commands())
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), c.want) {
+			t.Errorf("the help of %s lacks %q", c.command, c.want)
+		}
+	}
+}

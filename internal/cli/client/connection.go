@@ -19,7 +19,7 @@ type Connection struct {
 	// Overrides returns the key=value settings on the command line. By default these are the values
 	// of --command-property.
 	Overrides func() []string
-	// IsComplete reports whether the tool accepts the command line without the environment. Such a
+	// IsComplete reports whether the command line names its cluster, or needs none. Such a
 	// line takes nothing from there unless it has --profile, because it may be part of a script.
 	// By default a line is complete if it has --bootstrap-server.
 	IsComplete func() bool
@@ -34,6 +34,8 @@ type Connection struct {
 	file func() (map[string]string, error)
 	// isTarget is set for the commands of [Target], which have a default cluster.
 	isTarget bool
+	// isOnlyForRegistry is set for the commands of [RegistryTarget], which reach no broker.
+	isOnlyForRegistry bool
 
 	isSupplied bool           // whether the address is not from --bootstrap-server
 	profile    *activeProfile // nil unless the address is that of a profile

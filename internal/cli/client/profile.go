@@ -3,11 +3,11 @@ package client
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
 
-	"gregor/internal/base/words"
 	"gregor/internal/cli/profile/store"
 	"gregor/internal/cli/tool"
 )
@@ -45,10 +45,17 @@ func (c *Connection) Fill(io tool.IO) (origin string, err error) {
 	}
 	p, err := c.findProfile(io)
 	// A damaged file of profiles must not stop a command that has its address from elsewhere.
-	if err != nil && (c.Profile.Seen() || variable == "" && !c.Bootstrap.Seen()) {
+	if err != nil && (c.Profile.Seen() || c.isOnlyForRegistry || variable == "" && !c.Bootstrap.Seen() && !c.Sets(BootstrapKey)) {
 		return "", err
 	}
 	if p == nil && variable == "" && !c.isTarget {
+		return "", nil
+	}
+	if p == nil && c.isOnlyForRegistry {
+		if variable != defaultBootstrap {
+			fmt.Fprintf(io.Err, "WARN %s names no registry, so this command goes to %s. For another, give --url.\n",
+				BootstrapVariable, DefaultRegistryURL)
+		}
 		return "", nil
 	}
 	own, err := c.ownSettings()
@@ -72,7 +79,7 @@ func (c *Connection) Fill(io tool.IO) (origin string, err error) {
 		return origin, nil
 	}
 	c.profile = p
-	return fmt.Sprintf("the profile %s (%s)", p.name, c.Bootstrap.Value()), p.resolveBelow(own)
+	return fmt.Sprintf("the profile %s (%s)", p.name, c.Bootstrap.Value()), p.resolveBelow(own, io.Err)
 }
 
 func (c *Connection) supply(source, address string) (origin string, err error) {
@@ -88,36 +95,12 @@ func (c *Connection) ignoresEnvironment(io tool.IO) bool {
 		c.warnOfUnusedProfile(io, "--"+c.alternatives[i].Name()+" is given")
 		return true
 	}
-	switch {
-	case c.Profile.Seen(), c.isTarget:
-		return false
-	case c.IsComplete():
-		return true
-	case c.Bootstrap.Has():
-		c.warnOfOwnDefault(io, c.Bootstrap.Value())
-		return true
-	}
-	return false
+	return !c.Profile.Seen() && !c.isTarget && c.IsComplete()
 }
 
 func (c *Connection) warnOfUnusedProfile(io tool.IO, reason string) {
 	if c.Profile.Seen() {
 		fmt.Fprintln(io.Err, tool.Cell("WARN The profile "+c.Profile.Value()+" and its login are not used, because "+reason+"."))
-	}
-}
-
-// warnOfOwnDefault tells a user who has chosen another cluster that the tool goes to its own
-// default address.
-func (c *Connection) warnOfOwnDefault(io tool.IO, address string) {
-	p, _ := c.findProfile(io)
-	variable := io.Getenv(BootstrapVariable)
-	switch {
-	case variable != "" && variable != defaultBootstrap:
-		fmt.Fprintf(io.Err, "WARN This command goes to its default %s in spite of %s. Give the address, or --profile.\n",
-			address, BootstrapVariable)
-	case variable == "" && p != nil && !p.hasBrokers(address) && !p.hasRegistries(address):
-		fmt.Fprintf(io.Err, "WARN This command goes to its default %s. For the current profile, add --profile %s\n",
-			address, words.Command(p.name))
 	}
 }
 
@@ -131,6 +114,7 @@ func (c *Connection) findProfile(io tool.IO) (*activeProfile, error) {
 	if err != nil {
 		return nil, err
 	}
+	file.WarnIfOpen(io.Err)
 	name := cmp.Or(c.Profile.Value(), file.Current)
 	if name == "" {
 		return nil, nil
@@ -154,20 +138,12 @@ func containsAll(known, wanted []string) bool {
 }
 
 // resolveBelow prepares the profile's settings to be overridden by those of the command line.
-//
-// If the command line changes the protocol, the identity provider or a proxy, the profile's
-// settings are dropped. A mix of both could send the password in clear, or to another server.
-func (p *activeProfile) resolveBelow(own map[string]string) (err error) {
+func (p *activeProfile) resolveBelow(own map[string]string, warnings io.Writer) (err error) {
 	p.Settings, err = ResolveProviders(p.Settings)
 	if err != nil {
 		return fmt.Errorf("The profile %s cannot be used: %w", p.name, err)
 	}
-	for key, value := range own {
-		isRoute := key == "security.protocol" || strings.HasSuffix(key, ".endpoint.url") || strings.Contains(strings.ToLower(key), "proxy")
-		if isRoute && !strings.EqualFold(value, p.Settings[key]) {
-			p.Settings = nil
-		}
-	}
+	*p = p.onRouteOf(own, warnings)
 	// The settings of a key store or a trust store only make sense together.
 	hasKeys := own["ssl.keystore.location"] != "" || own["ssl.keystore.key"] != ""
 	hasTrust := own["ssl.truststore.location"] != "" || own["ssl.truststore.certificates"] != ""
@@ -175,4 +151,29 @@ func (p *activeProfile) resolveBelow(own map[string]string) (err error) {
 		return hasKeys && strings.HasPrefix(key, "ssl.key") || hasTrust && strings.HasPrefix(key, "ssl.truststore.")
 	})
 	return nil
+}
+
+// onRouteOf returns the part of the profile that may be combined with settings of the command line.
+//
+// If these change the protocol, the identity provider or a proxy, only the addresses are left. A
+// mix of both could send the password in clear, or to another server.
+func (p *activeProfile) onRouteOf(own map[string]string, warnings io.Writer) activeProfile {
+	if len(p.Settings) == 0 && !strings.Contains(p.Registry, "@") {
+		return *p
+	}
+	saved := tool.Merge(map[string]string{"security.protocol": "PLAINTEXT"}, p.Settings)
+	for _, key := range slices.Sorted(maps.Keys(own)) {
+		if isRoute(key) && !strings.EqualFold(strings.TrimSpace(own[key]), strings.TrimSpace(saved[key])) {
+			fmt.Fprintln(warnings,
+				tool.Cell("WARN The settings and the login of the profile "+p.name+" are not used, because the command changes "+key+"."))
+			return activeProfile{Profile: store.Profile{Bootstrap: p.Bootstrap, Registry: WithoutLogin(p.Registry)}, name: p.name}
+		}
+	}
+	return *p
+}
+
+// isRoute reports whether a setting decides which servers see a login.
+func isRoute(key string) bool {
+	return key == "security.protocol" || strings.HasSuffix(key, ".endpoint.url") ||
+		strings.HasPrefix(key, "java.security.krb5.") || strings.Contains(strings.ToLower(key), "proxy")
 }

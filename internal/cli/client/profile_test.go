@@ -1,11 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,6 +29,7 @@ func (e environment) run(t *testing.T, line string, build func(*tool.Flags) tool
 		"registry": "schema.registry.url=https://other.test",
 		"clear":    "security.protocol=SASL_PLAINTEXT",
 		"provider": "sasl.oauthbearer.token.endpoint.url=https://other.test",
+		"realm":    "java.security.krb5.kdc=other.test",
 		"profiles": fmt.Sprintf(`{"version": 1, "current": %q, "profiles": {
 			"dev": {"bootstrapServer": "dev.test:1"},
 			"web": {"bootstrapServer": "dev.test:1", "registry": %q, "settings": {"basic.auth.user.info": "ann:secret"}},
@@ -33,6 +37,9 @@ func (e environment) run(t *testing.T, line string, build func(*tool.Flags) tool
 				"settings": {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": "secret"}}}}`,
 			e.current, e.registry),
 	})
+	if err := os.Chmod(filepath.Join(dir, "profiles"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	env := map[string]string{store.PathVariable: filepath.Join(dir, "profiles"), BootstrapVariable: e.variable}
 	args := strings.Fields(line)
 	for i := range args {
@@ -76,6 +83,7 @@ func TestLoginOfAProfileGoesOnlyToItsAddresses(t *testing.T) {
 		{"prod", "", "--registry https://a.test:2,https://other.test", brokers + " https://a.test:2,https://other.test"},
 		{"prod", "", "--command-config DIR/registry", brokers + " https://other.test"},
 		{"prod", "", "--command-config DIR/clear", "a.test:1,b.test:1 https://a.test:2"},
+		{"prod", "", "--command-config DIR/realm", "a.test:1,b.test:1 https://a.test:2"},
 		{"prod", "", "--command-config DIR/provider", "a.test:1,b.test:1 https://a.test:2"},
 	} {
 		var got string
@@ -105,7 +113,7 @@ func TestCompleteCommandLineTakesNothingFromTheEnvironment(t *testing.T) {
 		{"", "--bootstrap-controller a.test:1", "", ""},
 		{"", "--bootstrap-controller a.test:1 --profile prod", "", "because --bootstrap-controller is given"},
 		{"", "--profile prod --command-property bootstrap.servers=other.test:1", "other.test:1", "and not for other.test:1"},
-		{"own.test:1", "", "own.test:1", "add --profile prod"},
+		{"own.test:1", "", "a.test:1,b.test:1+login", ""},
 		{"own.test:1", "--profile dev", "dev.test:1", ""},
 	} {
 		var got string
@@ -172,6 +180,36 @@ func TestLoginOfTheBrokersGoesOnlyToTheirHosts(t *testing.T) {
 		isSent := props["basic.auth.credentials.source"] != ""
 		if isSent != test.want || isSent != (warnings.Len() == 0) {
 			t.Errorf("%+v: got %v and the warnings %q", test, props, &warnings)
+		}
+	}
+}
+
+func TestSchemasFollowTheCurrentProfile(t *testing.T) {
+	for _, c := range []struct{ current, variable, line, want string }{
+		{"", "", "", "default"},
+		{"", "other.test:1", "", "default"},
+		{"", "other.test:1", "--command-config DIR/other", "default"},
+		{"prod", "", "", "https://a.test:2+login"},
+		{"prod", "b.test:1", "", "https://a.test:2+login"},
+		{"prod", "other.test:1", "", "refused"},
+		{"prod", "", "--command-config DIR/registry", "https://other.test"},
+		{"dev", "", "", "refused"},
+	} {
+		var got string
+		environment{current: c.current, variable: c.variable}.run(t, c.line, func(f *tool.Flags) tool.Action {
+			target := NewRegistryTarget(f)
+			return func(_ context.Context, streams tool.IO) error {
+				props, err := target.connection.ForRegistry("", nil, streams.Err)
+				got = withLogin(cmp.Or(props[RegistryURLKey], "default"), props)
+				if errors.Is(err, ErrNoRegistry) {
+					got = "refused"
+					return nil
+				}
+				return err
+			}
+		})
+		if got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }

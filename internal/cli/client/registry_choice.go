@@ -16,11 +16,12 @@ var ErrNoRegistry = errors.New("No schema registry is known for this cluster")
 
 // ForRegistry returns the client's settings that a registry may get. urls is the registry that the
 // command line names, or "". The result has the profile's settings and URL only if the registry is
-// the profile's. Another port on the same host is another registry.
+// the profile's. Another port on the same host is another registry. later has the settings that the
+// caller will put over the result, such as those of a formatter.
 //
 // If no registry is named anywhere, the caller may use DefaultRegistryURL, unless the cluster comes
 // from the environment. Then the error is [ErrNoRegistry].
-func (c *Connection) ForRegistry(urls string, warnings io.Writer) (map[string]string, error) {
+func (c *Connection) ForRegistry(urls string, later map[string]string, warnings io.Writer) (map[string]string, error) {
 	own, err := c.ownSettings()
 	if err != nil {
 		return nil, err
@@ -33,7 +34,8 @@ func (c *Connection) ForRegistry(urls string, warnings io.Writer) (map[string]st
 	case p == nil || urls == "" && p.Registry == "":
 		return own, nil
 	case urls == "" || p.hasRegistries(urls):
-		return inheritSecurity(tool.Merge(p.Settings, own), p.Bootstrap, cmp.Or(urls, p.Registry), warnings), nil
+		usable := p.onRouteOf(later, warnings)
+		return inheritSecurity(tool.Merge(usable.Settings, own), usable.Bootstrap, cmp.Or(urls, usable.Registry), warnings), nil
 	case isSecured(p.Settings) || hasRegistryLogin(p.Settings):
 		fmt.Fprintf(warnings, "WARN The login of the profile %s is not used for %s, which is not its registry.\n",
 			p.name, WithoutLogin(urls))

@@ -19,11 +19,10 @@ type RegistryTarget struct {
 // NewRegistryTarget declares --url, --command-config, --profile and --command-property.
 func NewRegistryTarget(f *tool.Flags) *RegistryTarget {
 	url := f.String("url", "url,...",
-		"The registry. Without this option: "+RegistryURLKey+", that of --profile, or "+DefaultRegistryURL+".")
+		"The registry. Without this option: "+RegistryURLKey+", that of the profile, or "+DefaultRegistryURL+".")
 	f.Alias(url, "registry")
-	// The command has no option for brokers. As with other tools, a default address means that only
-	// --profile selects a profile.
-	c := newConnection(f, new(tool.Flag).Default(DefaultRegistryURL))
+	c := newConnection(f, new(tool.Flag))
+	c.isOnlyForRegistry = true
 	c.IsComplete = func() bool { return url.Seen() || c.Sets(RegistryURLKey) }
 	c.Config.Help = "A properties file with the settings of Confluent's clients: " +
 		RegistryURLKey + ", basic.auth.*, bearer.auth.*, schema.registry.ssl.*."
@@ -33,9 +32,9 @@ func NewRegistryTarget(f *tool.Flags) *RegistryTarget {
 
 // Connect creates the client of the registry.
 func (t *RegistryTarget) Connect(warnings io.Writer) (*registry.Client, error) {
-	props, err := t.connection.ForRegistry(t.url.Value(), warnings)
+	props, err := t.connection.ForRegistry(t.url.Value(), nil, warnings)
 	if errors.Is(err, ErrNoRegistry) {
-		return nil, fmt.Errorf("%w. Give --url, or add the profile with --registry.", err)
+		return nil, fmt.Errorf("%w. Give --url or --profile, or add the profile with --registry.", err)
 	}
 	if err != nil {
 		return nil, err

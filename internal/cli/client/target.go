@@ -77,7 +77,7 @@ func (d *Destination) registrySettings(warnings io.Writer) (map[string]string, e
 	if d.IsDefault {
 		return map[string]string{RegistryURLKey: DefaultRegistryURL, "max.retries": "0"}, nil
 	}
-	props, err := d.target.connection.ForRegistry(d.target.registry.Value(), warnings)
+	props, err := d.target.connection.ForRegistry(d.target.registry.Value(), nil, warnings)
 	if err != nil && !errors.Is(err, ErrNoRegistry) {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 // settingsOfRegistry returns the settings for the connection to the schema registry. own has the
 // properties of a message reader or formatter.
 func settingsOfRegistry(c *client.Connection, own map[string]string, warnings io.Writer) (map[string]string, error) {
-	props, err := c.ForRegistry(own[client.RegistryURLKey], warnings)
+	props, err := c.ForRegistry(own[client.RegistryURLKey], own, warnings)
 	if errors.Is(err, client.ErrNoRegistry) {
 		return nil, fmt.Errorf("%w. Give --property schema.registry.url=URL, or use a profile that has a registry.", err)
 	}

@@ -38,7 +38,6 @@ func buildApplicationReset(flags *tool.Flags) tool.Action {
 	}
 	f := &applicationReset{Flags: flags, connection: client.NewConnection(flags)}
 	f.Alias(f.connection.Bootstrap, "bootstrap-servers").Default("localhost:9092")
-	f.connection.Bootstrap.Help = "The brokers to connect to first."
 	f.configFile = f.connection.DeprecatedConfig("config-file")
 	f.id = f.String("application-id", "id", "The application.id of the application.").Required()
 	f.input = f.String("input-topics", "topic,...", "The topics whose offsets are reset.").Repeatable()

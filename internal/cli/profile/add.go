@@ -29,7 +29,7 @@ func buildAdd(f *tool.Flags) tool.Action {
 		"gregor profile add local --bootstrap-server localhost:9092 --registry http://localhost:8081",
 		"gregor profile add staging --command-config admin.properties --use",
 	}
-	f.TakesWords()
+	f.TakesName(tool.ProfileName)
 	o := &addOptions{Flags: f}
 	o.bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers. Without this option: bootstrap.servers of the settings.")
 	o.config = f.String("command-config", "file", "A properties file with the client's settings and login. The profile gets a copy.")
@@ -63,6 +63,7 @@ func (o *addOptions) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
+	dropIdentity(io, p.Settings)
 	return update(ctx, io, func(file *store.File) (string, error) {
 		old, exists := file.Profiles[name]
 		isSame := old.Bootstrap == p.Bootstrap && old.Registry == p.Registry && maps.Equal(old.Settings, p.Settings)
@@ -79,6 +80,17 @@ func (o *addOptions) run(ctx context.Context, io tool.IO) error {
 		}
 		return saved + "To use it: gregor profile use " + words.Command(name), nil
 	})
+}
+
+// dropIdentity removes the ids that an application's file may have. With them, a console consumer
+// would commit the application's offsets, and a producer would fence the application.
+func dropIdentity(io tool.IO, settings map[string]string) {
+	for _, key := range []string{"group.id", "group.instance.id", "transactional.id"} {
+		if _, isSet := settings[key]; isSet {
+			delete(settings, key)
+			fmt.Fprintf(io.Err, "WARN %s is not saved, because every command would then act as that application.\n", key)
+		}
+	}
 }
 
 // profile makes the profile that the options describe, and checks it without connecting.

@@ -31,6 +31,7 @@ func buildList(f *tool.Flags) tool.Action {
 		if err != nil {
 			return err
 		}
+		file.WarnIfOpen(io.Err)
 		warnOfVariable(io)
 		rows := []listed{}
 		for _, name := range file.Names() {

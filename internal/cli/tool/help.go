@@ -27,7 +27,8 @@ func (f *Flags) PrintUsage(w io.Writer) {
 const helpColumn, helpWidth = 40, 110
 
 func (f *Flags) printOptions(w io.Writer) {
-	fmt.Fprintf(w, "Usage: %s [options]\n", f.toolName())
+	argument := map[NameKind]string{TopicName: " TOPIC", GroupName: " GROUP", ProfileName: " NAME"}[f.wordKind]
+	fmt.Fprintf(w, "Usage: %s%s [options]\n", f.toolName(), argument)
 	for _, g := range f.list {
 		var head strings.Builder
 		head.WriteString("  --" + strings.Join(g.Names, ", --"))
@@ -40,6 +41,9 @@ func (f *Flags) printOptions(w io.Writer) {
 		help := g.Help
 		if g.required && !strings.HasPrefix(help, "REQUIRED") {
 			help = "REQUIRED: " + help
+		}
+		if f.command.Script == "" && len(g.choices) > 0 && g.Arg != strings.Join(g.choices, "|") {
+			help += " One of: " + strings.Join(g.choices, ", ") + "."
 		}
 		if g.fallback != "" {
 			help += fmt.Sprintf(" (default: %s)", g.fallback)

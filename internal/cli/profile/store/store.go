@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -48,6 +49,17 @@ type File struct {
 	Version  int                `json:"version"`
 	Current  string             `json:"current,omitempty"`
 	Profiles map[string]Profile `json:"profiles"`
+
+	path string
+}
+
+// WarnIfOpen warns if other users have access to the file, as they may after a copy or a restore.
+func (f *File) WarnIfOpen(w io.Writer) {
+	info, err := os.Stat(f.path)
+	if err == nil && len(f.Profiles) > 0 && runtime.GOOS != "windows" && info.Mode()&0o066 != 0 {
+		fmt.Fprintf(w, "WARN Other users may read or change your profiles and their passwords. Run: %s\n",
+			words.Command("chmod", "600", words.Path(f.path)))
+	}
 }
 
 // Names returns the names of all profiles in order.
@@ -85,7 +97,7 @@ func Path(getenv func(string) string) string {
 
 // Read reads the profiles. A file that is missing or empty has none.
 func Read(path string) (*File, error) {
-	f := &File{Version: version}
+	f := &File{Version: version, path: path}
 	if err := f.read(path); err != nil {
 		return nil, fmt.Errorf("Cannot read the profiles in %s: %w. Correct or delete that file.", path, err)
 	}
