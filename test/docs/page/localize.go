@@ -125,8 +125,8 @@ var (
 )
 
 var (
-	// usesDefaultCluster matches the names of the tools that go to localhost:9092 if nothing is set.
-	// It ignores what is around the name, so that no way to call the program escapes it.
+	// usesDefaultCluster matches the tools that go to localhost:9092 if nothing is set.
+	// It needs only their names, because there are many ways to call the program.
 	usesDefaultCluster = regexp.MustCompile(`(?:^|[^\w-])(?:consume|produce|dump|load)(?:[^\w-]|$)|application-reset|StreamsResetter`)
 	clearsVariable     = regexp.MustCompile(`\benv -|\bunset |` + bootstrapVariable + `=(?:[^\w]|$)`)
 )
