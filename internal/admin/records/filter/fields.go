@@ -31,10 +31,15 @@ type field struct {
 
 func (f field) operand(k kind) operand {
 	var escaped []string
+	var pathBytes int64
 	for _, name := range f.path {
 		escaped = append(escaped, gjson.Escape(name))
+		pathBytes += int64(len(name))
 	}
 	return func(s *subject) (any, bool) {
+		if !s.pay(pathBytes) {
+			return nil, false
+		}
 		switch f.root {
 		case "key":
 			return s.inPart(&s.key, escaped, k)
@@ -101,8 +106,10 @@ func (s *subject) whole(p *codec.Part, text string, k kind) any {
 // inHeaders uses the last header of a name, as Kafka's clients do.
 func (s *subject) inHeaders(path, escaped []string, k kind) (any, bool) {
 	headers := s.record.Headers
-	if !s.pay(stepsPerValue * int64(1+len(headers))) {
-		return nil, false
+	for _, h := range headers {
+		if !s.pay(stepsPerValue + int64(len(h.Key))) {
+			return nil, false
+		}
 	}
 	if len(path) == 0 {
 		all := map[string]any{}

@@ -103,6 +103,38 @@ func TestTheWorkForOneRecordIsLimited(t *testing.T) {
 	wantMatch(t, true, []byte(large), `value.status == "FAILED" && value.text contains "aa"`)
 }
 
+func TestLongNamesCountAsWork(t *testing.T) {
+	list := []byte("[" + strings.Repeat("1,", 50_000) + "1]")
+	for _, root := range []string{"key", "headers", "#"} {
+		if _, err := match("any(value, has("+root+"."+strings.Repeat("n", 8000)+"))", list); !errors.Is(err, ErrTooCostly) {
+			t.Errorf("a long name in %s gives %v, want that it is too costly", root, err)
+		}
+	}
+}
+
+func TestPatternsThatAreSlowToCompileAreRefused(t *testing.T) {
+	for _, expression := range []string{
+		"value matches `(?i)[" + strings.Repeat("B-\U0001e942", 100) + "]`",
+		"value matches `(?i)[" + strings.Repeat(`B-\x{1e942}`, 100) + "]`",
+		"value matches `[" + strings.Repeat(`\pL`, 1000) + "]`",
+		// The middle of a < b < c is compiled twice.
+		strings.Repeat("0 < count(value, ", 5) + "# matches `[" + strings.Repeat("a-z", 2000) + "]`" + strings.Repeat(") < 2", 5),
+	} {
+		if _, err := Compile(expression, now); err == nil || !strings.Contains(err.Error(), "patterns") {
+			t.Errorf("%.40s gives %v, want that its patterns are refused", expression, err)
+		}
+	}
+	wantMatch(t, true, []byte("Жук é"), "value matches `(?i)^[а-я]+ \\pL$`")
+}
+
+func TestASearchForALongTextCountsBothLengths(t *testing.T) {
+	value := []byte(`{"text":"` + strings.Repeat("a", 600_000) + `","long":"` + strings.Repeat("a", 300_000) + `","short":"aa"}`)
+	if _, err := match("value.text contains value.long", value); !errors.Is(err, ErrTooCostly) {
+		t.Errorf("got %v, want that the search is too costly", err)
+	}
+	wantMatch(t, true, value, "value.text contains value.short", `value.text not contains "b"`, `"1 42" contains key`)
+}
+
 func FuzzFilter(f *testing.F) {
 	f.Add(`any(value.items, .price > 10) || key == 1`, []byte(order))
 	f.Fuzz(func(t *testing.T, expression string, value []byte) {

@@ -10,14 +10,23 @@ import (
 // stepsPerValue is the cost of handling one number, element or operation.
 const stepsPerValue = 32
 
+// soughtBytesPerPass prices a search. At worst it compares the whole sought text at each place.
+const soughtBytesPerPass = 128
+
 // An operand gets a value from a record. ok is false if the record lacks the value.
 type operand func(*subject) (value any, ok bool)
+
+// namedOperand is a variable of a program.
+type namedOperand struct {
+	name     string
+	get      operand
+	isSought bool // isSought is set on the right side of contains.
+}
 
 // formula is a part of the expression that the library runs, usually one comparison.
 type formula struct {
 	program   *vm.Program
-	operands  []operand
-	names     []string // names has the variable of each operand.
+	operands  []namedOperand
 	variables map[string]any
 	// The cost of each allowed operation is linear in its input, and no operation makes its input
 	// much larger. So passes times the size of all operands and constants is a bound of the cost.
@@ -27,23 +36,25 @@ type formula struct {
 
 // variable returns the node that stands for an operand in the program.
 func (f *formula) variable(o operand) ast.Node {
-	name := "field" + strconv.Itoa(len(f.names))
-	f.operands = append(f.operands, o)
-	f.names = append(f.names, name)
+	name := "field" + strconv.Itoa(len(f.operands))
+	f.operands = append(f.operands, namedOperand{name: name, get: o})
 	return &ast.IdentifierNode{Value: name}
 }
 
 func (f *formula) run(s *subject) (any, bool) {
-	size := f.constantSteps
-	for i, o := range f.operands {
-		value, ok := o(s)
+	size, passes := f.constantSteps, f.passes
+	for _, o := range f.operands {
+		value, ok := o.get(s)
 		if !ok {
 			return nil, false
 		}
-		f.variables[f.names[i]] = value
+		f.variables[o.name] = value
 		size += sizeOf(value)
+		if o.isSought {
+			passes += sizeOf(value) / soughtBytesPerPass
+		}
 	}
-	if !s.pay(f.passes * size) {
+	if !s.pay(passes * size) {
 		return nil, false
 	}
 	result, err := s.machine.Run(f.program, f.variables)

@@ -3,7 +3,6 @@ package filter
 import (
 	"cmp"
 	"fmt"
-	"regexp/syntax"
 	"slices"
 	"strings"
 	"time"
@@ -21,9 +20,6 @@ import (
 // functions are those of the library whose cost is linear in their input.
 var functions = []string{"len", "lower", "upper", "trim", "hasPrefix", "hasSuffix", "int", "float", "string", "abs", "round", "type"}
 
-// maxPatternSize limits the instructions of all regular expressions in a filter.
-const maxPatternSize = 10_000
-
 // translator turns a parsed expression into conditions and formulas. It keeps the first error,
 // after which its results must not be run. It changes no node, because a < b < c uses the node b
 // twice.
@@ -31,6 +27,7 @@ type translator struct {
 	source             file.Source
 	now                time.Time
 	nodes, patternSize int
+	wideClasses        int
 	reads              map[string]bool
 	err                error
 }
@@ -157,44 +154,23 @@ func (t *translator) binary(f *formula, n *ast.BinaryNode) ast.Node {
 		return &ast.BinaryNode{Operator: n.Operator, Left: left, Right: t.term(f, n.Right, nil)}
 	case "matches":
 		f.passes += t.sizeOfPattern(n.Right)
+	case "contains":
+		return &ast.BinaryNode{Operator: n.Operator, Left: t.term(f, n.Left, n.Right), Right: t.sought(f, n)}
 	case "in":
 		partnerOfRight = nil
 	}
 	return &ast.BinaryNode{Operator: n.Operator, Left: t.term(f, n.Left, n.Right), Right: t.term(f, n.Right, partnerOfRight)}
 }
 
-// sizeOfPattern returns the instructions of a regular expression. Each may run for each byte.
-func (t *translator) sizeOfPattern(node ast.Node) int64 {
-	pattern, isText := node.(*ast.StringNode)
-	if !isText || t.err != nil {
-		t.fail(node, "the pattern after matches must be a text in quotes")
-		return 0
+// sought translates the right side of contains, whose length multiplies the cost of the search.
+func (t *translator) sought(f *formula, n *ast.BinaryNode) ast.Node {
+	firstOperand, stepsBefore := len(f.operands), f.constantSteps
+	right := t.term(f, n.Right, n.Left)
+	f.passes += (f.constantSteps - stepsBefore) / soughtBytesPerPass
+	for i := firstOperand; i < len(f.operands); i++ {
+		f.operands[i].isSought = true
 	}
-	parsed, err := syntax.Parse(pattern.Value, syntax.Perl)
-	if err != nil {
-		t.fail(node, "%v", err)
-		return 0
-	}
-	size := instructions(parsed)
-	t.patternSize += size
-	if t.patternSize > maxPatternSize {
-		t.fail(node, "the patterns are too large; use smaller counts in {...}")
-	}
-	return int64(size)
-}
-
-func instructions(re *syntax.Regexp) int {
-	size := 1
-	if re.Op == syntax.OpLiteral {
-		size = len(re.Rune)
-	}
-	for _, sub := range re.Sub {
-		size += instructions(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		size *= max(1, re.Min, re.Max)
-	}
-	return size
+	return right
 }
 
 func (t *translator) call(f *formula, n *ast.BuiltinNode) ast.Node {
