@@ -28,7 +28,7 @@ func commandOn(disk vfs.FS) tool.Command {
 		c := dumpCommand{
 			options:   newOptions(f, "The file to write. Only its owner may read it.", "Save no schemas, and do not ask the registry."),
 			disk:      disk,
-			from:      f.String("from", "time", "Only records from this time on: 15m, 7d, a date, an ISO time, or milliseconds."),
+			from:      f.String("from", "time", "Only records of this time or later: "+when.Forms+"."),
 			to:        f.String("to", "time", "Only records before this time."),
 			overwrite: f.Switch("overwrite", "Replace the file if it exists, once the new dump is complete."),
 		}
@@ -43,7 +43,7 @@ type dumpCommand struct {
 }
 
 func (c dumpCommand) run(ctx context.Context, streams tool.IO) error {
-	selection, err := c.selection()
+	from, to, err := tool.Period(c.from, c.to, time.Now())
 	if err != nil {
 		return err
 	}
@@ -51,35 +51,13 @@ func (c dumpCommand) run(ctx context.Context, streams tool.IO) error {
 	if err != nil {
 		return err
 	}
-	saved, err := c.save(ctx, streams, destination, selection)
+	saved, err := c.save(ctx, streams, destination, scan.Selection{From: from, To: to})
 	if err != nil {
 		return fail(ctx, streams, "dump", err)
 	}
 	fmt.Fprintf(streams.Out, "Dumped %s of topic %s to %s (%s, %s).\n", words.Count(saved.Records, "record"), c.flags.Rest[0],
 		c.file.Value(), words.Count(saved.Partitions, "partition"), words.Count(saved.Schemas, "schema"))
 	return nil
-}
-
-func (c dumpCommand) selection() (scan.Selection, error) {
-	now := time.Now()
-	from, fromErr := timeOf(c.from, now)
-	to, toErr := timeOf(c.to, now)
-	err := cmp.Or(fromErr, toErr)
-	if err == nil && c.from.Seen() && c.to.Seen() && !from.Before(to) {
-		err = tool.Usagef("--from must be earlier than --to, as in --from 2h --to 1h")
-	}
-	return scan.Selection{From: from, To: to}, err
-}
-
-func timeOf(flag *tool.Flag, now time.Time) (time.Time, error) {
-	if !flag.Seen() {
-		return time.Time{}, nil
-	}
-	t, err := when.Parse(flag.Value(), now)
-	if err != nil {
-		return t, tool.Usagef("--%s: %v", flag.Name(), err)
-	}
-	return t, nil
 }
 
 func (c dumpCommand) save(ctx context.Context, streams tool.IO, d *client.Destination, selection scan.Selection) (dump.Saved, error) {

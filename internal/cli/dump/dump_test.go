@@ -83,7 +83,7 @@ func TestDumpCutsBatchesAtTheStartOfTheLogAndAtTheTimes(t *testing.T) {
 	s.dump("orders", file, "--overwrite", "--from", fmt.Sprint(base+20), "--to", fmt.Sprint(base+40)).exits(0)
 	s.load("copy", file).exits(0)
 	s.has("copy", 0, records[1], records[4])
-	s.dump("orders", file, "--from", "1h", "--to", "2h").exits(1, "must be earlier")
+	s.dump("orders", file, "--from", "1h", "--to", "2h").exits(1, "is not earlier")
 }
 
 func TestFileIsPrivateAndEitherWholeOrUntouched(t *testing.T) {

@@ -33,12 +33,10 @@ func newOptions(f *tool.Flags, fileHelp, noSchemasHelp string) options {
 
 // resolve checks the command line, and returns the cluster that it names.
 func (o options) resolve() (*client.Destination, error) {
-	switch rest := o.flags.Rest; {
-	case len(rest) == 0 || rest[0] == "":
-		return nil, tool.Usagef("Name a topic, as in: %s", o.flags.Examples[0])
-	case len(rest) > 1:
-		return nil, tool.Usagef("%q is one word too many, so nothing was done. Name one topic at a time", tool.HideSecret(rest[1]))
-	case o.file.Value() == "" || o.file.Value() == "-":
+	if _, err := o.flags.Topic(); err != nil {
+		return nil, err
+	}
+	if o.file.Value() == "" || o.file.Value() == "-" {
 		return nil, tool.Usagef("--file needs the name of a file. " +
 			"A pipe cannot be used, because a dump is checked as a whole before it is loaded")
 	}
@@ -54,6 +52,9 @@ func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destina
 	}
 	if err != nil {
 		return t, nil, err
+	}
+	if d.IsDefault {
+		t.ForgetAbsentRegistry(ctx)
 	}
 	kafka, hangUp, err := d.Dial(ctx, streams)
 	if err != nil {

@@ -36,6 +36,18 @@ type Topic struct {
 	Reporter Reporter
 }
 
+// ForgetAbsentRegistry is for a registry whose address is only a guess. If no registry is there,
+// the topic is treated as one without a registry. Otherwise every binary number in a record would
+// end a dump, because such a number looks like a schema id.
+func (t *Topic) ForgetAbsentRegistry(ctx context.Context) {
+	if t.Registry == nil {
+		return
+	}
+	if _, err := t.Registry.Versions(ctx, t.Name+"-value", false); errors.Is(err, client.ErrNotThere) {
+		t.Registry = nil
+	}
+}
+
 // anyBroker lets the client choose the broker, and limits the wait for each answer.
 func (t Topic) anyBroker() kmsg.Requestor { return request.WithTimeout(t.Cluster, t.Patience) }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -28,6 +29,7 @@ type delivery struct {
 	isWritten   bool
 	isRestamped bool
 	offset      int64
+	throttle    time.Duration // how long a quota keeps the leader from taking the next request
 	err         error
 }
 
@@ -111,6 +113,7 @@ func (l leader) produce(ctx context.Context, all []*delivery) {
 		d.err = cmp.Or(err, request.ErrIncomplete)
 		if found {
 			d.err = request.Answer(answer.ErrorCode, answer.ErrorMessage)
+			d.throttle = time.Duration(resp.ThrottleMillis) * time.Millisecond
 		}
 		d.isWritten = d.err == nil
 		d.offset = answer.BaseOffset

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -37,6 +38,9 @@ type sender struct {
 
 	id      ident.UUID
 	leaders map[int32]int32 // by partition; nil if they must be looked up
+
+	throttledUntil time.Time
+	hasNamedQuota  bool
 }
 
 // withGrace returns a context that ends answerGrace after ctx.
@@ -52,6 +56,9 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 // send writes all batches of a window.
 func (s *sender) send(ctx context.Context, w *window) error {
 	for len(w.queues) > 0 {
+		if !s.awaitQuota(ctx) {
+			return ctx.Err()
+		}
 		start, hasWarned := time.Now(), false
 		err := request.Retry(ctx, s.Patience, func() error {
 			before := s.written
@@ -71,6 +78,17 @@ func (s *sender) send(ctx context.Context, w *window) error {
 		}
 	}
 	return nil
+}
+
+// awaitQuota waits as long as the leaders have demanded (KIP-219), so that this time does not count
+// as a failure. It returns false if ctx ends first.
+func (s *sender) awaitQuota(ctx context.Context) bool {
+	wait := time.Until(s.throttledUntil)
+	if wait > quietWait && !s.hasNamedQuota {
+		s.hasNamedQuota = true
+		s.warnf("A quota slows the load down. It continues in %v.", wait.Round(time.Second))
+	}
+	return wait <= 0 || clock.Sleep(ctx, wait)
 }
 
 func (s *sender) round(ctx context.Context, w *window) error {
@@ -111,6 +129,9 @@ func (s *sender) round(ctx context.Context, w *window) error {
 // account notes the result of a delivery.
 func (s *sender) account(w *window, d *delivery) error {
 	count, records := &s.counts[d.partition], int64(d.batch.NumRecords())
+	if d.throttle > time.Until(s.throttledUntil) {
+		s.throttledUntil = time.Now().Add(d.throttle)
+	}
 	if !d.isWritten {
 		if d.isInDoubt {
 			count.InDoubt = records
