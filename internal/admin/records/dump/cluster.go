@@ -67,13 +67,7 @@ func keysOrValues(count int64) string {
 	return fmt.Sprintf("%d keys or values", count)
 }
 
-// denied adds the missing permission to an authorization error.
-func (t Topic) denied(err error, operation string) error {
-	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return fmt.Errorf("the user needs the permission %s on topic %s: %w", operation, t.Name, err)
-	}
-	return err
-}
+func (t Topic) denied(err error, operation string) error { return scan.Denied(err, operation, t.Name) }
 
 // layout is the metadata of a topic and its cluster.
 type layout struct {

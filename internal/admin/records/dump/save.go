@@ -66,7 +66,10 @@ func Save(ctx context.Context, t Topic, selection scan.Selection, out io.Writer)
 
 // committedRanges returns what a dump reads, and warns if open transactions hide records.
 func (t Topic) committedRanges(ctx context.Context, selection scan.Selection, progress func(int64)) (*scan.Topic, []scan.Range, error) {
-	source, err := scan.Open(ctx, t.Cluster, t.Name, scan.Options{Patience: t.Patience, MemoryBytes: scanMemoryBytes, Progress: progress})
+	source, err := scan.Open(ctx, t.Cluster, t.Name, scan.Options{
+		Patience: t.Patience, MemoryBytes: scanMemoryBytes, Progress: progress,
+		Waiting: func(err error) { t.warnf("The dump waits, because %v.", err) },
+	})
 	if err != nil {
 		return nil, nil, err
 	}

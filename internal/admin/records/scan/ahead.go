@@ -8,15 +8,14 @@ type earlyFetch struct {
 	offsets       []int64
 	reservedBytes int
 
-	done    chan struct{} // The fields below may be read once done is closed.
-	answers answers
-	size    int
+	done chan struct{} // The fields below may be read once done is closed.
+	reply
 }
 
 // readAhead starts a fetch if the cursor will soon need one. Each leader has at most one.
 func (s *scan) readAhead(ctx context.Context, c *cursor) {
 	leader := s.leaders[c.unread.Partition]
-	isWanted := s.options.ReadAhead && !s.options.Uncommitted && !c.backward && c.hasRoom()
+	isWanted := s.options.ReadAhead && !s.options.Uncommitted && !c.backward && c.hasRoom() && !s.quota.isMuted(leader)
 	if !isWanted || s.early[leader] != nil || s.silent[leader] != nil || s.heldBytes+c.fetchBytes > s.options.MemoryBytes {
 		return
 	}
@@ -30,7 +29,7 @@ func (s *scan) readAhead(ctx context.Context, c *cursor) {
 	to, req := s.at(leader), s.newFetch(f.cursors)
 	go func() {
 		defer close(f.done)
-		f.answers, f.size, _ = ask(ctx, to, req) // The usual fetch meets the error again.
+		f.reply, _ = ask(ctx, to, req) // The usual fetch meets the error again.
 	}()
 }
 
@@ -41,8 +40,9 @@ func (s *scan) takeEarly(ctx context.Context, leader int32) error {
 	delete(s.early, leader)
 	s.heldBytes -= f.reservedBytes
 	<-f.done
+	s.quota.mutedUntil[leader] = f.mutedUntil
 	for i, c := range f.cursors {
-		if c.fetchOffset() == f.offsets[i] && !c.failed {
+		if c.fetchOffset() == f.offsets[i] && c.failure == nil && !f.isWithheld() {
 			s.offer(c, f.answers)
 		}
 	}

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 
@@ -22,6 +24,10 @@ type fakeCluster struct {
 	logs    []*fakeLog
 	silent  map[int32]bool
 	fetches int
+	// delay says how long a broker takes for a fetch.
+	delay func(broker int32) time.Duration
+	// spoilMetadata may change a response, as a broker with stale metadata would.
+	spoilMetadata func(*kmsg.MetadataResponse)
 	// spoil may change a response.
 	spoil func(*kmsg.FetchResponse)
 }
@@ -137,11 +143,18 @@ func (c *fakeCluster) Request(context.Context, kmsg.Request) (kmsg.Response, err
 	for p, l := range c.logs {
 		topic.Partitions = append(topic.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(p), Leader: l.leader})
 	}
-	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
+	resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}
+	if c.spoilMetadata != nil {
+		c.spoilMetadata(resp)
+	}
+	return resp, nil
 }
 
 func (c *fakeCluster) At(broker int32) kmsg.Requestor {
 	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		if c.delay != nil && req.Key() == kmsg.Fetch.Int16() && !clock.Sleep(ctx, c.delay(broker)) {
+			return nil, ctx.Err()
+		}
 		if c.silent[broker] {
 			<-ctx.Done()
 			return nil, ctx.Err()

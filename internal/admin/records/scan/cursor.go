@@ -22,7 +22,7 @@ type cursor struct {
 	backward  bool
 	unread    Range // unread is what the visitor has not seen, whether it is fetched or not.
 	unfetched Range
-	failed    bool // failed means that the partition is skipped.
+	failure   error // failure is why the partition is skipped, or nil.
 
 	batches    []batch
 	batchBytes int
@@ -57,7 +57,7 @@ func (c *cursor) fetchOffset() int64 {
 // hasRoom reports whether the partition should be added to a fetch that another partition needs.
 func (c *cursor) hasRoom() bool {
 	isLow := c.batchBytes == 0 || !c.backward && c.batchBytes < c.fetchBytes
-	return isLow && c.unfetched.Len() > 0 && !c.mustBeFirst && !c.failed
+	return isLow && c.unfetched.Len() > 0 && !c.mustBeFirst && c.failure == nil
 }
 
 // accept takes the batches of a fetch at fetchOffset. An empty list means that no batch follows

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/base/clock"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -40,8 +39,11 @@ func (s *scan) fetch(ctx context.Context, c *cursor) error {
 	case errors.As(err, new(leaderError)):
 		s.silent[s.leaders[partition]] = err
 	}
-	c.failed = true
-	return s.skip(ctx, fmt.Errorf("cannot read partition %d at offset %d: %w", partition, c.fetchOffset(), err))
+	c.failure = fmt.Errorf("cannot read partition %d at offset %d: %w", partition, c.fetchOffset(), err)
+	if s.isResumed {
+		return ctx.Err()
+	}
+	return s.skip(ctx, c.failure)
 }
 
 func (s *scan) fetchPatiently(ctx context.Context, c *cursor) (size int, err error) {
@@ -90,19 +92,19 @@ func (s *scan) asksCommitted(c *cursor) bool {
 // fetchOnce returns the size of the response, and the error of the first cursor. The other cursors
 // meet their errors again when their turn has come.
 func (s *scan) fetchOnce(ctx context.Context, cursors []*cursor) (int, error) {
-	answers, size, err := ask(ctx, s.at(s.leaders[cursors[0].unread.Partition]), s.newFetch(cursors))
+	r, err := s.askWhenAllowed(ctx, s.leaders[cursors[0].unread.Partition], s.newFetch(cursors))
 	if err != nil {
 		return 0, err
 	}
 	for _, other := range cursors[1:] {
-		s.offer(other, answers)
+		s.offer(other, r.answers)
 	}
 	c := cursors[0]
-	err = s.take(c, answers[c.unread.Partition])
+	err = s.take(c, r.answers[c.unread.Partition])
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		err = s.moveToStart(ctx, c)
 	}
-	return size, err
+	return r.size, err
 }
 
 // offer is like take, for a cursor that does not wait for the answer.
@@ -128,31 +130,49 @@ func (s *scan) newFetch(cursors []*cursor) *kmsg.FetchRequest {
 // answers are the entries of a response, by partition.
 type answers map[int32]*kmsg.FetchResponseTopicPartition
 
-// ask sends one fetch, and sends it again as long as a quota holds the records back.
-func ask(ctx context.Context, leader kmsg.Requestor, req *kmsg.FetchRequest) (all answers, size int, err error) {
+// reply is the response to a fetch.
+type reply struct {
+	answers    answers
+	size       int
+	mutedUntil time.Time // mutedUntil is zero unless a quota throttles the client.
+}
+
+func (r reply) isWithheld() bool { return len(r.answers) == 0 && !r.mutedUntil.IsZero() }
+
+// askWhenAllowed sends one fetch, and sends it again as long as a quota holds the records back.
+func (s *scan) askWhenAllowed(ctx context.Context, leader int32, req *kmsg.FetchRequest) (reply, error) {
+	since := time.Now()
 	for {
-		resp, err := req.RequestWith(ctx, leader)
-		if err != nil {
-			return nil, 0, err
+		if err := s.quota.await(ctx, leader, since); err != nil {
+			return reply{}, err
 		}
-		if len(resp.Topics) == 0 && resp.ThrottleMillis > 0 {
-			if !clock.Sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) {
-				return nil, 0, ctx.Err()
-			}
-			continue
+		r, err := ask(ctx, s.at(leader), req)
+		s.quota.mutedUntil[leader] = r.mutedUntil
+		if err != nil || !r.isWithheld() {
+			return r, err
 		}
-		all = answers{}
-		for _, topic := range resp.Topics {
-			for _, answer := range topic.Partitions {
-				all[answer.Partition] = &answer
-				size += len(answer.RecordBatches)
-			}
-		}
-		for _, answer := range all {
-			answer.RecordBatches = ownCopy(answer.RecordBatches, size)
-		}
-		return all, size, request.Answer(resp.ErrorCode, nil)
 	}
+}
+
+func ask(ctx context.Context, leader kmsg.Requestor, req *kmsg.FetchRequest) (reply, error) {
+	resp, err := req.RequestWith(ctx, leader)
+	if err != nil {
+		return reply{}, err
+	}
+	r := reply{answers: answers{}}
+	if resp.ThrottleMillis > 0 {
+		r.mutedUntil = time.Now().Add(time.Duration(resp.ThrottleMillis) * time.Millisecond)
+	}
+	for _, topic := range resp.Topics {
+		for _, answer := range topic.Partitions {
+			r.answers[answer.Partition] = &answer
+			r.size += len(answer.RecordBatches)
+		}
+	}
+	for _, answer := range r.answers {
+		answer.RecordBatches = ownCopy(answer.RecordBatches, r.size)
+	}
+	return r, request.Answer(resp.ErrorCode, nil)
 }
 
 // take gives a cursor the answer for its partition, which may be nil.

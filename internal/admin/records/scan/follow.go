@@ -23,12 +23,14 @@ const (
 )
 
 // Follow calls visit with the records that come after the ranges, also in new partitions, until ctx
-// ends or a callback fails. It calls caughtUp before each wait. With Options.Skip it outlasts every
-// outage, and reports each once.
+// ends or a callback fails. It calls caughtUp before each wait. It outlasts every outage, and tells
+// Options.Waiting of each once.
 func (t *Topic) Follow(ctx context.Context, s Selection, after []Range, visit func(*Record) error, caughtUp func() error) error {
 	f := follower{Topic: t, selection: s, next: map[int32]int64{}, outages: map[int32]*outage{}, lookedUp: time.Now()}
+	f.fullPatience = t.options.Patience
+	defer func() { t.options.Patience = f.fullPatience }()
 	for p := range t.leaders {
-		f.next[int32(p)] = atItsEnd
+		f.next[int32(p)] = unknownOffset
 	}
 	for _, r := range after {
 		f.next[r.Partition] = r.To
@@ -50,8 +52,8 @@ func (t *Topic) Follow(ctx context.Context, s Selection, after []Range, visit fu
 	}
 }
 
-// atItsEnd stands for the next offset of a partition that was skipped before Follow began.
-const atItsEnd = -1
+// unknownOffset stands for the next offset of a partition that was skipped before Follow began.
+const unknownOffset = -1
 
 type follower struct {
 	*Topic
@@ -59,15 +61,19 @@ type follower struct {
 	next      map[int32]int64 // next has the next offset of each partition.
 	outages   map[int32]*outage
 	lookedUp  time.Time
+	// A step begins with followPatience. It gets more, up to fullPatience, while fetches time out,
+	// because the link may be slow.
+	fullPatience, extraPatience time.Duration
 }
 
-// outage is a time in which a partition does not tell its end.
+// outage is a time in which a partition cannot be read.
 type outage struct {
-	since, retryAt time.Time
-	isReported     bool
+	since, retryAt        time.Time
+	isReported, isSkipped bool
 }
 
 func (f *follower) step(ctx context.Context, visit func(*Record) error) error {
+	f.options.Patience = min(followPatience+f.extraPatience, f.fullPatience)
 	ranges, err := f.newRanges(ctx)
 	if err != nil {
 		return err
@@ -76,14 +82,34 @@ func (f *follower) step(ctx context.Context, visit func(*Record) error) error {
 	if err != nil {
 		return err
 	}
-	err = s.visitInOrder(ctx, visit)
-	for _, c := range s.cursors {
-		f.next[c.unread.Partition] = c.unread.From
-		if c.failed {
-			f.outages[c.unread.Partition] = &outage{retryAt: time.Now().Add(f.options.Patience), isReported: true}
+	s.isResumed = true
+	if err := s.visitInOrder(ctx, visit); err != nil {
+		return err
+	}
+	return f.advance(ctx, s.cursors)
+}
+
+// advance notes how far a step has come in each partition.
+func (f *follower) advance(ctx context.Context, cursors []*cursor) error {
+	for _, c := range cursors {
+		p := c.unread.Partition
+		f.next[p] = c.unread.From
+		if c.failure == nil {
+			delete(f.outages, p)
+			continue
+		}
+		if err := f.noteFailure(ctx, p, c.failure); err != nil {
+			return err
+		}
+		f.outages[p].retryAt = time.Now().Add(max(lookUpPause, f.options.Patience))
+		if errors.Is(c.failure, context.DeadlineExceeded) {
+			f.extraPatience = 2 * f.options.Patience
 		}
 	}
-	return err
+	if len(f.outages) == 0 {
+		f.extraPatience /= 2
+	}
+	return nil
 }
 
 // newRanges returns the offsets that have been written since the last step.
@@ -99,8 +125,8 @@ func (f *follower) newRanges(ctx context.Context) (ranges []Range, err error) {
 		switch {
 		case failed[p] != nil:
 			err = f.noteFailure(ctx, p, failed[p])
-		case f.next[p] == atItsEnd:
-			f.next[p] = ends[p]
+		case f.next[p] == unknownOffset:
+			err = f.findStart(ctx, p, ends[p])
 		case ends[p] < f.next[p]:
 			// A leader tells its end only when that end cannot go back by a clean election
 			// (KIP-207).
@@ -108,7 +134,6 @@ func (f *follower) newRanges(ctx context.Context) (ranges []Range, err error) {
 				fmt.Errorf("partition %d was truncated from offset %d to %d, so some offsets will repeat", p, f.next[p], ends[p]))
 			f.next[p] = ends[p]
 		default:
-			delete(f.outages, p)
 			ranges = append(ranges, Range{p, f.next[p], ends[p]})
 		}
 		if err != nil {
@@ -116,6 +141,21 @@ func (f *follower) newRanges(ctx context.Context) (ranges []Range, err error) {
 		}
 	}
 	return ranges, nil
+}
+
+// findStart begins a skipped partition with the records that are newer than the call of Open. The
+// end would be too late, because the producers that have waited for the partition write at once.
+func (f *follower) findStart(ctx context.Context, partition int32, end int64) error {
+	starts, failed := f.offsets(ctx, []int32{partition}, f.opened.UnixMilli(), false)
+	switch {
+	case failed[partition] != nil:
+		return f.noteFailure(ctx, partition, failed[partition])
+	case starts[partition] < 0:
+		f.next[partition] = end
+	default:
+		f.next[partition] = min(starts[partition], end)
+	}
+	return nil
 }
 
 func (f *follower) duePartitions(ctx context.Context) ([]int32, error) {
@@ -143,9 +183,14 @@ func (f *follower) noteFailure(ctx context.Context, partition int32, err error) 
 	if errors.Is(err, context.DeadlineExceeded) {
 		o.retryAt = time.Now().Add(lookUpPause)
 	}
-	if o.isReported || time.Since(o.since) < lookUpPause {
-		return nil
+	switch {
+	case o.isSkipped || ctx.Err() != nil:
+	case !request.IsTransient(err):
+		o.isSkipped = true
+		return f.skip(ctx, err)
+	case !o.isReported && time.Since(o.since) >= lookUpPause:
+		o.isReported = true
+		f.options.Waiting(err)
 	}
-	o.isReported = true
-	return f.skip(ctx, err)
+	return ctx.Err()
 }

@@ -105,18 +105,25 @@ func (t *Topic) selected(s Selection) ([]int32, error) {
 func (t *Topic) awaitOffsets(ctx context.Context, partitions []int32, timestamp int64, committed bool) (map[int32]int64, error) {
 	all := map[int32]int64{}
 	var failed map[int32]error
-	err := request.Retry(ctx, t.options.Patience, func() error {
+	var asked []int32 // asked has the leaders of the last attempt.
+	attempt := func() error {
 		if len(failed) > 0 {
 			if err := t.refresh(ctx); err != nil {
 				return err
 			}
 		}
+		asked = slices.Clone(t.leaders)
 		var found map[int32]int64
 		found, failed = t.offsets(ctx, partitions, timestamp, committed)
 		maps.Copy(all, found)
 		partitions = slices.Sorted(maps.Keys(failed))
 		return errors.Join(slices.Collect(maps.Values(failed))...)
-	})
+	}
+	err := request.Retry(ctx, t.options.Patience, attempt)
+	// A silent leader uses up all patience in one attempt, and may have a successor by now.
+	if errors.Is(err, context.DeadlineExceeded) && t.refresh(ctx) == nil && !slices.Equal(asked, t.leaders) {
+		err = attempt()
+	}
 	if errors.Is(err, ErrNoTopic) {
 		return nil, err
 	}

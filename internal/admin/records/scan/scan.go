@@ -21,6 +21,8 @@ type scan struct {
 	// again at each of its partitions.
 	silent map[int32]error
 	early  map[int32]*earlyFetch // early is indexed by leader.
+	// isResumed means that the caller handles the failures of the cursors, and tries again later.
+	isResumed bool
 }
 
 func (t *Topic) newScan(ranges []Range, backward bool) (*scan, error) {
@@ -63,7 +65,7 @@ func (s *scan) pass(c *cursor, first, last int64) {
 // nextBatch returns the next batch of a partition that has records for the visitor. At the end of
 // the partition, and if the partition is skipped, the result has no Batch.
 func (s *scan) nextBatch(ctx context.Context, c *cursor) (batch, error) {
-	for !c.failed {
+	for c.failure == nil {
 		switch {
 		case len(c.batches) > 0:
 			b := c.takeBatch()

@@ -239,41 +239,55 @@ func TestRecordsAreNeverLeftOutInSilence(t *testing.T) {
 }
 
 func TestOldMessageFormatsAreRead(t *testing.T) {
-	c := filled(1, 2, 0)
+	const start = 1 << 40
+	c := newCluster(1)
+	c.logs[0] = &fakeLog{start: start, stable: start + 2, end: start + 2}
 	c.spoil = func(resp *kmsg.FetchResponse) {
-		set := record.MessageFormat{}.Append(nil, &record.Record{Value: []byte("a")})
-		resp.Topics[0].Partitions[0].RecordBatches = record.MessageFormat{Magic: 1}.Append(set, &record.Record{Offset: 1, Timestamp: 7})
+		set := record.MessageFormat{}.Append(nil, &record.Record{Offset: start, Value: []byte("a")})
+		set = record.MessageFormat{Magic: 1}.Append(set, &record.Record{Offset: start + 1, Timestamp: 7})
+		resp.Topics[0].Partitions[0].RecordBatches = set
 	}
 	topic, ranges := open(t, c, Options{}, Selection{})
 	var got []written
 	_, err := topic.Forward(t.Context(), ranges, into(&got))
 	kit.Must(t, err)
-	wantSame(t, "formats 0 and 1", got, []written{{0, 0, -1, "true 61 1 []", false}, {0, 1, 7, "true  0 []", false}})
+	wantSame(t, "formats 0 and 1", got, []written{{0, start, -1, "true 61 1 []", false}, {0, start + 1, 7, "true  0 []", false}})
 }
 
-func TestFollowOutlastsASilentLeaderAndFindsNewPartitions(t *testing.T) {
+func TestRangesAskTheSuccessorOfASilentLeader(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		c := filled(2, 1, 1)
-		var skipped []error
-		topic, ranges := open(t, c, Options{Skip: func(err error) { skipped = append(skipped, err) }}, Selection{})
+		c := filled(1, 3, 1)
+		topic, want := open(t, c, Options{}, Selection{})
 		c.silent[0] = true
-		c.logs = append(c.logs, &fakeLog{leader: 2})
-		var want, got []written
-		for _, p := range []int{1, 2, 0} {
-			want = append(want, *c.write(p, record.BuilderOptions{}, 1, 5)[0])
-		}
-		began := time.Now()
-		enough := errors.New("ten minutes have passed")
-		err := topic.Follow(t.Context(), Selection{}, ranges, into(&got), func() error {
-			c.silent[0] = time.Since(began) < 5*time.Minute
-			if time.Since(began) > 10*time.Minute {
-				return enough
-			}
-			return nil
-		})
-		wantSame(t, "followed", got, want)
-		if err != enough || len(skipped) != 1 {
-			t.Errorf("got %v with the reports %v, want one report of the outage", err, skipped)
+		c.logs[0].leader = 1
+		if got, err := topic.Ranges(t.Context(), Selection{}); err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %v, %v; want %v", got, err, want)
 		}
 	})
+}
+
+func TestAScanWaitsForAQuotaAndSaysSoOnce(t *testing.T) {
+	for _, isWithheld := range []bool{false, true} {
+		kit.Bubble(t, func(t *testing.T) {
+			c := filled(1, 10, 40<<10)
+			var mutedUntil time.Time
+			c.delay = func(int32) time.Duration { return time.Until(mutedUntil) }
+			c.spoil = func(resp *kmsg.FetchResponse) {
+				resp.ThrottleMillis = 600_000
+				if isWithheld && c.fetches < 100 {
+					*resp = kmsg.FetchResponse{ThrottleMillis: 1000}
+				} else if isWithheld {
+					resp.ThrottleMillis = 0
+				}
+				mutedUntil = time.Now().Add(time.Duration(resp.ThrottleMillis) * time.Millisecond)
+			}
+			var told []error
+			topic, ranges := open(t, c, Options{ReadAhead: true, Waiting: func(err error) { told = append(told, err) }}, Selection{})
+			var got []written
+			_, err := topic.Forward(t.Context(), ranges, into(&got))
+			if err != nil || len(got) != 10 || len(told) != 1 || !strings.Contains(told[0].Error(), "quota") {
+				t.Errorf("got %d records, %v and the reports %v, want 10 records and one report of the quota", len(got), err, told)
+			}
+		})
+	}
 }

@@ -25,6 +25,15 @@ var (
 	errNoLeader = request.Transient(errors.New("no broker leads the partition; gregor doctor shows why"))
 )
 
+// Denied adds the missing permission to an authorization error, and returns others unchanged.
+func Denied(err error, operation, topic string) error {
+	// InitProducerId answers with the cluster's error if the user may write to no topic.
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return fmt.Errorf("the user needs the permission %s on topic %s: %w", operation, topic, err)
+	}
+	return err
+}
+
 // Cluster sends requests to any broker, or to a certain one.
 type Cluster interface {
 	kmsg.Requestor
@@ -60,6 +69,8 @@ type Options struct {
 	// Skip is told of batches and partitions that cannot be read, and of [ErrDeleted]. The scan
 	// continues without those records. If Skip is nil, the scan ends with the error.
 	Skip func(error)
+	// Waiting is told why records are late that the scan will still read.
+	Waiting func(error)
 }
 
 // Topic is a topic that is open for scans.
@@ -67,7 +78,10 @@ type Topic struct {
 	cluster Cluster
 	options Options
 	topic   request.Topic
-	leaders []int32 // leaders has the leader of each partition, or -1.
+	leaders []int32         // leaders has the leader of each partition, or -1.
+	epochs  map[int32]int32 // epochs has the newest leader epoch of each partition.
+	opened  time.Time
+	quota   quota
 }
 
 // Open looks up a topic and its leaders.
@@ -75,7 +89,11 @@ func Open(ctx context.Context, cluster Cluster, name string, o Options) (*Topic,
 	o.Patience = cmp.Or(o.Patience, 30*time.Second)
 	o.MemoryBytes = cmp.Or(o.MemoryBytes, 32<<20)
 	o.MaxBatchBytes = cmp.Or(o.MaxBatchBytes, 1<<30)
-	t := &Topic{cluster: cluster, options: o, topic: request.Topic{Name: name}}
+	if o.Waiting == nil {
+		o.Waiting = func(error) {}
+	}
+	t := &Topic{cluster: cluster, options: o, topic: request.Topic{Name: name}, epochs: map[int32]int32{}, opened: time.Now()}
+	t.quota = quota{mutedUntil: map[int32]time.Time{}, report: o.Waiting}
 	err := request.Retry(ctx, o.Patience, func() error { return t.lookUp(ctx, cluster) })
 	if err != nil {
 		return nil, err
@@ -96,10 +114,12 @@ func (t *Topic) lookUp(ctx context.Context, broker kmsg.Requestor) error {
 	}
 	found := resp.Topics[0]
 	switch {
+	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code && len(resp.Brokers) == 0 && t.leaders != nil:
+		return request.ErrIncomplete // Apache Kafka on ZooKeeper answers before it has any metadata.
 	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code:
 		return fmt.Errorf("topic %s %w", t.topic.Name, ErrNoTopic)
 	case found.ErrorCode != 0:
-		return fmt.Errorf("cannot read topic %s: %w", t.topic.Name, request.Answer(found.ErrorCode, nil))
+		return fmt.Errorf("cannot look up topic %s: %w", t.topic.Name, request.Answer(found.ErrorCode, nil))
 	case t.leaders != nil && t.topic.ID != found.TopicID:
 		return fmt.Errorf("topic %s was deleted and created again, so the topic that was being read %w", t.topic.Name, ErrNoTopic)
 	}
@@ -108,7 +128,11 @@ func (t *Topic) lookUp(ctx context.Context, broker kmsg.Requestor) error {
 		t.leaders = append(t.leaders, -1)
 	}
 	for _, p := range found.Partitions {
-		if t.checkPartition(p.Partition) == nil {
+		// A broker that was cut off still acts as the leader, and tells an old end (KIP-320).
+		// Without topic ids, a lower epoch may be that of a new topic with the same name.
+		isStale := 0 <= p.LeaderEpoch && p.LeaderEpoch < t.epochs[p.Partition] && found.TopicID != [16]byte{}
+		if t.checkPartition(p.Partition) == nil && !isStale {
+			t.epochs[p.Partition] = p.LeaderEpoch
 			t.leaders[p.Partition] = p.Leader
 		}
 	}
@@ -138,11 +162,12 @@ func (e leaderError) Unwrap() error { return e.error }
 
 // at returns a requestor for a leader, which may be -1. All its errors are transient leaderErrors.
 func (t *Topic) at(leader int32) kmsg.Requestor {
+	timeout := t.options.Patience + fetchWait
 	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		if leader < 0 {
 			return nil, leaderError{errNoLeader}
 		}
-		resp, err := request.WithTimeout(t.cluster.At(leader), t.options.Patience+fetchWait).Request(ctx, req)
+		resp, err := request.WithTimeout(t.cluster.At(leader), timeout).Request(ctx, req)
 		if err != nil {
 			return nil, leaderError{fmt.Errorf("the leader, broker %d, does not answer: %w", leader, err)}
 		}
