@@ -50,6 +50,9 @@ func (b *builder) build(ctx context.Context, line []byte) (*kgo.Record, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := b.topic.checkSize(r); err != nil {
+		return nil, err
+	}
 	return r, nil
 }
 

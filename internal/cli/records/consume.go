@@ -53,7 +53,7 @@ func buildConsume(f *tool.Flags) tool.Action {
 		if err != nil {
 			return err
 		}
-		return tool.OrInterrupted(ctx, quietIfCancelled(ctx, o.run(ctx, io, topic)))
+		return tool.OrInterrupted(ctx, quietIfCancelled(ctx, scan.Denied(o.run(ctx, io, topic), "Read", topic)))
 	}
 }
 
@@ -90,10 +90,10 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	}
 	defer closeClient()
 	c := &consumer{query: q, decoder: decoder, printer: newPrinter(io.Out, o.output.Value(), decoder), uncommitted: o.uncommitted.Seen()}
-	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush}
+	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush, isRegistryGuessed: destination.IsDefault}
 	options := scan.Options{
 		Uncommitted: c.uncommitted, Patience: patience, MemoryBytes: scanMemoryBytes, ReadAhead: true, Skip: c.gaps.skipped,
-		Pace: func(context.Context, int) error { return c.printer.flushIfDue() },
+		Waiting: c.gaps.waiting, Pace: func(context.Context, int) error { return c.printer.flushIfDue() },
 	}
 	if !q.From.IsZero() || !q.To.IsZero() {
 		options.Keep = q.Includes

@@ -18,8 +18,11 @@ var errNoRegistry = errors.New("no schema registry is known; add --registry URL,
 type gaps struct {
 	log           io.Writer
 	beforeWarning func() error // beforeWarning prints the buffered records.
-	hasUndecoded  bool
-	isIncomplete  bool
+	// isRegistryGuessed means that nobody has named the registry, so it need not exist.
+	isRegistryGuessed bool
+
+	hasUndecoded bool
+	isIncomplete bool
 }
 
 func (g *gaps) warn(format string, args ...any) {
@@ -34,14 +37,17 @@ func (g *gaps) skipped(err error) {
 	g.warn("Records are left out: %s", tool.Explain(err))
 }
 
+func (g *gaps) waiting(err error) { g.warn("Still waiting for some records: %v", err) }
+
 // undecoded reports the first key or value that could not be decoded. A filter cannot see into such
 // data. That is a failure if the registry did not serve the schema, and not if the data is bad.
 func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered bool) {
 	err := p.Err
-	if err == nil {
+	isAbsent := g.isRegistryGuessed && errors.Is(err, registry.ErrNotThere)
+	if err == nil || isAbsent && p.Format != "" {
 		return
 	}
-	if errors.Is(err, codec.ErrNoRegistry) {
+	if isAbsent || errors.Is(err, codec.ErrNoRegistry) {
 		err = errNoRegistry
 	}
 	isDenied := registry.Status(err) != 0 && !registry.IsNotFound(err)

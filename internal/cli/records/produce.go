@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"gregor/internal/admin/records/codec"
+	"gregor/internal/admin/records/scan"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
@@ -85,7 +86,7 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 	}
 	topic, err := lookUpTopic(ctx, io, destination, name)
 	if err != nil {
-		return quietIfCancelled(ctx, err)
+		return quietIfCancelled(ctx, scan.Denied(err, "Write", name))
 	}
 	if o.partition.Seen() && (o.partition.Int() < 0 || o.partition.Int() >= topic.partitions) {
 		return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", name, o.partition.Int(), topic.partitions-1)
@@ -110,9 +111,11 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 func newSender(ctx context.Context, io tool.IO, d *client.Destination, topic topicFacts) (*client.Sender, error) {
 	// The client library fills a batch up to max.request.size, so that must fit the topic.
 	props := tool.Merge(map[string]string{
-		"max.request.size": strconv.Itoa(min(max(topic.maxBatchBytes, 1024), maxLineBytes)),
+		"max.request.size": strconv.Itoa(max(topic.maxBatchBytes, 1024)),
 		"buffer.memory":    strconv.Itoa(maxLineBytes),
 		"client.id":        "gregor-produce",
+		// This is the Java client's default. Lines without keys stay together, and so in order.
+		"partitioner.class": "",
 	}, d.Props)
 	options, err := client.ProducerOptions(props)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/registry/schema"
 	"gregor/test/kit"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -24,9 +25,11 @@ type cluster struct {
 	registry string
 }
 
-func start(t *testing.T) cluster {
+func start(t *testing.T) cluster { return startWith(t, gregor.Config{SchemaRegistry: true}) }
+
+func startWith(t *testing.T, config gregor.Config) cluster {
 	t.Parallel()
-	b, err := gregor.Start(t.Context(), gregor.Config{SchemaRegistry: true})
+	b, err := gregor.Start(t.Context(), config)
 	kit.Must(t, err)
 	t.Cleanup(func() { kit.Must(t, b.Close()) })
 	return cluster{t, b, b.RegistryURL()}
@@ -178,9 +181,10 @@ func TestProduceNamesTheLineThatFails(t *testing.T) {
 	c := start(t)
 	c.run(ProduceCommand(), "a:1\nb\nc:3\n", "t --key-separator :", 1, "line 2 and the lines after it", "Wrote 1 record ")
 	c.wantLines("t", "1|")
-	c.run(ProduceCommand(), strings.Repeat("a", 2<<20), "t", 1, "line 1 has failed", "max.message.bytes", "Wrote 0")
 	kit.CreateTopic(t, c.Addr(), "small", 1, "cleanup.policy", "compact", "max.message.bytes", "2000")
+	c.run(ProduceCommand(), strings.Repeat("a", 1990), "small --key k", 1, "line 1 has failed", "max.message.bytes", "Wrote 0")
 	c.run(ProduceCommand(), "a\n", "small", 1, "needs keys")
+	c.run(ProduceCommand(), "[\n{\"value\":1}\n]", "t --input json", 1, "a list", "jq -c")
 	c.produce(strings.Repeat("a\n", 5000), "small --key k", "Wrote 5")
 }
 
@@ -208,4 +212,37 @@ func TestValuesWithASchemaAreWrittenAsPeopleMeanThem(t *testing.T) {
 	c.registry = "http://" + tooltest.ClosedPort(t)
 	c.run(ConsumeCommand(), "", "t --where value.amount > 1", 1, "may be incomplete")
 	c.run(ProduceCommand(), failed, "t", 1, "cannot tell whether the values need a schema", "Wrote 0")
+}
+
+func TestAFewLinesWithoutKeysComeBackInTheirOrder(t *testing.T) {
+	c := start(t)
+	kit.CreateTopic(t, c.Addr(), "t", 3)
+	c.produce(strings.Repeat("a\nb\nc\nd\n", 25), "t")
+	c.wantLines("t", strings.Repeat("a|b|c|d|", 25))
+}
+
+func TestProduceWritesNothingAfterALineThatIsTooLarge(t *testing.T) {
+	c := start(t)
+	for limit, other := range map[string]string{"max.message.bytes": "segment.bytes", "segment.bytes": "max.message.bytes"} {
+		kit.CreateTopic(t, c.Addr(), limit, 1, limit, "1100000", other, "9000000")
+		c.run(ProduceCommand(), "a\n"+strings.Repeat("b", 2<<20)+"\nc\n", limit, 1, "line 2 and the lines after it are not written", limit)
+		c.wantLines(limit, "a|")
+		c.produce(strings.Repeat(strings.Repeat("d", 50_000)+"\n", 200), limit, "Wrote 200")
+	}
+}
+
+func TestMissingPermissionsAreNamed(t *testing.T) {
+	c := startWith(t, gregor.Config{Properties: map[string]string{
+		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true",
+	}})
+	c.registry = "http://" + tooltest.ClosedPort(t)
+	c.produce("a", "visible --value-as text")
+	admin := kadm.NewClient(kit.Client(t, c.Addr()))
+	for topic, user := range map[string]string{"visible": "User:*", "hidden": "User:other"} {
+		acl := kadm.NewACLs().Allow(user).AllowHosts().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral)
+		kit.MustGet(admin.CreateACLs(t.Context(), acl.Operations(kadm.OpDescribe)))
+		kit.Until(t, "the ACL is in effect", func() bool { return len(kit.MustGet(admin.DescribeACLs(t.Context(), acl))[0].Described) > 0 })
+		c.run(ProduceCommand(), "a", topic+" --value-as text", 1, "needs the permission Write on topic "+topic)
+		c.run(ConsumeCommand(), "", topic, 1, "needs the permission Read on topic "+topic)
+	}
 }

@@ -23,12 +23,15 @@ import (
 // does not say whether they are.
 const creationTime = 5 * time.Second
 
+const clientLimit = "max.request.size of --command-config"
+
 // topicFacts is what produce must know of its topic.
 type topicFacts struct {
 	name          string
 	partitions    int
 	maxBatchBytes int
-	retentionMs   int64 // retentionMs is -1 if old timestamps do no harm, or if that is unknown.
+	limitedBy     string // limitedBy names the setting that maxBatchBytes comes from.
+	retentionMs   int64  // retentionMs is -1 if old timestamps do no harm, or if that is unknown.
 }
 
 func lookUpTopic(ctx context.Context, io tool.IO, d *client.Destination, name string) (topicFacts, error) {
@@ -47,8 +50,12 @@ func lookUpTopic(ctx context.Context, io tool.IO, d *client.Destination, name st
 	if err != nil {
 		return topicFacts{}, err
 	}
-	facts := topicFacts{name: name, partitions: topic.Partitions(), maxBatchBytes: 1 << 20, retentionMs: -1}
+	facts := topicFacts{name: name, partitions: topic.Partitions(), maxBatchBytes: 1 << 20, limitedBy: clientLimit, retentionMs: -1}
 	facts.readSettings(ctx, kafka)
+	if limit, err := strconv.Atoi(strings.TrimSpace(d.Props["max.request.size"])); err == nil {
+		facts.maxBatchBytes = limit
+		facts.limitedBy = clientLimit
+	}
 	return facts, nil
 }
 
@@ -81,7 +88,12 @@ func (t *topicFacts) readSettings(ctx context.Context, kafka *kgo.Client) {
 		}
 	}
 	if limit, err := strconv.Atoi(settings["max.message.bytes"]); err == nil {
+		t.maxBatchBytes = min(limit, maxLineBytes)
+		t.limitedBy = "the topic's max.message.bytes"
+	}
+	if limit, err := strconv.Atoi(settings["segment.bytes"]); err == nil && limit < t.maxBatchBytes {
 		t.maxBatchBytes = limit
+		t.limitedBy = "the topic's segment.bytes"
 	}
 	ms, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
 	if err == nil && strings.Contains(settings["cleanup.policy"], "delete") && settings["message.timestamp.type"] != "LogAppendTime" {
@@ -89,9 +101,25 @@ func (t *topicFacts) readSettings(ctx context.Context, kafka *kgo.Client) {
 	}
 }
 
+// checkSize refuses a record that cannot fit. The client library would refuse it only after it has
+// taken later records.
+func (t *topicFacts) checkSize(r *kgo.Record) error {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	if size > t.maxBatchBytes {
+		return fmt.Errorf("the record has %d bytes, but %s allows only %d", size, t.limitedBy, t.maxBatchBytes)
+	}
+	return nil
+}
+
 // explain says why the topic has not taken a record, and what to do.
 func (t *topicFacts) explain(r *kgo.Record, err error) string {
 	text := tool.KafkaMessage(err, nil)
+	if denied := scan.Denied(err, "Write", t.name); denied != err {
+		return denied.Error()
+	}
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Sprintf("The record has %d bytes, too many for the topic's max.message.bytes or the client's max.request.size.",

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,9 @@ type Draft struct {
 func ParseLine(line []byte, now time.Time) (d Draft, err error) {
 	if !utf8.Valid(line) {
 		return d, errors.New("the line is not valid UTF-8; save the file as UTF-8")
+	}
+	if bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")) {
+		return d, errors.New("the line begins a list, and is not an object; jq -c '.[]' puts each record of a list on its own line")
 	}
 	if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
 		return d, fmt.Errorf("the line is not JSON (%v); write one record on each line, like %s", err, exampleLine)
