@@ -13,6 +13,7 @@ import (
 type plainServer struct {
 	password func(user string) (string, bool)
 	claimed  string
+	terms    Terms
 }
 
 // NewPlainServer begins a login with PLAIN. password finds the password of a user.
@@ -21,7 +22,7 @@ func NewPlainServer(password func(user string) (string, bool)) Server {
 }
 
 func (s *plainServer) Claimed() string { return s.claimed }
-func (s *plainServer) Terms() Terms    { return Terms{} }
+func (s *plainServer) Terms() Terms    { return s.terms }
 
 func (s *plainServer) Next(message []byte) (answer []byte, user string, err error) {
 	parts := bytes.SplitN(message, []byte{0}, 5)
@@ -36,12 +37,13 @@ func (s *plainServer) Next(message []byte) (answer []byte, user string, err erro
 		return nil, "", refuse("Authentication failed: username and password must be UTF-8")
 	}
 	s.claimed = user
+	want, known := s.password(user)
+	s.terms.UnknownUser = !known
 	if len(parts[2]) == 0 {
 		return nil, "", refuse("Authentication failed: password not specified")
 	}
 	// Compare fixed-size hashes, so that the comparison's timing reveals neither the password's
 	// length nor whether the user exists.
-	want, known := s.password(user)
 	given, stored := sha256.Sum256(parts[2]), sha256.Sum256([]byte(want))
 	if same := subtle.ConstantTimeCompare(given[:], stored[:]) == 1; !same || !known {
 		return nil, "", refuse("Authentication failed: Invalid username or password")

@@ -32,6 +32,9 @@ type Server interface {
 type Terms struct {
 	ExpiresMs int64 // when the credential of the client expires, in Unix milliseconds; 0: never
 	Token     bool  // the credential is a delegation token, so the client may not create tokens
+	// UnknownUser is set if the claimed name has no credential. Such a name may be a password that
+	// somebody has typed into the wrong field.
+	UnknownUser bool
 	// Problem is set if the login has failed, but [Server.Next] has not returned the error yet.
 	// This happens with OAUTHBEARER, where the server answers a bad token with an error challenge,
 	// and fails the login only after the client's reply.

@@ -90,6 +90,7 @@ func (s *scramServer) first(message string) ([]byte, error) {
 	token := slices.ContainsFunc(strings.Split(extensions, ","), func(e string) bool { return strings.EqualFold(e, "tokenauth=true") })
 	s.terms.Token = token
 	s.credential, s.user, s.terms.ExpiresMs = s.lookup(name, token)
+	s.terms.UnknownUser = s.user == ""
 	if as, other := strings.CutPrefix(id, "a="); other {
 		if as, err := userName(as); err != nil || as != name {
 			return nil, refuse("%s", otherID)

@@ -1,7 +1,5 @@
 package server
 
-import "gregor/internal/network/refusal"
-
 // CertificateMechanism is the mechanism of a [LoginResult] for a TLS handshake, as Kafka names it.
 const CertificateMechanism = "SSL"
 
@@ -39,10 +37,7 @@ func (c *Conn) loginSucceeded(result LoginResult, withToken bool) {
 func (c *Conn) loginFailed(result LoginResult) {
 	user, mechanism := clip(result.Claimed), clip(result.Mechanism)
 	c.warn("failed logins", mechanism+" "+user, "login failed", "user", user, "mechanism", mechanism, "error", result.Err.Error())
-	if user != "" {
-		user = "User:" + user
-	}
-	c.noteRefusal(refusal.LoginFailed, user, mechanism+": "+result.Err.Error())
+	c.noteFailedLogin(user, mechanism, result.Err)
 	c.reportLogin(result)
 }
 

@@ -53,6 +53,22 @@ func (c *Conn) noteRefusal(reason refusal.Reason, user, message string) {
 	c.server.refusals.Note(refusal.Event{Key: key, Host: c.host, Message: message}, time.Now())
 }
 
+// noteFailedLogin puts a failed SASL login into the table of refusals. Clients can read the table,
+// so it has the claimed name only if that is a user's name, and not a token id or perhaps a password.
+func (c *Conn) noteFailedLogin(claimed, mechanism string, err error) {
+	user := ""
+	switch exchange := c.login.exchange; {
+	case exchange == nil || claimed == "":
+	case exchange.Terms().Token:
+		mechanism += " with a delegation token"
+	case exchange.Terms().UnknownUser:
+		mechanism += " with an unknown user"
+	default:
+		user = "User:" + claimed
+	}
+	c.noteRefusal(refusal.LoginFailed, user, mechanism+": "+err.Error())
+}
+
 // noteInvalid puts the error that has ended the reader into the table of refusals.
 func (c *Conn) noteInvalid(err error) {
 	request, isUnsupported := errors.AsType[*unsupportedError](err)
