@@ -15,13 +15,18 @@ import (
 // judgeRefusals returns one finding for each reason and severity among the brokers' refusals.
 func judgeRefusals(f *facts) (found findings) {
 	var rows []refusal.Row
+	var older []string
 	now := f.Time
 	for _, b := range f.Brokers {
+		if b.listsNoRefusals {
+			older = append(older, b.String())
+		}
 		rows = append(rows, b.Refusals.Rows...)
 		if b.Refusals.Now.After(now) {
 			now = b.Refusals.Now
 		}
 	}
+	found.addFor(older, StatusNote, "Brokers of an older release do not list their refusals.", "Upgrade them, or read their logs.")
 	type class struct {
 		reason   refusal.Reason
 		severity Status
@@ -57,7 +62,6 @@ func judgeRefusals(f *facts) (found findings) {
 // lost, and refusals that go on. It returns StatusOK for a row that is not worth a note.
 func severityOfRefusal(row refusal.Row, now time.Time) Status {
 	age := now.Sub(row.Last)
-	goesOn := age <= refusal.MaxPause && row.Last.Sub(row.Since) > refusal.MaxPause
 	switch {
 	case row.Reason == refusal.OldClient: // The check of problems names these clients.
 		return StatusOK
@@ -65,17 +69,17 @@ func severityOfRefusal(row refusal.Row, now time.Time) Status {
 		return StatusNote
 	case age > refusal.Recent:
 		return StatusOK
-	case stopsRecords(row), goesOn && !mayBeProbe(row):
+	case stopsRecords(row), row.GoesOn(now) && !mayBeProbe(row):
 		return StatusWarning
 	}
 	return StatusNote
 }
 
-// stopsRecords reports whether a single such refusal keeps records from their topic or consumer.
+// stopsRecords reports whether a single such refusal keeps records from their topic.
 // What a producer with acks=0 loses in a change of leaders does not count.
 func stopsRecords(row refusal.Row) bool {
 	if row.Reason == refusal.Denied {
-		return isOneOf(row, kmsg.Produce, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.Fetch, kmsg.ShareFetch)
+		return isOneOf(row, kmsg.Produce, kmsg.InitProducerID, kmsg.AddPartitionsToTxn)
 	}
 	return row.Reason.IsFinal() || row.Silent && row.Reason != refusal.Unavailable
 }

@@ -19,6 +19,8 @@ func TestOnlyLostRecordsAndLastingRefusalsAreWarnings(t *testing.T) {
 		{refusal.InvalidRecord, "Produce", false, 0, 0, StatusWarning},
 		{refusal.InvalidRecord, "Produce", false, 0, long, StatusNote},
 		{refusal.Denied, "Produce", false, 0, 0, StatusWarning},
+		{refusal.Denied, "Fetch", false, 0, 0, StatusNote},
+		{refusal.Denied, "Fetch", false, long, 0, StatusWarning},
 		{refusal.Denied, "Metadata", false, long, 0, StatusWarning},
 		{refusal.Denied, "DescribeConfigs", false, long, 0, StatusNote},
 		{refusal.UnknownTopic, "Metadata", false, long, 0, StatusNote},
@@ -43,6 +45,23 @@ func TestOnlyLostRecordsAndLastingRefusalsAreWarnings(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestTheRefusalsOfARollingRestartAreNoWarning(t *testing.T) {
+	for _, reason := range []refusal.Reason{refusal.Unavailable, refusal.Sequence} {
+		for pause, want := range map[time.Duration]Status{20 * time.Second: StatusNote, time.Second: StatusWarning} {
+			f := healthy()
+			tables := make([]refusal.Table, len(f.Brokers))
+			for i := 100; i >= 0; i-- {
+				broker := i % len(tables)
+				row := tables[broker].Note(refusal.Event{Key: refusal.Key{Reason: reason}}, f.Time.Add(-time.Duration(i)*pause))
+				f.Brokers[broker].Refusals.Rows = []refusal.Row{row}
+			}
+			if found := judgeRefusals(f); len(found) != 1 || found[0].Severity != want {
+				t.Errorf("%s every %v: got %v, want one %s", reason, pause, found, want)
+			}
 		}
 	}
 }

@@ -77,7 +77,7 @@ type Event struct {
 type Row struct {
 	Key
 	Count int64 `json:"count"`
-	// Since is the time from which the refusals have followed each other within MaxPause.
+	// Since is the time from which the refusals have followed each other within maxPause.
 	Since   time.Time `json:"since"`
 	Last    time.Time `json:"last"`
 	Message string    `json:"message"`          // of the last refusal
@@ -85,11 +85,23 @@ type Row struct {
 	Hosts   []string  `json:"hosts"`            // the most recent addresses of the client
 }
 
-// MaxPause is the longest pause within a series of refusals.
-const MaxPause = time.Minute
+// maxPause returns the longest pause within a series of refusals. Each change of a leader can cause
+// Unavailable and Sequence. Their pause is short, so that a rolling restart is not one series. A
+// producer that is really stuck tries again about once a second.
+func (r *Row) maxPause() time.Duration {
+	if r.Reason == Unavailable || r.Reason == Sequence {
+		return 10 * time.Second
+	}
+	return time.Minute
+}
+
+// GoesOn reports whether the row's series of refusals has lasted over a minute, and has not ended.
+func (r *Row) GoesOn(now time.Time) bool {
+	return now.Sub(r.Last) <= r.maxPause() && r.Last.Sub(r.Since) > time.Minute
+}
 
 func (r *Row) add(e Event, now time.Time) {
-	if now.Sub(r.Last) > MaxPause {
+	if now.Sub(r.Last) > r.maxPause() {
 		r.Since = now
 	}
 	r.Count++
@@ -132,7 +144,7 @@ func Merge(rows []Row) []Row {
 
 func (r *Row) addOlder(older Row) {
 	r.Count += older.Count
-	if older.Since.Before(r.Since) && r.Since.Sub(older.Last) <= MaxPause {
+	if older.Since.Before(r.Since) && r.Since.Sub(older.Last) <= r.maxPause() {
 		r.Since = older.Since
 	}
 	for _, host := range older.Hosts {
