@@ -185,9 +185,9 @@ func (w producedBatch) written(info replica.Appended, err error) {
 	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = info.FirstOffset, info.LogAppendTimeMs, info.LogStartOffset
 	switch {
 	case p.Acks == replica.AcksAll && !info.Committed:
-		p.awaitPartition(part.AwaitCommit, info, out)
+		p.awaitPartition(part.AwaitCommit, info, out, part.Traffic())
 	case p.Acks == replica.AcksLeader && info.Pending:
-		p.awaitPartition(part.AwaitFlush, info, out)
+		p.awaitPartition(part.AwaitFlush, info, out, part.Traffic())
 	}
 }
 
@@ -196,7 +196,7 @@ func (w producedBatch) written(info replica.Appended, err error) {
 // two events.
 func (p *produceState) awaitPartition(
 	await func(int64, int32, func(error)) func() bool, info replica.Appended,
-	out *kmsg.ProduceResponseTopicPartition,
+	out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic,
 ) {
 	p.shared = true
 	// The response is sent when p.uncommitted drops to zero. Increment it before registering the
@@ -205,6 +205,7 @@ func (p *produceState) awaitPartition(
 	p.uncommitted.Add(1)
 	cancel := await(info.LastOffset, info.LeaderEpoch, func(err error) {
 		if err != nil {
+			traffic.FailedProduces.Add(1)
 			*out = failedPartition(out.Partition, p.b.errorCode("Produce", err))
 		}
 		p.done()
@@ -318,8 +319,8 @@ func (p *produceState) fail(
 	t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition, refusal error,
 ) {
 	p.noteRefusal(t, in.Partition, refusal)
+	p.countRefused(t, in)
 	code, message := errorOf(refusal)
-	p.countRefused(t, in, code)
 	if code == kerr.UnknownServerError.Code {
 		p.b.log.Error("request failed", "request", "Produce", "topic", strings.Clone(t.Topic),
 			"partition", in.Partition, "error", refusal.Error())

@@ -71,9 +71,7 @@ func (c *Call) countTraffic(answers []wire.FetchPartition) {
 		traffic := c.parts[i].replica.Traffic()
 		traffic.Fetches.Add(1)
 		switch {
-		// As in Kafka, a wrong offset or a change of the leader is no failure.
-		case answer.ErrorCode == kerr.UnknownServerError.Code, answer.ErrorCode == kerr.KafkaStorageError.Code,
-			answer.ErrorCode == kerr.CorruptMessage.Code:
+		case answer.ErrorCode != 0:
 			traffic.FailedFetches.Add(1)
 		case answer.Records == nil:
 		case c.follower != nil:

@@ -157,9 +157,10 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 }
 
 // logsForAServer reports whether a package writes to a server's log. That excludes the command-line
-// tools. It also excludes auth/keystore, which returns its warnings for the caller to log.
+// tools, and admin/records/dump, which only tools use. It also excludes auth/keystore, which
+// returns its warnings for the caller to log.
 func logsForAServer(pkg string) bool {
-	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server"
+	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server" || strings.HasPrefix(pkg+"/", "admin/records/dump/")
 	return !isTool && pkg != "auth/keystore"
 }
 

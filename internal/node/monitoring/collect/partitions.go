@@ -30,9 +30,9 @@ func (s *scrape) topics() {
 		add("messagesin", "Records from producers and coordinators."), add("bytesin", "Bytes from producers and coordinators."),
 		add("bytesout", "Bytes to consumers."), add("replicationbytesout", "Bytes to followers."),
 		add("totalproducerequests", "Partitions in Produce requests."),
-		add("failedproducerequests", "Partitions in Produce requests that failed, but not for their size, checksum or leader."),
+		add("failedproducerequests", "Partitions in Produce requests that got an error."),
 		add("totalfetchrequests", "Partitions in Fetch requests."),
-		add("failedfetchrequests", "Partitions in Fetch requests whose log could not be read."),
+		add("failedfetchrequests", "Partitions in Fetch requests that got an error."),
 	}
 	unregistered := s.Counter("gregor_schema_validation_refused_records_total",
 		"Records of the batches that schema validation has refused.")
