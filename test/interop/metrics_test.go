@@ -13,16 +13,17 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	"gregor/test/kit/reference"
 )
 
 // notInJMX matches the metrics of kafka_exporter.
 var notInJMX = regexp.MustCompile(`^kafka_(topic_|broker|consumergroup_)`)
 
-// incomparable matches the series that Kafka must have too, but with values of its own.
-var incomparable = regexp.MustCompile(strings.Join([]string{
+// incomparable matches the metrics and series that Kafka must have too, but with values of its own.
+var incomparable = anyOf(
 	// These measure time, or the machine.
-	`totaltimems|avgidle|time_since_last_run|linux_disk`,
+	`totaltimems|avgidle|time_since_last_run|max_clean_time|linux_disk`,
+	// This depends on the moment of the last compaction.
+	`cleaner_recopy_percent`,
 	// The parts of a gregor node call each other without requests, and write no idle metadata.
 	`raftchannel|raftmetrics_.*(offset|watermark|rate|avg|epoch|state)|connection_count`,
 	`request="Internal"`,
@@ -30,7 +31,21 @@ var incomparable = regexp.MustCompile(strings.Join([]string{
 	`(bytesin_total|log_size)\{topic="__transaction_state"`,
 	// The test's client repeats these requests until the server is ready.
 	`request="(ApiVersions|Metadata|FindCoordinator|InitProducerID|AddPartitionsToTxn|ListOffsets|CreateTopics|DescribeCluster)"`,
-}, "|"))
+	// gregor counts every error as a failure, and Kafka only those that it does not expect.
+	`failedproducerequests_total\{topic="large"\} 1$|failedfetchrequests_total\{topic="beyond"\} 1$`,
+)
+
+// incomparableInACluster adds the series that differ once a second broker has joined.
+var incomparableInACluster = anyOf(
+	incomparable.String(),
+	// Followers fetch, and brokers send heartbeats, as time passes.
+	`requestmetrics|fetchrequests_total\{topic="(led|followed)"`,
+	// Broker 2 leaves and joins two ISRs. Kafka misses the changes that a leader first learns about
+	// from the metadata log.
+	`isr(shrinks|expands)_total( 2)?$`,
+)
+
+func anyOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
 
 // bean is one attribute of a JMX bean.
 type bean struct {
@@ -86,52 +101,77 @@ func sumOfBeans(beans []bean, labels map[string]string) (sum float64) {
 	return sum
 }
 
-// Each series with one of Kafka's names must have Kafka's value, unless it is listed above.
+// Each metric with one of Kafka's names must have Kafka's values, unless it is listed above. The
+// test compares node 1: alone, with a second broker, after that broker's stop, and after its
+// return. Tiered storage is off, so neither side has the metrics of tiered storage.
 func TestMetricsHaveTheValuesOfKafkasJMX(t *testing.T) {
-	settings := []string{
-		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1",
-	}
-	k := kafka(t)
-	dir := t.TempDir()
-	theirs, err := k.StartNode(t.Context(), reference.NodeOptions{
-		Dir: dir, DataDir: t.TempDir(), Port: kit.FreePorts(t, 2), NodeID: 1, Extra: settings,
-		Main: "KafkaWithBeans", Classes: kit.MustGet(k.Compile(t.Context(), filepath.Join("java", "KafkaWithBeans.java"))),
-	})
-	kit.Must(t, err)
-	t.Cleanup(theirs.Kill)
 	url := fmt.Sprint("http://localhost:", kit.FreePort(t))
-	ours := kit.Start(t, kit.Options{Ours: true, Extra: append(settings, "web.listener="+url)})
-	countedWorkload(t, ours.Addr)
-	countedWorkload(t, theirs.Addr)
-	kit.Eventually(t, func() error {
-		resp := kit.MustGet(http.Get(url + "/metrics"))
-		defer resp.Body.Close()
-		return compareWithBeans(string(kit.MustGet(io.ReadAll(resp.Body))), readBeans(t, dir))
-	})
+	dir := t.TempDir()
+	sides := []*measuredCluster{startMeasuredGregor(t, url), startMeasuredKafka(t, dir)}
+	for _, stage := range []struct {
+		name    string
+		run     func(*measuredCluster, *testing.T)
+		skipped *regexp.Regexp
+		// reached is a series that shows that the stage has had its effect.
+		reached string
+	}{
+		{"one node", (*measuredCluster).countedWorkload, incomparable, `messagesin_total{topic="plain"} 15`},
+		{"replication", (*measuredCluster).replicate, incomparableInACluster, `replicamanager_partitioncount 15`},
+		{"a stopped broker", (*measuredCluster).loseBroker, incomparableInACluster, `offlinepartitionscount 1`},
+		{"its return", (*measuredCluster).startBroker, incomparableInACluster, `underreplicatedpartitions 0`},
+	} {
+		t.Log("stage:", stage.name)
+		for _, side := range sides {
+			stage.run(side, t)
+		}
+		kit.Eventually(t, func() error {
+			resp := kit.MustGet(http.Get(url + "/metrics"))
+			defer resp.Body.Close()
+			page := string(kit.MustGet(io.ReadAll(resp.Body)))
+			if !strings.Contains(page, stage.reached+"\n") {
+				return fmt.Errorf("the metrics lack %s", stage.reached)
+			}
+			return compareWithBeans(page, readBeans(t, dir), stage.skipped)
+		})
+	}
 }
 
-func compareWithBeans(page string, beans map[string][]bean) error {
-	page = strings.Replace(page, `gregor_fetch_requests_total{from="consumer"}`,
-		`kafka_network_requestmetrics_requests_total{request="FetchConsumer"}`, 1)
+// compareWithBeans compares all kafka_* metrics of a page, except for the values that skipped matches.
+func compareWithBeans(page string, beans map[string][]bean, skipped *regexp.Regexp) error {
 	var differences []error
-	equal := 0
-	for _, m := range regexp.MustCompile(`(?m)^(kafka_\w+)(?:\{(.*)\})? (\S+)$`).FindAllStringSubmatch(page, -1) {
-		series := m[0]
-		family := beans[comparableName(m[1])]
-		want := sumOfBeans(family, labelsIn(m[2]))
-		switch {
-		case notInJMX.MatchString(series):
-		case family == nil:
-			differences = append(differences, fmt.Errorf("%s: Kafka has no such metric", series))
-		case incomparable.MatchString(series):
-		case kit.MustGet(strconv.ParseFloat(m[3], 64)) != want:
+	compared := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^(kafka_\w+)(?:\{(.*)\})? (\S+)$`).FindAllStringSubmatch(withKafkasLabels(page), -1) {
+		series, name := m[0], m[1]
+		if notInJMX.MatchString(series) || skipped.MatchString(series) {
+			continue
+		}
+		compared[name] = true
+		if want := sumOfBeans(beans[comparableName(name)], labelsIn(m[2])); kit.MustGet(strconv.ParseFloat(m[3], 64)) != want {
 			differences = append(differences, fmt.Errorf("%s: Kafka has %v", series, want))
-		default:
-			equal++
 		}
 	}
-	if equal < 100 {
-		differences = append(differences, fmt.Errorf("only %d series are equal", equal))
+	// A page declares a metric even if the metric has no series.
+	for _, m := range regexp.MustCompile(`(?m)^# TYPE (kafka_\w+)`).FindAllStringSubmatch(page, -1) {
+		switch name := m[1]; {
+		case notInJMX.MatchString(name):
+		case beans[comparableName(name)] == nil:
+			differences = append(differences, fmt.Errorf("%s: Kafka has no such metric", name))
+		case !compared[name] && !skipped.MatchString(name):
+			differences = append(differences, fmt.Errorf("%s is not compared: extend the workload, or list the metric with a reason", name))
+		}
 	}
 	return errors.Join(differences...)
+}
+
+// withKafkasLabels rewrites the series that Kafka has with other labels.
+func withKafkasLabels(page string) string {
+	page = strings.Replace(page, `gregor_fetch_requests_total{from="consumer"}`,
+		`kafka_network_requestmetrics_requests_total{request="FetchConsumer"}`, 1)
+	const replicated = "kafka_server_brokertopicmetrics_replicationbytesout_total"
+	byTopic := regexp.MustCompile(replicated + `\{.*\} (\d+)`)
+	sum := 0
+	for _, m := range byTopic.FindAllStringSubmatch(page, -1) {
+		sum += kit.MustGet(strconv.Atoi(m[1]))
+	}
+	return byTopic.ReplaceAllString(page, "") + fmt.Sprintln(replicated, sum)
 }

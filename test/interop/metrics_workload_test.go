@@ -15,50 +15,31 @@ import (
 
 // countedWorkload produces and fetches with single requests, so that no retry changes a count. It
 // has good and refused batches, a duplicate, and an aborted and an open transaction.
-func countedWorkload(t *testing.T, addr string) {
-	c := kit.Dial(t, addr)
-	cl := kit.Client(t, addr, kgo.TransactionalID("counted"), kgo.TransactionTimeout(10*time.Minute))
+func (m *measuredCluster) countedWorkload(t *testing.T) {
+	c := kit.Dial(t, m.addr)
+	cl := kit.Client(t, m.addr, kgo.TransactionalID("counted"), kgo.TransactionTimeout(10*time.Minute))
 	topics := []string{"plain", "keyless", "large", "repeated", "beyond", "transactional"}
 	for _, topic := range topics {
-		kit.CreateTopic(t, addr, topic, 2, "cleanup.policy", "compact", "max.message.bytes", "1000")
+		kit.CreateTopic(t, m.addr, topic, 2, "cleanup.policy", "compact", "max.message.bytes", "1000")
 	}
-	kit.Eventually(t, func() error {
-		ends, err := kadm.NewClient(cl).ListEndOffsets(kit.Context(t), topics...)
-		if err != nil {
-			return err
-		}
-		return ends.Error()
-	})
-	nowMs := time.Now().UnixMilli()
-	produce := func(topic string, key []byte, valueBytes int, o batches.BuilderOptions) {
-		b := batches.NewBuilder(o)
-		for range 3 {
-			b.Append(nowMs, key, make([]byte, valueBytes))
-		}
-		req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 30_000}
-		req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}}}
-		if o.Transactional {
-			req.TransactionID = new("counted")
-		}
-		c.Ask(9, req)
-	}
+	m.awaitLeaders(t, topics...)
 	key := []byte("k")
 	for size := range 5 {
-		produce("plain", key, size, batches.BuilderOptions{})
-		produce("repeated", key, 1, batches.BuilderOptions{Producer: &batches.Producer{ID: 900}})
+		produceCounted(c, "plain", key, size, batches.BuilderOptions{})
+		produceCounted(c, "repeated", key, 1, batches.BuilderOptions{Producer: &batches.Producer{ID: 900}})
 	}
-	produce("keyless", nil, 1, batches.BuilderOptions{})
-	produce("large", key, 1000, batches.BuilderOptions{})
-	produce("missing", key, 1, batches.BuilderOptions{})
+	produceCounted(c, "keyless", nil, 1, batches.BuilderOptions{})
+	produceCounted(c, "large", key, 1000, batches.BuilderOptions{})
+	produceCounted(c, "missing", key, 1, batches.BuilderOptions{})
 
 	id, epoch, err := cl.ProducerID(kit.Context(t))
 	kit.Must(t, err)
 	beginCounted(t, c, id, epoch)
-	produce("transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: &batches.Producer{ID: id, Epoch: epoch}})
+	produceCounted(c, "transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: &batches.Producer{ID: id, Epoch: epoch}})
 	c.Ask(3, &kmsg.EndTxnRequest{TransactionalID: "counted", ProducerID: id, ProducerEpoch: epoch})
 	beginCounted(t, c, id, epoch)
 	next := &batches.Producer{ID: id, Epoch: epoch, BaseSequence: 3}
-	produce("transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: next})
+	produceCounted(c, "transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: next})
 
 	for topic, offset := range map[string]int64{"plain": 3, "transactional": 0, "beyond": 99, "missing": 0} {
 		p := kmsg.NewFetchRequestTopicPartition()
@@ -79,4 +60,51 @@ func beginCounted(t *testing.T, c *kit.Conn, id int64, epoch int16) {
 		}
 		return nil
 	})
+}
+
+// replicate adds broker 2. Node 1 then leads one topic, follows one, and has no replica of a third.
+func (m *measuredCluster) replicate(t *testing.T) {
+	m.startBroker(t)
+	c := kit.Dial(t, m.addr)
+	req := kmsg.NewPtrCreateTopicsRequest()
+	for topic, replicas := range map[string][]int32{"led": {1, 2}, "followed": {2, 1}, "elsewhere": {2}} {
+		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{
+			Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("2")}},
+		})
+	}
+	c.Ask(5, req)
+	m.awaitLeaders(t, "led", "followed", "elsewhere")
+	produceCounted(c, "led", nil, 100, batches.BuilderOptions{})
+	produceCounted(kit.Dial(t, fmt.Sprint("localhost:", m.brokerPort())), "followed", nil, 200, batches.BuilderOptions{})
+}
+
+// loseBroker stops broker 2.
+func (m *measuredCluster) loseBroker(*testing.T) { m.stopBroker() }
+
+func (m *measuredCluster) awaitLeaders(t *testing.T, topics ...string) {
+	admin := kadm.NewClient(kit.Client(t, m.addr))
+	kit.Eventually(t, func() error {
+		ends, err := admin.ListEndOffsets(kit.Context(t), topics...)
+		if err != nil {
+			return err
+		}
+		return ends.Error()
+	})
+}
+
+// produceCounted sends one batch of three records, and accepts any answer.
+func produceCounted(c *kit.Conn, topic string, key []byte, valueBytes int, o batches.BuilderOptions) {
+	b := batches.NewBuilder(o)
+	nowMs := time.Now().UnixMilli()
+	for range 3 {
+		b.Append(nowMs, key, make([]byte, valueBytes))
+	}
+	req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 30_000}
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}}}
+	if o.Transactional {
+		req.TransactionID = new("counted")
+	}
+	c.Ask(9, req)
 }
