@@ -94,3 +94,13 @@ func TestUsersSeeOnlyTheRefusalsThatTheACLsAllow(t *testing.T) {
 	expectRefusals(t, seenBy("User:bob"))
 	expectRefusals(t, seenBy(server.Anonymous))
 }
+
+func TestADeniedIdempotentProducerIsToldToGetWriteOnATopic(t *testing.T) {
+	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
+	tb.publish()
+	tb.b.callerAt("User:alice", "/127.0.0.1", int16(kmsg.InitProducerID)).MayCluster(kmsg.ACLOperationIdempotentWrite)
+	const want = "The user lacks the permission WRITE on any topic for InitProducerID."
+	if rows := tb.b.server.Refusals().Rows(time.Now()); len(rows) != 1 || rows[0].Message != want {
+		t.Errorf("got %v, want one row with the message %q", rows, want)
+	}
+}

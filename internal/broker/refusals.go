@@ -103,6 +103,10 @@ func (n *authorizingNode) noteDenial(c caller, op kmsg.ACLOperation, resource re
 	key := refusal.Key{
 		Reason: refusal.Denied, ClientID: c.ClientID, User: c.Client.Principal, Resource: resource, Request: kmsg.NameForKey(c.Key),
 	}
-	message := "The user lacks the permission " + acl.OperationName(op) + "."
+	permission := acl.OperationName(op)
+	if op == kmsg.ACLOperationIdempotentWrite {
+		permission = "WRITE on any topic" // That is enough (KIP-679), and the producer needs it anyway.
+	}
+	message := "The user lacks the permission " + permission + " for " + key.Request + "."
 	n.server.Refusals().Note(refusal.Event{Key: key, Host: c.Host, Message: message}, time.Now())
 }

@@ -93,7 +93,9 @@ func mayBeProbe(row refusal.Row) bool {
 	case refusal.UnknownTopic:
 		return isOneOf(row, kmsg.Metadata)
 	case refusal.Denied:
-		return row.Resource.Type == kmsg.ACLResourceTypeCluster || strings.Contains(row.Request, "Describe")
+		// Only monitors, such as the doctor, are denied offsets. A consumer fails at an earlier request.
+		return row.Resource.Type == kmsg.ACLResourceTypeCluster || strings.Contains(row.Request, "Describe") ||
+			isOneOf(row, kmsg.OffsetFetch, kmsg.ListOffsets)
 	}
 	return false
 }

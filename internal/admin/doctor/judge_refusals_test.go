@@ -21,6 +21,7 @@ func TestOnlyLostRecordsAndLastingRefusalsAreWarnings(t *testing.T) {
 		{refusal.Denied, "Produce", false, 0, 0, StatusWarning},
 		{refusal.Denied, "Fetch", false, 0, 0, StatusNote},
 		{refusal.Denied, "Fetch", false, long, 0, StatusWarning},
+		{refusal.Denied, "OffsetFetch", false, long, 0, StatusNote},
 		{refusal.Denied, "Metadata", false, long, 0, StatusWarning},
 		{refusal.Denied, "DescribeConfigs", false, long, 0, StatusNote},
 		{refusal.UnknownTopic, "Metadata", false, long, 0, StatusNote},
