@@ -27,8 +27,8 @@ var incomparable = anyOf(
 	// The parts of a gregor node call each other without requests, and write no idle metadata.
 	`raftchannel|raftmetrics_.*(offset|watermark|rate|avg|epoch|state)|connection_count`,
 	`request="Internal"`,
-	// gregor's records of transactions have additional tagged fields.
-	`(bytesin_total|log_size)\{topic="__transaction_state"`,
+	// gregor's records of transactions have additional tagged fields, and may share a batch.
+	`(bytesin_total|log_size|totalproducerequests_total)\{topic="__transaction_state"`,
 	// The test's client repeats these requests until the server is ready.
 	`request="(ApiVersions|Metadata|FindCoordinator|InitProducerID|AddPartitionsToTxn|ListOffsets|CreateTopics|DescribeCluster)"`,
 	// gregor counts every error as a failure, and Kafka only those that it does not expect.
@@ -136,7 +136,7 @@ func TestMetricsHaveTheValuesOfKafkasJMX(t *testing.T) {
 	}
 }
 
-// compareWithBeans compares all kafka_* metrics of a page, except for the values that skipped matches.
+// compareWithBeans compares all kafka_* metrics of a page, except for the skipped values.
 func compareWithBeans(page string, beans map[string][]bean, skipped *regexp.Regexp) error {
 	var differences []error
 	compared := map[string]bool{}
@@ -174,4 +174,18 @@ func withKafkasLabels(page string) string {
 		sum += kit.MustGet(strconv.Atoi(m[1]))
 	}
 	return byTopic.ReplaceAllString(page, "") + fmt.Sprintln(replicated, sum)
+}
+
+func TestAMetricThatIsNeitherComparedNorListedFailsTheComparison(t *testing.T) {
+	beans := map[string][]bean{"kafkanew": {{value: 1}}}
+	for page, isValid := range map[string]bool{
+		"# TYPE kafka_new gauge\nkafka_new 1\n":     true,
+		"# TYPE kafka_new gauge\nkafka_new 2\n":     false,
+		"# TYPE kafka_new gauge\n":                  false,
+		"# TYPE kafka_other gauge\nkafka_other 0\n": false,
+	} {
+		if err := compareWithBeans(page, beans, incomparable); (err == nil) != isValid {
+			t.Errorf("got %v for the page %q", err, page)
+		}
+	}
 }

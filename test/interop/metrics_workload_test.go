@@ -35,7 +35,8 @@ func (m *measuredCluster) countedWorkload(t *testing.T) {
 	id, epoch, err := cl.ProducerID(kit.Context(t))
 	kit.Must(t, err)
 	beginCounted(t, c, id, epoch)
-	produceCounted(c, "transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: &batches.Producer{ID: id, Epoch: epoch}})
+	first := &batches.Producer{ID: id, Epoch: epoch}
+	produceCounted(c, "transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: first})
 	c.Ask(3, &kmsg.EndTxnRequest{TransactionalID: "counted", ProducerID: id, ProducerEpoch: epoch})
 	beginCounted(t, c, id, epoch)
 	next := &batches.Producer{ID: id, Epoch: epoch, BaseSequence: 3}

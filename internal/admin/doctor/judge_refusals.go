@@ -93,7 +93,7 @@ func mayBeProbe(row refusal.Row) bool {
 	case refusal.UnknownTopic:
 		return isOneOf(row, kmsg.Metadata)
 	case refusal.Denied:
-		// Only monitors, such as the doctor, are denied offsets. A consumer fails at an earlier request.
+		// Only monitors, such as the doctor, are denied offsets. A consumer fails earlier.
 		return row.Resource.Type == kmsg.ACLResourceTypeCluster || strings.Contains(row.Request, "Describe") ||
 			isOneOf(row, kmsg.OffsetFetch, kmsg.ListOffsets)
 	}

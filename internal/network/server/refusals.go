@@ -54,7 +54,7 @@ func (c *Conn) noteRefusal(reason refusal.Reason, user, message string) {
 }
 
 // noteFailedLogin puts a failed SASL login into the table of refusals. Clients can read the table,
-// so it has the claimed name only if that is a user's name, and not a token id or perhaps a password.
+// so it has the claimed name only if that is a user, and not a token id or perhaps a password.
 func (c *Conn) noteFailedLogin(claimed, mechanism string, err error) {
 	user := ""
 	switch exchange := c.login.exchange; {
