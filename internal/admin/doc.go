@@ -2,6 +2,7 @@
 //
 //   - balance moves replicas between brokers and disks, and decommissions nodes.
 //   - doctor checks the health of a cluster, and recommends remedies.
+//   - records reads, filters, saves and loads the records of a topic.
 //   - console is the web console, which also offers balancing and the doctor's checks.
 //
 // The packages share one rule: they change a cluster only as clients, even when they run inside a

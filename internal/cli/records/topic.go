@@ -69,7 +69,7 @@ func create(ctx context.Context, kafka *kgo.Client, name string) (topic *scan.To
 	err = request.Retry(ctx, creationTime, func() (err error) {
 		topic, err = scan.Open(ctx, scan.Through(kafka), name, scan.Options{})
 		if errors.Is(err, scan.ErrNoTopic) {
-			command := words.Command("gregor", "topics", "--create", "--topic", name)
+			command := words.Command("gregor", "topics", "--bootstrap-server", "HOST:PORT", "--create", "--topic", name)
 			return request.Transient(fmt.Errorf("%w, and the brokers have not created it; create it with %s", err, command))
 		}
 		return err

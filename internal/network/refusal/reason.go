@@ -37,7 +37,7 @@ func Reasons() []Description {
 		{Schema, "Records were refused by schema validation.",
 			"Give the producer a serializer that uses the schema registry, and register the schema under the topic's subject."},
 		{Denied, "Requests were denied by the ACLs.",
-			"If the user should have the permission, add it with kafka-acls.sh."},
+			"If the user should have the permission, add it with gregor acls."},
 		{UnknownTopic, "Clients asked for topics or partitions that do not exist.",
 			"Create the topic, or correct its name in the client. A client may also just be checking whether the topic exists."},
 		{TooFewReplicas, "Records were refused because too few replicas are in sync.",
