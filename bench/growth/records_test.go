@@ -1,8 +1,11 @@
 package growth
 
 import (
+	"context"
 	"time"
 
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/record"
 	requests "gregor/internal/protocol/request"
 
@@ -23,6 +26,7 @@ func recordRequests() map[string]request {
 		"ListOffsets, highest timestamp":         always(listOffset(long, requests.MaxTimestamp)),
 		"ListOffsets by time":                    searchRecent(long),
 		"ListOffsets by time, remote":            searchRecent(remote),
+		"ListOffsets, lag":                       askForLag,
 		"InitProducerId":                         func(b *broker) func() { return func() { b.initProducer(nil) } },
 		"InitProducerId, DescribeTransactions":   describeTransaction,
 		"a transaction with records and offsets": transaction,
@@ -120,6 +124,16 @@ func listOffset(topic string, timestamp int64) kmsg.Request {
 
 func (b *broker) offsetAt(topic string, timestamp int64) int64 {
 	return b.ask(listOffset(topic, timestamp)).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset
+}
+
+func askForLag(b *broker) func() {
+	leader := requests.Func(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return b.ask(req), nil })
+	cluster := lag.Cluster{
+		Locate: func(ident.TopicPartition) (ident.UUID, int32) { return ident.UUID{}, 1 },
+		At:     func(int32) kmsg.Requestor { return leader },
+	}
+	positions := []lag.Position{{TopicPartition: ident.TopicPartition{Topic: long}}}
+	return func() { _, _ = new(lag.Meter).Measure(context.Background(), cluster, positions) }
 }
 
 func searchRecent(topic string) request {

@@ -36,7 +36,7 @@ func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 		return
 	}
 	if lag.IsAsked(&req.UnknownTags) {
-		b.answerOnWorker(r, func() kmsg.Response { return b.AnswerLag(req) })
+		b.listLags(r, req)
 		return
 	}
 	resp, searches := b.listLocalOffsets(req)

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,5 +51,20 @@ func TestAStreamsPartitionKeepsItsTimeUntilTheGroupIsEmpty(t *testing.T) {
 	a.threads = nil
 	if third := join("c"); first == 0 || second != first || third <= first {
 		t.Errorf("got the times %d, %d and %d, want only the last to be later", first, second, third)
+	}
+}
+
+func TestMadeUpTopicsOfAnAssignmentTakeNoMemoryInAScrape(t *testing.T) {
+	w := newStreamsApp(t, 1)
+	w.join("a")
+	var assignment kmsg.ConsumerMemberAssignment
+	for i := range 10_000 {
+		assignment.Topics = append(assignment.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: fmt.Sprint(i), Partitions: []int32{0}})
+	}
+	members := []storedMember{{assignment: assignment.AppendTo(nil)}}
+	w.m.applyGroup("classic", &stored{protocolType: consumerProtocolType, timestampMs: 1, members: members})
+	fetch := offsetFetch{Machine: w.m}
+	if got := testing.AllocsPerRun(5, func() { fetch.withTimes("classic", nil) }); got > 1000 {
+		t.Errorf("got %v allocations, want far fewer than topics", got)
 	}
 }

@@ -15,7 +15,12 @@ import (
 // partitions that have no commit, and the times of each partition.
 func (m *offsetFetch) withTimes(group string, topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
 	assigned := m.assignedTopics(group)
-	withoutCommit := maps.Clone(assigned)
+	withoutCommit := map[string]bool{}
+	for name := range assigned {
+		if m.cluster != nil && m.cluster.Topics.Topic(name) != nil { // A classic group's leader may make up any names.
+			withoutCommit[name] = true
+		}
+	}
 	for _, t := range topics {
 		delete(withoutCommit, t.Topic)
 	}

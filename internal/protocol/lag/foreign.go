@@ -41,7 +41,7 @@ func (m *Meter) inspectForeign(
 			ID:          ident.TopicIDPartition{TopicID: some[0].topicID, Partition: name.Partition},
 			LeaderEpoch: end.LeaderEpoch,
 			Start:       start, Stable: min(stable, end.Offset), HighWatermark: end.Offset, LocalStart: math.MaxInt64,
-			Device: fmt.Sprint(id),
+			Device: fmt.Sprint(id), foreign: true,
 		}
 		if p.ID.TopicID.IsZero() { // Before Apache Kafka 2.8, only the name tells topics apart.
 			sum := sha256.Sum256([]byte(name.Topic))

@@ -51,6 +51,7 @@ type firstRecord struct {
 	timestampMs int64
 	// The record's file was written between these two times.
 	begunMs, writtenMs int64
+	logCreatedMs       int64 // known only if the timestamp is older than the file
 }
 
 // arrivalMs estimates when a record became readable. sinceMs is Question.SinceMs. The history must
@@ -79,7 +80,9 @@ const deliveryMs = 120_000
 //
 // The timestamp is believed if it is younger than the record's file. It is also believed if it is
 // younger than the group's last progress, because the file may be a later copy. Otherwise the
-// record has waited for as long as the group has stood still, within the times of the file.
+// record has waited for as long as the group has stood still, within the times of the file. But a log
+// that is younger than the group's progress is a copy, as after a reassignment, and the record may
+// be older than all its files.
 func (r firstRecord) arrivalBefore(latestMs, sinceMs int64) int64 {
 	if r.writtenMs > 0 {
 		latestMs = min(latestMs, r.writtenMs)
@@ -89,6 +92,8 @@ func (r firstRecord) arrivalBefore(latestMs, sinceMs int64) int64 {
 	switch {
 	case (fitsFile || fitsGroup) && r.timestampMs <= latestMs+deliveryMs:
 		return min(r.timestampMs, latestMs)
+	case sinceMs > 0 && sinceMs < r.logCreatedMs:
+		return min(sinceMs, latestMs)
 	case sinceMs > 0:
 		return min(max(sinceMs, r.begunMs), latestMs)
 	}

@@ -32,7 +32,7 @@ func TestATimestampIsBelievedOnlyIfItCanBeTrue(t *testing.T) {
 		"restart, future timestamp":  {5, 999, 50, 90, 70, 70},
 		"restart, no time of commit": {5, 3, 50, 90, 0, 90},
 	} {
-		r := firstRecord{c.offset, c.timestamp * hour, c.begun * hour, c.written * hour}
+		r := firstRecord{c.offset, c.timestamp * hour, c.begun * hour, c.written * hour, 0}
 		if got := h.arrivalMs(r, c.since*hour) / hour; got != c.want {
 			t.Errorf("%s: got the hour %d, want %d", name, got, c.want)
 		}

@@ -14,6 +14,7 @@ type Log interface {
 	// Search returns the first record whose timestamp is at least ms, or the offset -1.
 	Search(ctx context.Context, ms int64) (offset, timestampMs int64, err error)
 	// Written returns two times between which the record at offset was written. 0 is unknown.
+	// For a negative offset, begunMs is when this replica of the log was created.
 	Written(offset int64) (begunMs, writtenMs int64)
 }
 
@@ -27,6 +28,8 @@ type Partition struct {
 	LocalStart int64
 	// Device names the disk or the broker that has the log. A device that hangs holds up no other.
 	Device string
+
+	foreign bool // The log is read from another broker, with Fetch.
 }
 
 // Inquiry is a question about a partition.
@@ -36,8 +39,8 @@ type Inquiry struct {
 }
 
 const (
-	// maxRemoteOffsets is the longest backlog that is read over the network. A longer one is
-	// assumed to contain a record.
+	// maxRemoteOffsets is the longest backlog that is counted over the network. A longer one in the
+	// remote store is assumed to begin with a record.
 	maxRemoteOffsets = 10_000
 	// maxCountedBytes is how much of a backlog is counted. Each later offset counts as a record.
 	maxCountedBytes = 4 << 20
@@ -46,6 +49,8 @@ const (
 	maxReadBytes    = 256 << 10
 	// recountMs is the age at which a tally is made again, since compaction changes logs.
 	recountMs = 60_000
+	// fileTimeSlackMs is how coarse the times of files may be.
+	fileTimeSlackMs = 2000
 )
 
 // end returns the offset up to which the group can read. Brokers do not know a group's isolation
@@ -71,7 +76,12 @@ func (q Inquiry) refreshed(t tally, nowMs int64) tally {
 	return t
 }
 
-func (q Inquiry) isTooFar(t tally) bool { return min(q.LocalStart, q.end())-t.next > maxRemoteOffsets }
+func (q Inquiry) isTooFar(t tally) bool {
+	if q.foreign && t.records == 0 {
+		return false // One aborted transaction may have any number of offsets.
+	}
+	return min(q.LocalStart, q.end())-t.next > maxRemoteOffsets
+}
 
 // needsLog reports whether reading the log would improve the tally.
 func (q Inquiry) needsLog(t tally) bool {
@@ -96,6 +106,10 @@ func (q Inquiry) locate(ctx context.Context, before, after point) (int64, error)
 	case offset < before.end || timestampMs > after.ms:
 		return after.end, nil
 	}
+	// A file that was complete before the assignment has older records, with future timestamps.
+	if _, writtenMs := q.Written(offset); writtenMs > 0 && writtenMs < q.SinceMs-fileTimeSlackMs {
+		return after.end, nil
+	}
 	return min(offset, after.end), nil
 }
 
@@ -112,7 +126,7 @@ func (q Inquiry) read(ctx context.Context, t tally, countBytes int64) (tally, er
 			return t.add(b, q.end())
 		})
 		if before.records == 0 && t.records > 0 {
-			t.first.begunMs, t.first.writtenMs = q.Written(t.first.offset)
+			t.first = q.withFileTimes(t.first)
 		}
 		if err != nil {
 			return t, err
@@ -123,6 +137,14 @@ func (q Inquiry) read(ctx context.Context, t tally, countBytes int64) (tally, er
 		size = min(4*size, maxReadBytes)
 	}
 	return t, nil
+}
+
+func (q Inquiry) withFileTimes(r firstRecord) firstRecord {
+	r.begunMs, r.writtenMs = q.Written(r.offset)
+	if r.timestampMs < r.begunMs {
+		r.logCreatedMs, _ = q.Written(Unknown)
+	}
+	return r
 }
 
 // lag turns a tally into the answer.
@@ -142,7 +164,7 @@ func (q Inquiry) lag(t tally, h history, nowMs int64) Lag {
 	case t.records > 0:
 	case rest == 0:
 		return Lag{Offsets: l.Offsets, Deleted: l.Deleted}
-	case q.isTooFar(t) || t.failed && rest > marker:
+	case q.isTooFar(t) || (t.failed || q.foreign) && rest > marker:
 		t.first = firstRecord{offset: t.next}
 	default:
 		return l

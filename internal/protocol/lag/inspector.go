@@ -13,6 +13,13 @@ import (
 // countBytesPerCall is how much of the logs one call of Inspect passes to count records.
 const countBytesPerCall = 32 << 20
 
+// A job takes ten times the memory of its question. So only a few calls of Inspect with many
+// inquiries run at a time.
+const (
+	manyInquiries = 1000
+	maxLargeCalls = 4
+)
+
 // Inspector answers questions from logs. It remembers what it has read, so a group that stands
 // still costs hardly any reads. The zero value is ready, and safe for concurrent use.
 type Inspector struct {
@@ -20,6 +27,7 @@ type Inspector struct {
 	histories recent[ident.TopicIDPartition, history]
 	tallies   recent[tallyKey, tally]
 	lanes     map[lane]chan struct{} // each holds a token while a goroutine reads
+	large     chan struct{}          // holds a token for each running call with many inquiries
 }
 
 // tallyKey includes the leader epoch, because another leader may have other records.
@@ -47,7 +55,8 @@ type lane struct {
 type job struct {
 	Inquiry
 	before, after point // the samples around the assignment, for a group without a commit
-	tally         tally // guarded by Inspector.mu
+	start         tally // from where the log is read
+	tally         tally // the best result so far; guarded by Inspector.mu
 }
 
 // Sample notes the last stable offset that a partition has now.
@@ -67,6 +76,15 @@ func (in *Inspector) sample(id ident.TopicIDPartition, p point) history {
 // Inspect returns the lag for each inquiry. When ctx ends, it returns what it knows, even if a read
 // hangs. The result of such a read serves a later call.
 func (in *Inspector) Inspect(ctx context.Context, inquiries []Inquiry) []Lag {
+	if len(inquiries) > manyInquiries {
+		tokens := in.largeCalls()
+		select {
+		case tokens <- struct{}{}:
+			defer func() { <-tokens }()
+		case <-ctx.Done():
+			return onlyOffsets(inquiries)
+		}
+	}
 	jobs, byLane := in.plan(inquiries)
 	done := make(chan struct{}, len(byLane))
 	for token, some := range byLane {
@@ -95,6 +113,27 @@ func (in *Inspector) Inspect(ctx context.Context, inquiries []Inquiry) []Lag {
 	return lags
 }
 
+func (in *Inspector) largeCalls() chan struct{} {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.large == nil {
+		in.large = make(chan struct{}, maxLargeCalls)
+	}
+	return in.large
+}
+
+// onlyOffsets answers inquiries for which there was no time.
+func onlyOffsets(inquiries []Inquiry) []Lag {
+	lags := make([]Lag, len(inquiries))
+	for i, q := range inquiries {
+		lags[i] = NotKnown()
+		if q.Offset >= 0 {
+			lags[i].Offsets = max(q.HighWatermark-q.Offset, 0)
+		}
+	}
+	return lags
+}
+
 // plan begins each job from memory, and sorts those that need their log by the token of their lane.
 func (in *Inspector) plan(inquiries []Inquiry) ([]job, map[chan struct{}][]*job) {
 	in.mu.Lock()
@@ -114,12 +153,18 @@ func (in *Inspector) plan(inquiries []Inquiry) ([]job, map[chan struct{}][]*job)
 				t.next = j.after.end
 			}
 		}
-		j.tally = q.refreshed(t, nowMs)
+		j.start = q.refreshed(t, nowMs)
+		j.tally = j.start
+		// A known record counts until the log has been read again. Otherwise a slow or hung disk
+		// would end the alert about a group that hangs.
+		if t.records > 0 && t.first.offset >= q.Start {
+			j.tally = t
+		}
 		if known || q.Offset < 0 && q.SinceMs < nowMs {
 			in.remember(j, nowMs)
 		}
-		if q.needsLog(j.tally) {
-			token := in.tokenOf(lane{q.Device, j.tally.next < q.LocalStart})
+		if q.needsLog(j.start) {
+			token := in.tokenOf(lane{q.Device, j.start.next < q.LocalStart})
 			byLane[token] = append(byLane[token], j)
 		}
 	}
@@ -153,16 +198,18 @@ func (in *Inspector) work(ctx context.Context, token chan struct{}, jobs []*job,
 			return
 		}
 		t := jobs[i].run(ctx, countBytes)
-		in.mu.Lock()
-		jobs[i].tally = t
-		in.remember(jobs[i], time.Now().UnixMilli())
-		in.mu.Unlock()
+		if t != jobs[i].start {
+			in.mu.Lock()
+			jobs[i].tally = t
+			in.remember(jobs[i], time.Now().UnixMilli())
+			in.mu.Unlock()
+		}
 		<-token
 	}
 }
 
 func (j *job) run(ctx context.Context, countBytes int64) tally {
-	t := j.tally // Only this goroutine writes the field.
+	t := j.start
 	var err error
 	if t.from < 0 {
 		t.from, err = j.locate(ctx, j.before, j.after)

@@ -20,6 +20,7 @@ type fakeLog struct {
 	reads   int
 	delay   time.Duration
 	err     error
+	fileMs  int64 // when all files were created and written
 }
 
 func batchAt(offsets ...int64) record.Batch {
@@ -44,7 +45,7 @@ func (f *fakeLog) Read(_ context.Context, offset int64, maxBytes int, _ bool, vi
 
 func (*fakeLog) Search(context.Context, int64) (int64, int64, error) { return -1, -1, nil }
 
-func (*fakeLog) Written(int64) (int64, int64) { return 0, 0 }
+func (f *fakeLog) Written(int64) (int64, int64) { return f.fileMs, f.fileMs }
 
 func (f *fakeLog) endingAt(end int64) *Partition {
 	return &Partition{Log: f, Stable: end, HighWatermark: end}
@@ -149,6 +150,88 @@ func TestASumIsNotZeroWhileAPartIsUnknown(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
+}
+
+func withinASecond(t *testing.T, in *Inspector, inquiries ...Inquiry) Lag {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	return in.Inspect(ctx, inquiries)[0]
+}
+
+func TestAKnownRecordWaitsUntilASlowDiskShowsThatItIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var in Inspector
+		count(t, &in, (&fakeLog{batches: []record.Batch{batchAt(0)}}).endingAt(1), 0)
+		compacted := (&fakeLog{delay: 3 * time.Minute}).endingAt(1)
+		for i, want := range []int64{1, 1, 0} {
+			time.Sleep(2 * time.Minute)
+			if got := withinASecond(t, &in, Inquiry{Partition: compacted}); got.Records != want {
+				t.Errorf("call %d: got %+v, want %d records", i, got, want)
+			}
+		}
+	})
+}
+
+func TestTheWaitSurvivesACopyOfTheLog(t *testing.T) {
+	const hourMs = 3_600_000
+	log := &fakeLog{batches: []record.Batch{batchAt(0)}, fileMs: time.Now().UnixMilli()}
+	q := Inquiry{log.endingAt(1), Question{SinceMs: log.fileMs - hourMs}}
+	if got := new(Inspector).Inspect(t.Context(), []Inquiry{q})[0]; got.WaitMs < hourMs {
+		t.Errorf("got %+v, want the hour for which the group has stood still", got)
+	}
+}
+
+// futureLog has a first record whose timestamp matches every search.
+type futureLog struct{ *fakeLog }
+
+func (futureLog) Search(_ context.Context, ms int64) (int64, int64, error) { return 0, ms, nil }
+
+func TestAFutureTimestampDoesNotMakeARecordYoungerThanTheAssignment(t *testing.T) {
+	assignedMs := time.Now().UnixMilli() - 600_000
+	for fileMs, want := range map[int64]int64{assignedMs - 60_000: 0, assignedMs + 60_000: 1} {
+		p := &Partition{Log: futureLog{&fakeLog{batches: []record.Batch{batchAt(0)}, fileMs: fileMs}}, Stable: 1, HighWatermark: 1}
+		if got := new(Inspector).Inspect(t.Context(), []Inquiry{{p, Question{Unknown, assignedMs, true}}})[0]; got.Records != want {
+			t.Errorf("written %d ms after the assignment: got %+v, want %d records", fileMs-assignedMs, got, want)
+		}
+	}
+}
+
+func TestAForeignLeaderIsSearchedAsFarAsTheTimeAllows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			delay     time.Duration
+			end, want int64
+		}{{0, 2 * maxRemoteOffsets, 0}, {time.Minute, 5, 5}} {
+			p := (&fakeLog{batches: []record.Batch{batchAt(0, c.end-1).Emptied()}, delay: c.delay}).endingAt(c.end)
+			p.LocalStart = c.end
+			p.foreign = true
+			if got := withinASecond(t, new(Inspector), Inquiry{Partition: p}); got.Records != c.want || got.AtMost != (c.want > 0) {
+				t.Errorf("%+v: got %+v", c, got)
+			}
+			time.Sleep(c.delay)
+		}
+	})
+}
+
+func TestOnlyAFewLargeCallsRunAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var in Inspector
+		hung := Inquiry{Partition: (&fakeLog{delay: time.Hour}).endingAt(1)}
+		ctx, cancel := context.WithCancel(t.Context())
+		for range maxLargeCalls {
+			go in.Inspect(ctx, slices.Repeat([]Inquiry{hung}, manyInquiries+1))
+		}
+		synctest.Wait()
+		atEnd := slices.Repeat([]Inquiry{{hung.Partition, Question{Offset: 1}}}, manyInquiries+1)
+		small := withinASecond(t, &in, atEnd[0])
+		large := withinASecond(t, &in, atEnd...)
+		cancel()
+		later := withinASecond(t, &in, atEnd...)
+		if small.Records != 0 || large.Records != Unknown || large.Offsets != 0 || later.Records != 0 {
+			t.Errorf("got %+v, %+v and %+v, want only the records of the second to be unknown", small, large, later)
+		}
+		time.Sleep(time.Hour)
+	})
 }
 
 func FuzzQuestionsAndBatches(f *testing.F) {

@@ -40,6 +40,10 @@ type asked struct {
 	result  *Lag
 }
 
+// isMissed reports whether the result is unknown, and the caller should say so. A single offset is
+// often a marker, which a user without the permission Read can never examine at Apache Kafka.
+func (a asked) isMissed() bool { return a.result.Records < 0 && a.result.Offsets != 1 }
+
 // Measure returns the lag of each position. It asks all leaders at once, and returns when ctx ends
 // at the latest. The error explains one of the unknown lags of partitions that have a leader.
 func (m *Meter) Measure(ctx context.Context, c Cluster, positions []Position) ([]Lag, error) {
@@ -58,7 +62,7 @@ func (m *Meter) Measure(ctx context.Context, c Cluster, positions []Position) ([
 			for some := range slices.Chunk(all, MaxQuestions) {
 				failed = cmp.Or(failed, m.ask(ctx, leader, c.At(leader), some))
 			}
-			if slices.ContainsFunc(all, func(a asked) bool { return a.result.Records < 0 }) {
+			if slices.ContainsFunc(all, asked.isMissed) {
 				failures <- cmp.Or(failed, ErrNotExamined)
 			}
 		})

@@ -3,6 +3,7 @@ package lag
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -83,7 +84,14 @@ func Shared(ctx context.Context, coordinator kmsg.Requestor, names []string) ([]
 
 func (g *Group) add(at Position, errorCode int16) {
 	g.Err = cmp.Or(g.Err, kerr.ErrorForCode(errorCode))
-	if errorCode == 0 && at.Topic != "" && (at.Offset >= 0 || at.AssignedMs > 0) {
+	if errorCode == 0 && at.Topic != "" && (at.Offset >= 0 || at.AssignedMs > 0 && !neverCommits(g.Name)) {
 		g.Positions = append(g.Positions, at)
 	}
+}
+
+// neverCommits reports whether a group has a name that the console consumer or Apache Spark makes
+// up. Both turn commits off for such a group, so a missing commit is no sign that the group hangs.
+func neverCommits(group string) bool {
+	number, isConsole := strings.CutPrefix(group, "console-consumer-")
+	return isConsole && strings.Trim(number, "0123456789") == "" || strings.HasPrefix(group, "spark-kafka-source-")
 }
