@@ -18,6 +18,21 @@ func TestArrivalIsEstimatedFromSamples(t *testing.T) {
 	}
 }
 
+// The rate rises all day, so the estimates are good only if samples of every age are kept.
+func TestArrivalIsAccurateRelativeToItsAge(t *testing.T) {
+	const day = 86_400
+	var h history
+	for s := range int64(day + 1) {
+		h = h.with(point{s * 1000, s * s})
+	}
+	for _, age := range []int64{10, 600, 3600, day / 4} {
+		got := day - h.arrivalMs(firstRecord{offset: (day - age) * (day - age), timestampMs: -1}, 0)/1000
+		if got < age-age/10 || got > age+age/10 {
+			t.Errorf("got an age of %d s, want about %d s", got, age)
+		}
+	}
+}
+
 func TestATimestampIsBelievedOnlyIfItCanBeTrue(t *testing.T) {
 	const hour = 3_600_000
 	h := history{{100 * hour, 10}, {110 * hour, 11}}

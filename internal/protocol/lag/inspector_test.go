@@ -104,6 +104,7 @@ func TestAHungDiskMakesOnlyItsOwnLagUnknown(t *testing.T) {
 		hung.ID.Partition = 1
 		inquiries := []Inquiry{{Partition: hung}, {Partition: (&fakeLog{batches: slow.batches}).endingAt(1)}}
 		var in Inspector
+		withinASecond(t, &in, inquiries[0]) // The read hangs before the other disk is asked.
 		for _, want := range []int64{Unknown, Unknown, 1} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			got := in.Inspect(ctx, inquiries)
