@@ -80,9 +80,9 @@ const deliveryMs = 120_000
 //
 // The timestamp is believed if it is younger than the record's file. It is also believed if it is
 // younger than the group's last progress, because the file may be a later copy. Otherwise the
-// record has waited for as long as the group has stood still, within the times of the file. But a log
-// that is younger than the group's progress is a copy, as after a reassignment, and the record may
-// be older than all its files.
+// record has waited for as long as the group has stood still, within the times of the file.
+// But a log that is younger than the progress is a copy, as after a reassignment, and the record
+// may be older than all its files.
 func (r firstRecord) arrivalBefore(latestMs, sinceMs int64) int64 {
 	if r.writtenMs > 0 {
 		latestMs = min(latestMs, r.writtenMs)
