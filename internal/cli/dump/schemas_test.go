@@ -137,6 +137,17 @@ func TestOnlyDataOfASchemaIsRewritten(t *testing.T) {
 	to.has("copy", 0, records...)
 }
 
+func TestALongIsNotTakenForAPaddedRecord(t *testing.T) {
+	from, to, file := startWithRegistry(t), startOccupied(t), newPath(t)
+	long := record.Record{Key: prefixed(from.register("counts-value", `"int"`), "\x02\x03\x04")}
+	long.Value = binary.BigEndian.AppendUint64(long.Key, 7)
+	from.create("orders", 1, "retention.ms", "-1")
+	from.produce("orders", 0, batchOf(record.None, long))
+	from.dump("orders", file, "--registry", from.url).exits(0, "0 schemas")
+	to.load("copy", file, "--registry", to.url).exits(0)
+	to.has("copy", 0, long)
+}
+
 func TestSchemasOfOtherSubjectsAreCarriedToo(t *testing.T) {
 	from, to, file := startWithRegistry(t), startOccupied(t), newPath(t)
 	key := prefixed(from.register("orders-key", `"string"`), "\x04ab")

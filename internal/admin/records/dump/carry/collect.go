@@ -115,8 +115,7 @@ func (c *Collector) seeSide(ctx context.Context, s *side, data []byte, headers [
 }
 
 func (c *Collector) seePrefix(ctx context.Context, s *side, data []byte) error {
-	// A long has 8 bytes. A UUID has 16, as has a long with the window of Kafka Streams.
-	mayBeNumber := len(data) == 8 || len(data) == 16
+	mayBeNumber := isSizeOfNumber(len(data))
 	name, rest, ok := framing.Cut(data)
 	if !ok {
 		return nil

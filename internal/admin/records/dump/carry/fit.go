@@ -3,6 +3,7 @@ package carry
 import (
 	"gregor/internal/admin/records/dump/dumpfile"
 	"gregor/internal/protocol/record"
+	"gregor/internal/registry/avro"
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
@@ -31,6 +32,11 @@ func (c *checker) fits(index int, data []byte) bool {
 	if parsed == nil {
 		return true
 	}
+	// Avro ignores bytes after the value, so nearly every number would fit a short schema.
+	if parsed.Type() == schema.Avro && isSizeOfNumber(idBytes+len(data)) {
+		_, err := avro.DecodeWhole(parsed, data)
+		return err == nil
+	}
 	var indexes []int
 	var err error
 	if parsed.Type() == schema.Protobuf {
@@ -41,6 +47,12 @@ func (c *checker) fits(index int, data []byte) bool {
 	}
 	return err == nil
 }
+
+// idBytes is the size of a magic byte and a schema id.
+const idBytes = 5
+
+// isSizeOfNumber is true for a long, a UUID, and a long with the window of Kafka Streams.
+func isSizeOfNumber(bytes int) bool { return bytes == 8 || bytes == 16 }
 
 func (c *checker) parse(index int) schema.Parsed {
 	if parsed, found := c.parsed[index]; found {
