@@ -51,6 +51,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Records wait for {{ $labels.consumergroup }} for over ten minutes. Check its consumers."
+      - alert: GroupHasNotCommitted
+        # A Java consumer that hangs leaves its group after five minutes, and without a commit its lag ends then.
+        # So this alert comes sooner than the one above, and outlasts the series.
+        expr: >-
+          max by (job, consumergroup, topic) (max_over_time(kafka_consumergroup_lag_seconds[30m])) > 180
+          unless on (job, consumergroup, topic) last_over_time(kafka_consumergroup_current_offset_sum[30m])
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} wait for {{ $labels.consumergroup }}, which has never committed there. Check its consumers."
       - alert: BrokerDown
         expr: kafka_controller_kafkacontroller_fencedbrokercount > 0
         for: 15m

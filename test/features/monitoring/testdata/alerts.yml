@@ -24,6 +24,7 @@ tests:
       - {series: 'gregor_log_dir_free_bytes{job="gregor", instance="a", dir="/d"}', values: "11x40"}
       - {series: 'gregor_log_dir_total_bytes{job="gregor", instance="a", dir="/d"}', values: "100x40"}
       - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="a", consumergroup="g"}', values: "590x40"}
+      - {series: 'kafka_consumergroup_current_offset_sum{job="gregor", instance="a", consumergroup="g"}', values: "5x40"}
       - {series: 'gregor_group_epoch{job="gregor", instance="a", consumergroup="g"}', values: "70x40"}
       - {series: 'kafka_network_requestmetrics_errors_total{job="gregor", instance="a", request="Metadata", error="UNKNOWN_TOPIC_OR_PARTITION"}', values: "0+50x40"}
       - {series: 'process_open_fds{job="gregor", instance="a"}', values: "89x40"}
@@ -138,11 +139,22 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="a", consumergroup="g"}', values: "0 700x2 stale"}
+      - {series: 'kafka_consumergroup_current_offset_sum{job="gregor", instance="a", consumergroup="g"}', values: "5x3 stale"}
       - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="b", consumergroup="g"}', values: "_x5 700x2 0"}
     promql_expr_test:
       - {eval_time: 5m45s, expr: *firing, exp_samples: []}
       - {eval_time: 6m, expr: *firing, exp_samples: [{labels: '{alertname="GroupFallsBehind"}', value: 1}]}
       - {eval_time: 8m, expr: *firing, exp_samples: []}
+
+  # A consumer hangs before its first commit, and leaves its group after five minutes. Its successor commits.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_consumergroup_lag_seconds{job="gregor", instance="a", consumergroup="g"}', values: "0+60x4 stale"}
+      - {series: 'kafka_consumergroup_current_offset_sum{job="gregor", instance="a", consumergroup="g"}', values: "_x20 5"}
+    promql_expr_test:
+      - {eval_time: 4m45s, expr: *firing, exp_samples: []}
+      - {eval_time: 19m, expr: *firing, exp_samples: [{labels: '{alertname="GroupHasNotCommitted"}', value: 1}]}
+      - {eval_time: 20m, expr: *firing, exp_samples: []}
 
   # A broker stays away.
   - interval: 1m
