@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/internal/protocol/aborted"
 	"gregor/internal/protocol/lag"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -37,11 +38,11 @@ func (l leaderLog) Read(_ context.Context, offset int64, maxBytes int, committed
 		return err
 	}
 	defer result.Slice.Close()
-	aborted := map[int64][]int64{}
+	var listed []aborted.Transaction
 	for _, txn := range result.Aborted {
-		aborted[txn.ProducerID] = append(aborted[txn.ProducerID], txn.FirstOffset)
+		listed = append(listed, aborted.Transaction{ProducerID: txn.ProducerID, FirstOffset: txn.FirstOffset})
 	}
-	return visit(lag.Batches{ReaderAt: result.Slice, SizeBytes: int64(result.Slice.Len()), Aborted: aborted})
+	return visit(lag.Batches{ReaderAt: result.Slice, SizeBytes: int64(result.Slice.Len()), Aborted: listed})
 }
 
 // Search looks only at the local segments.

@@ -87,11 +87,7 @@ func (f foreignLog) Read(ctx context.Context, offset int64, maxBytes int, commit
 	if p.ErrorCode != 0 || len(p.RecordBatches) == 0 {
 		return cmp.Or(kerr.ErrorForCode(p.ErrorCode), request.ErrIncomplete)
 	}
-	aborted := map[int64][]int64{}
-	for _, txn := range p.AbortedTransactions {
-		aborted[txn.ProducerID] = append(aborted[txn.ProducerID], txn.FirstOffset)
-	}
-	return visit(Batches{bytes.NewReader(p.RecordBatches), int64(len(p.RecordBatches)), aborted})
+	return visit(Batches{bytes.NewReader(p.RecordBatches), int64(len(p.RecordBatches)), p.AbortedTransactions})
 }
 
 func (f foreignLog) Search(ctx context.Context, ms int64) (offset, timestampMs int64, err error) {

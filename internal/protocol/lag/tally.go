@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"gregor/internal/protocol/aborted"
 	"gregor/internal/protocol/record"
 )
 
@@ -11,9 +12,7 @@ import (
 type Batches struct {
 	io.ReaderAt
 	SizeBytes int64
-	// Aborted has, for each producer, the first offsets of its aborted transactions that end in
-	// this piece or later.
-	Aborted map[int64][]int64
+	Aborted   []aborted.Transaction
 }
 
 // tally is the result of reading a log from a position up to the offset next.
@@ -37,7 +36,7 @@ const (
 func (t *tally) add(batches Batches, end int64) error {
 	scanner := record.NewScanner(batches, headerChunkBytes)
 	defer scanner.Close()
-	lastMarkers := map[int64]int64{}
+	transactions := aborted.NewTracker(batches.Aborted)
 	for position := int64(0); position < batches.SizeBytes && t.next < end; {
 		b, size, err := scanner.Header(position, batches.SizeBytes)
 		if errors.Is(err, record.ErrTruncated) && position > 0 {
@@ -53,10 +52,9 @@ func (t *tally) add(batches Batches, end int64) error {
 		first := firstRecord{offset: max(t.next, b.BaseOffset()), timestampMs: b.MaxTimestamp()}
 		next := max(t.next, b.NextOffset())
 		var records int64
+		isAborted := transactions.Next(b)
 		switch {
-		case b.IsControl():
-			lastMarkers[b.ProducerID()] = b.NextOffset()
-		case b.IsTransactional() && anyBetween(batches.Aborted[b.ProducerID()], lastMarkers[b.ProducerID()], b.LastOffset()):
+		case isAborted || b.IsControl():
 		case b.BaseOffset() >= t.next || b.NumRecords() == 0 || b.NumRecords() > b.LastOffsetDelta():
 			records = min(int64(b.NumRecords()), next-first.offset)
 		default: // Compaction has removed records, and the header does not say which.
@@ -75,15 +73,6 @@ func (t *tally) add(batches Batches, end int64) error {
 		position += size
 	}
 	return nil
-}
-
-func anyBetween(offsets []int64, lowest, highest int64) bool {
-	for _, offset := range offsets {
-		if lowest <= offset && offset <= highest {
-			return true
-		}
-	}
-	return false
 }
 
 // countFrom decodes the batch at a position, and counts its records from an offset on.

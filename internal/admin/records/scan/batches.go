@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"slices"
 
+	"gregor/internal/protocol/aborted"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,16 +19,8 @@ type batch struct {
 
 // batchesOf returns the whole batches in the answer for a partition. It fails only if the first
 // batch is damaged, so that all records before a damaged batch are read.
-//
-// The leader lists every aborted transaction that overlaps the answer, with its first offset. The
-// producer's batches are aborted from there up to the producer's next marker. So no state is needed
-// from earlier answers, and a scan can start anywhere.
 func batchesOf(answer *kmsg.FetchResponseTopicPartition, maxBatchBytes int64) ([]batch, error) {
-	coming := answer.AbortedTransactions
-	slices.SortFunc(coming, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
-		return cmp.Compare(a.FirstOffset, b.FirstOffset)
-	})
-	aborting := map[int64]bool{}
+	transactions := aborted.NewTracker(answer.AbortedTransactions)
 	var batches []batch
 	data := answer.RecordBatches
 	for {
@@ -41,16 +33,9 @@ func batchesOf(answer *kmsg.FetchResponseTopicPartition, maxBatchBytes int64) ([
 			return nil, err
 		}
 		data = rest
-		for len(coming) > 0 && coming[0].FirstOffset <= b.LastOffset() {
-			aborting[coming[0].ProducerID] = true
-			coming = coming[1:]
-		}
-		if b.IsControl() {
-			delete(aborting, b.ProducerID())
-		}
 		batches = append(batches, batch{
 			Batch:     b,
-			aborted:   b.IsTransactional() && aborting[b.ProducerID()],
+			aborted:   transactions.Next(b),
 			undecided: b.IsTransactional() && b.BaseOffset() >= answer.LastStableOffset,
 		})
 	}
