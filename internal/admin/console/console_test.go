@@ -80,6 +80,18 @@ func TestRunIsWatchedAndCancelledDuringASearch(t *testing.T) {
 	}
 }
 
+func TestTheSearchesOfScriptsDoNotShutOutABrowser(t *testing.T) {
+	c := newConsole(t)
+	for c.waits.try() {
+	}
+	for isBrowser, want := range map[bool]error{true: nil, false: errBusy} {
+		req := &pages.Request{Updates: isBrowser, Finish: func(context.Context) error { return nil }}
+		if _, err := c.finish(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), req); err != want {
+			t.Errorf("a request (of a browser: %v) gets the error %v, want %v", isBrowser, err, want)
+		}
+	}
+}
+
 func TestEveryPageNeedsALogin(t *testing.T) {
 	c := newConsole(t, "PLAIN")
 	for _, route := range c.routes {

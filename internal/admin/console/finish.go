@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -19,10 +20,13 @@ func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Requ
 	if req.Finish == nil && req.Download == nil {
 		return false, nil
 	}
-	if !c.waits.try() {
-		return false, errBusy
+	// A browser waits only briefly for a search, so the long searches of scripts do not shut it out.
+	if req.Download != nil || !req.Updates {
+		if !c.waits.try() {
+			return false, errBusy
+		}
+		defer c.waits.free()
 	}
-	defer c.waits.free()
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{})
 	_ = control.SetWriteDeadline(time.Time{})
@@ -45,18 +49,18 @@ func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Requ
 // whileLoggedIn returns a context that ends with the request or its session. Until then the session
 // does not count as idle.
 func (c *Console) whileLoggedIn(r *http.Request) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancelCause(r.Context())
 	token := c.token(r)
 	if c.open == nil {
 		go func() {
 			for clock.Sleep(ctx, updateInterval) {
 				if c.sessions.use(token) == nil {
-					cancel()
+					cancel(errors.New("the session has ended; log in again"))
 				}
 			}
 		}()
 	}
-	return ctx, cancel
+	return ctx, func() { cancel(nil) }
 }
 
 // attachment is the body of a download. It sends the headers with the first write, so that an error

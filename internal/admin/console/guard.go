@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -57,9 +58,9 @@ func embedded(r *http.Request) bool {
 // admit sets deadlines, reads the form, and routes the request. Only a few handlers may run at
 // once, so the form is read first: a slow upload must not block other users.
 func (c *Console) admit(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(c.ctx, cancel)()
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(c.ctx, func() { cancel(errors.New("the broker is stopping")) })()
 	r = r.WithContext(ctx)
 	control := http.NewResponseController(w)
 	_ = control.SetWriteDeadline(time.Now().Add(4 * waitTimeout))

@@ -11,7 +11,7 @@ const (
 	// pages. It is below the HTTP listener's connection limit.
 	maxRequests   = 64
 	maxStreams    = 32
-	maxWaits      = 24 // requests that wait for a search, or send a download
+	maxWaits      = 24 // requests that wait for the end of a search, or send a download
 	maxWork       = 3  // pages, updates and actions that run at one time
 	maxScans      = 1  // concurrent requests that read one record or make a plan
 	maxLogins     = 2

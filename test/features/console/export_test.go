@@ -3,6 +3,7 @@ package console
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -63,4 +64,44 @@ func TestStalledDownloadsHoldUpNeitherSearchesNorTheBroker(t *testing.T) {
 	s.expect(http.StatusTooManyRequests, logRecords+"&export=json", "other exports")
 	s.expect(http.StatusOK, logRecords, "v0")
 	kit.Must(t, s.Stop())
+}
+
+func TestAnExportFailsIfItsFilterLacksASchema(t *testing.T) {
+	t.Parallel()
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(registry.Close)
+	for status, settings := range map[int][]string{
+		http.StatusForbidden:  {"web.console.schema.registry.url=" + registry.URL},
+		http.StatusBadRequest: nil,
+		http.StatusOK:         {withRegistry}, // An unknown id is bad data.
+	} {
+		s := newSite(t, 1, settings...)
+		kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Key: []byte("v0"), Value: []byte{0, 0, 0, 0, 7, 84}})
+		for _, query := range []string{"where=value>1", "text=42"} {
+			s.expect(status, logRecords+"&export=json&"+query)
+		}
+		for _, query := range []string{"", "key=v0", "where=offset==0", "text=T&value-as=text"} {
+			s.expectValues(logRecords+"&export=json&"+query, "v0")
+		}
+	}
+}
+
+func TestAnExportSaysWhyItWasInterrupted(t *testing.T) {
+	t.Parallel()
+	for reason, interrupt := range map[string]func(*site){
+		"the broker is stopping":   func(s *site) { kit.Must(t, s.Stop()) },
+		"topic log does not exist": func(s *site) { post(t, s.base+"/topic?name=log", "action=delete-topic", "confirm=log") },
+	} {
+		s, _ := slowSite(t)
+		resp, err := http.Get(s.base + logRecords + "&export=json&text=name")
+		kit.Must(t, err)
+		interrupt(s)
+		body, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if want := "INCOMPLETE: " + reason; err == nil || !strings.Contains(string(body), want) {
+			t.Errorf("the export ends with the error %v after %q, want %q", err, body, want)
+		}
+	}
 }

@@ -128,6 +128,9 @@ func TestTheSearchFormTakesWhatPeopleTypeAndExplainsTheRest(t *testing.T) {
 		s.expectValues(logRecords+"&from=time&at="+at, "v4", "v5")
 		s.expect(http.StatusOK, "/topic/delete-records?name=log&before=time&at="+at, "up to 4 records")
 	}
+	for _, at := range []string{"1900-01-01", "1970-01-01T00:00:00%2B01:00", "999999h"} {
+		s.expectValues(logRecords+"&from=time&partition=1&at="+at, "v0", "v3")
+	}
 	s.expectValues(logRecords + "&from=time&at=7d")
 	s.expectValues(logRecords + "&where=value.absent>1")
 	s.expectValues(logRecords+"&from=oldest&resume=1:1", "v1", "v3", "v4")
@@ -203,6 +206,17 @@ func TestSendAgainKeepsEveryByte(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAUUIDIsWrittenAsItIsShown(t *testing.T) {
+	t.Parallel()
+	const id = "123e4567-e89b-42d3-a456-426614174000"
+	s := newSite(t, 1)
+	post(t, s.base+"/topic/produce?name=log", "action=produce", "key-format=UUID", "key="+id, "value-format=hex")
+	if got := kit.ReadPartition(t, s.Addr, "log", 0, 1)[0]; len(got.Key) != 16 || got.Value == nil {
+		t.Errorf("got %s, want a key of 16 bytes and an empty value", kit.ShowRecord(got))
+	}
+	s.expect(http.StatusOK, logRecords, id)
 }
 
 func TestAvroIsReadAndWrittenAsPeopleMeanIt(t *testing.T) {

@@ -17,21 +17,27 @@ import (
 	"gregor/test/kit"
 )
 
-// slowSearch opens a search that finds v0 at once. A quota keeps it from v1 until hurry is called.
-func slowSearch(b *browser) (hurry func()) {
-	s := newSite(b.t, 1, keepOld, "quota.window.num=2")
-	b.base = s.base
+// slowSite has v0 at the start of its topic. A quota keeps the console from v1 until hurry is called.
+func slowSite(t *testing.T) (s *site, hurry func()) {
+	s = newSite(t, 1, keepOld, "quota.window.num=2")
 	s.write(0, 1, 1)
 	for range 300 {
 		s.fill(100)
 	}
 	s.write(1, 2, 1)
 	quota := func(change ...string) {
-		kit.MustTool(b.t, "configs", append(change, "--bootstrap-server", s.Addr, "--alter", "--client", "gregor-console")...)
+		kit.MustTool(t, "configs", append(change, "--bootstrap-server", s.Addr, "--alter", "--client", "gregor-console")...)
 	}
 	quota("--add-config", "consumer_byte_rate=400000")
+	return s, func() { quota("--delete-config", "consumer_byte_rate") }
+}
+
+// slowSearch opens a search for both records of a slowSite.
+func slowSearch(b *browser) (hurry func()) {
+	s, hurry := slowSite(b.t)
+	b.base = s.base
 	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.Navigate(b.base+logRecords+"&from=oldest&where=value.n+<+2")))
-	return func() { quota("--delete-config", "consumer_byte_rate") }
+	return hurry
 }
 
 func TestASearchIsStoppedAndContinuedWithItsMatches(t *testing.T) {
@@ -100,6 +106,43 @@ func TestTheLiveViewLosesNoRecordToItsOlderPages(t *testing.T) {
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryAbort))
 	b.see("tbody", "aborted")
 	b.review("aborted")
+}
+
+func TestOldRecordsOfABrokerThatComesBackAreNotShownAsTheNewest(t *testing.T) {
+	b := newBrowser(t)
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: withConsole(keepOld)})
+	addr := c.Node(1).Addr
+	kit.MustTool(t, "topics", "--bootstrap-server", addr, "--create", "--topic", "log", "--replica-assignment", "3,1")
+	b.base = consoleURL(t, c.Node(1))
+	s := &site{c.Node(1), t, b.base, kit.Client(t, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))}
+	s.write(0, 30, 1)
+	kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Partition: 1, Value: []byte("v30")})
+	kit.Must(t, c.Node(3).Stop())
+	s.expect(http.StatusBadRequest, logRecords+"&export=json", "artition 0")
+	b.open(logRecords)
+	b.see("#records", "v30")
+	b.count("#records .problem", 1)
+	c.Node(3).Restart(t)
+	b.see("tbody", "v29")
+	b.count("#records .problem", 0)
+	if got := b.text("tbody tr:first-child"); !strings.Contains(got, "v30") {
+		t.Errorf("the first row is %q, want v30", got)
+	}
+}
+
+func TestFinishedSearchesKeepNoRecordsInMemory(t *testing.T) {
+	t.Parallel()
+	const searches, recordBytes = 50, 8 << 20
+	s := newSite(t, 1)
+	packer := kit.Client(t, s.Addr, kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	kit.Produce(t, packer, &kgo.Record{Topic: "log", Value: []byte(strings.Repeat("x", recordBytes))})
+	before := s.ResidentBytes()
+	for range searches {
+		s.expect(http.StatusOK, logRecords+"&where=offset>0", "reached the end")
+	}
+	if grown := s.ResidentBytes() - before; grown > searches*recordBytes*3/4 {
+		t.Errorf("the broker has grown by %d MiB, want much less than a record for each search", grown>>20)
+	}
 }
 
 func TestProducersDoNotNoticeSearches(t *testing.T) {

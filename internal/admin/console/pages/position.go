@@ -2,9 +2,11 @@ package pages
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"gregor/internal/admin/console/cluster"
+	"gregor/internal/base/when"
 	"gregor/internal/protocol/request"
 )
 
@@ -33,6 +35,25 @@ func (r *Request) position(where string, now time.Time) (p position, err error) 
 		err = invalid("%q is not a position in a partition; choose oldest, newest, offset or time", where)
 	}
 	return p, err
+}
+
+// parseTime is like when.Parse. But released addresses may also have any duration of Go, and times
+// before 1970, which mean the start.
+func parseTime(text string, now time.Time) (time.Time, error) {
+	at, mistake := when.Parse(text, now)
+	if mistake == nil {
+		return at, nil
+	}
+	text = strings.TrimSpace(text)
+	if ago, err := time.ParseDuration(text); err == nil {
+		return time.UnixMilli(max(0, now.Add(-ago.Abs()).UnixMilli())), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return time.UnixMilli(max(0, at.UnixMilli())), nil
+		}
+	}
+	return at, invalid("%v", mistake)
 }
 
 // timestamp returns what to ask ListOffsets for.

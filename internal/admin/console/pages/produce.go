@@ -3,9 +3,6 @@ package pages
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -25,7 +22,6 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 	if _, err := topicPage(ctx, r, p); err != nil {
 		return err
 	}
-	formats := slices.Concat([]string{"text", "JSON", "schema"}, codec.Numbers(), []string{"hex", "base64"})
 	key, value := latestSchemaOf(ctx, r, "key"), latestSchemaOf(ctx, r, "value")
 	note := ""
 	if r.Schemas != nil {
@@ -33,8 +29,8 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 			`Write decimals, dates and times as the console shows them, such as 12.34 and "2026-01-31".`
 	}
 	p.Add(view.Act("produce", "Produce record", note, slices.Concat(
-		formatFields(r, "Key", key, append(slices.Clone(formats), "empty")), []view.Field{view.Area("key", "Key", "null")},
-		formatFields(r, "Value", value, append(formats, "null")), []view.Field{
+		formatFields(r, "Key", key, append(codec.Encodings(), "empty")), []view.Field{view.Area("key", "Key", "null")},
+		formatFields(r, "Value", value, append(codec.Encodings(), "null")), []view.Field{
 			view.Area("value", "Value", ""),
 			view.Area("headers", "Headers, one on each line", "name=value, name: value, or a name for null"),
 			view.Input("partition", "Partition", "", "chosen by the key"),
@@ -113,18 +109,12 @@ func typedBytes(ctx context.Context, r *Request, part string) (data []byte, err 
 		return nil, nil
 	}
 	data = []byte(typed)
-	switch format {
-	case "schema":
+	switch {
+	case format == "schema":
 		return encodeWithSchema(ctx, r, part, data)
-	case "short", "integer", "long", "float", "double":
-		data, err = codec.EncodeNumber(format, strings.TrimSpace(typed))
-	case "hex":
-		data, err = hex.DecodeString(strings.Join(strings.Fields(typed), ""))
-	case "base64":
-		data, err = base64.StdEncoding.DecodeString(strings.TrimSpace(typed))
-	case "JSON":
-		err = json.Unmarshal(data, new(json.RawMessage))
-	case "null", "empty":
+	case slices.Contains(codec.Encodings(), format):
+		data, err = codec.Typed{Text: data}.Encode(format)
+	case format == "null" || format == "empty":
 		if typed != "" {
 			err = errors.New("clear it, or choose another format")
 		}
@@ -187,7 +177,7 @@ func produce(ctx context.Context, r *Request) error {
 	}
 	shown := url.Values{}
 	for decoder, format := range map[string]string{keyAs: r.field("key-format"), valueAs: r.field("value-format")} {
-		if slices.Contains(codec.Numbers(), format) {
+		if slices.Contains(codec.Numbers(), format) || format == "UUID" {
 			shown.Set(decoder, format)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/url"
+	"slices"
 	"time"
 
 	"gregor/internal/admin/console/cluster"
@@ -62,7 +63,7 @@ func records(ctx context.Context, r *Request, page *view.Page) (err error) {
 	}
 	r.Finish = func(ctx context.Context) error {
 		l.watch(ctx, s)
-		return cmp.Or(ctx.Err(), l.show(page, s.Result()))
+		return cmp.Or(context.Cause(ctx), l.show(page, s.Result()))
 	}
 	return nil
 }
@@ -110,7 +111,9 @@ func (l *recordList) findSearch() (*search.Search, error) {
 // A filter may have to read the whole topic, so a registry that is down does not repeat its search.
 func (l *recordList) startsOver(result search.Result) bool {
 	hasFailed := result.Err != nil && !errors.Is(result.Err, filter.ErrTooCostly)
-	return l.follows() && !result.Unfinished && (hasFailed || result.RegistryDown && !l.hasFilter())
+	// Another pass would put the old records of a partition that has come back above the newest ones.
+	hasComeBack := slices.ContainsFunc(l.partitions, func(p *cluster.Partition) bool { return p.End >= 0 && !result.Covers(p.Partition) })
+	return l.follows() && !result.Unfinished && (hasFailed || hasComeBack || result.RegistryDown && !l.hasFilter())
 }
 
 func (l *recordList) ends() map[int32]int64 {

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/admin/records/codec"
-	"gregor/internal/admin/records/filter"
 )
 
 // These query parameters select the decoders for keys and values.
@@ -52,7 +51,7 @@ func (r *Request) follows() bool {
 
 func (r *Request) source(t *cluster.Topic) (search.Source, error) {
 	s := search.Source{
-		Budget: r.Searches.Budget, Cluster: r.Kafka.ForScans(), Topic: t.Name, Partitions: len(t.Partitions),
+		Budget: r.Searches.Budget, User: r.User, Cluster: r.Kafka.ForScans(), Topic: t.Name, Partitions: len(t.Partitions),
 		KeyAs: r.Query.Get(keyAs), ValueAs: r.Query.Get(valueAs),
 	}
 	if r.Schemas != nil {
@@ -98,12 +97,11 @@ func (r *Request) searchQuery(t *cluster.Topic, partitions []*cluster.Partition)
 			return nil, invalid("%v", err)
 		}
 	}
-	if r.queried("where") != "" {
-		if q.Where, err = filter.Compile(r.queried("where"), q.After.Now); err != nil {
-			// Leave out the lines that draw the place of the mistake. The message has its column.
-			sentences := only(lines(err.Error()), func(line string) bool { return !strings.HasPrefix(line, " | ") })
-			return nil, invalid("%s", strings.Join(sentences, ". "))
-		}
+	q.Where = r.queried("where")
+	if err := q.Check(); err != nil {
+		// Leave out the lines that draw the place of the mistake. The message has its column.
+		sentences := only(lines(err.Error()), func(line string) bool { return !strings.HasPrefix(line, " | ") })
+		return nil, invalid("%s", strings.Join(sentences, ". "))
 	}
 	if err := r.readStart(q, partitions); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package pages
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -69,11 +68,7 @@ func (l *recordList) summary(result search.Result) string {
 // warn says why matches may be missing.
 func (l *recordList) warn(section *view.Section, result search.Result) {
 	for _, p := range l.partitions {
-		_, isRead := slices.BinarySearch(result.Partitions, p.Partition)
-		if l.follows() {
-			isRead = p.End >= 0
-		}
-		if !isRead {
+		if !result.Covers(p.Partition) || l.follows() && p.End < 0 {
 			warnUnreachable(section, p)
 		}
 	}

@@ -20,9 +20,9 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/records/codec"
 	"gregor/internal/admin/records/filter"
 	"gregor/internal/admin/records/scan"
-	"gregor/internal/base/when"
 	"gregor/internal/protocol/record"
 )
 
@@ -141,14 +141,6 @@ func optionalNumber[N int16 | int32 | int64](what, text string) (N, error) {
 	return number[N](what, text)
 }
 
-func parseTime(text string, now time.Time) (time.Time, error) {
-	at, err := when.Parse(text, now)
-	if err != nil {
-		return at, invalid("%v", err)
-	}
-	return at, nil
-}
-
 func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 }
@@ -183,7 +175,7 @@ func Explain(err error) (int, string) {
 		return http.StatusConflict, err.Error()
 	case record.IsBadBatch(err), errors.Is(err, record.ErrTooLarge):
 		return http.StatusBadGateway, err.Error()
-	case errors.Is(err, filter.ErrTooCostly):
+	case errors.Is(err, filter.ErrTooCostly), errors.Is(err, codec.ErrNoRegistry):
 		return http.StatusBadRequest, err.Error()
 	case errors.Is(err, scan.ErrNoTopic):
 		return http.StatusNotFound, err.Error()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,28 +28,47 @@ const (
 	// savedTime limits the idle time that readers may make up for. It lets a small page load
 	// without a pause.
 	savedTime = 200 * time.Millisecond
-	// maxCharge limits the charge for one step. A longer step has most likely waited for a schema
-	// registry, and must not stop the other readers for several times as long.
-	maxCharge = 250 * time.Millisecond
+	// maxCharge limits the charge for one step, in case the machine was suspended during the step.
+	maxCharge = 2 * time.Second
+	// maxPayment is how much of a reader's work is charged at a time; see turn.pay.
+	maxPayment = 2 * workSlice
 )
 
 // Budget limits the processor time and the memory of all searches and exports together.
 type Budget struct {
-	share            float64 // share is the part of one processor that the readers may use.
-	readers, exports chan struct{}
-	waiting          atomic.Int32
+	share   float64 // share is the part of one processor that the readers may use.
+	readers chan struct{}
+	waiting atomic.Int32
 
 	mu sync.Mutex
 	// paidAt is the time at which all work so far is within the share.
 	paidAt time.Time
+	// exporters has the user of each running export.
+	exporters []string
 }
 
 // NewBudget returns a budget of an eighth of the processors, but at most one processor.
 func NewBudget(processors int) *Budget {
-	return &Budget{
-		share:   min(1, float64(processors)/8),
-		readers: make(chan struct{}, maxReaders), exports: make(chan struct{}, maxExports),
+	return &Budget{share: min(1, float64(processors)/8), readers: make(chan struct{}, maxReaders)}
+}
+
+// beginExport reports whether there is room for an export. If so, the caller must call endExport.
+// A user who has logged in gets only one, so that this user's slow downloads cannot shut out others.
+func (b *Budget) beginExport(user string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.exporters) >= maxExports || user != "" && slices.Contains(b.exporters, user) {
+		return false
 	}
+	b.exporters = append(b.exporters, user)
+	return true
+}
+
+func (b *Budget) endExport(user string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	i := slices.Index(b.exporters, user)
+	b.exporters = slices.Delete(b.exporters, i, i+1)
 }
 
 // charge records work, and returns how long the worker must pause. All readers advance the same
@@ -71,6 +91,7 @@ type turn struct {
 	workingSince time.Time
 	advancedAt   time.Time // advancedAt is when the reader first got further in this turn.
 	hasWorked    atomic.Bool
+	debt         time.Duration // debt is the work that is not charged yet.
 }
 
 var errTurnOver = errors.New("another reader has its turn")
@@ -82,7 +103,12 @@ func (b *Budget) inTurns(ctx context.Context, read func(context.Context, *turn) 
 		if err := b.await(ctx); err != nil {
 			return err
 		}
-		if err := b.useTurn(ctx, read); !errors.Is(err, errTurnOver) {
+		t := &turn{budget: b}
+		err := t.use(ctx, read)
+		for t.debt > 0 {
+			t.pay(ctx)
+		}
+		if !errors.Is(err, errTurnOver) {
 			return err
 		}
 	}
@@ -95,18 +121,20 @@ func (b *Budget) await(ctx context.Context) error {
 	case b.readers <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return ctx.Err()
+		return context.Cause(ctx)
 	}
 }
 
-func (b *Budget) useTurn(ctx context.Context, read func(context.Context, *turn) error) error {
-	defer func() { <-b.readers }()
+func (t *turn) use(ctx context.Context, read func(context.Context, *turn) error) error {
+	defer func() { <-t.budget.readers }()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	t := &turn{budget: b, workingSince: time.Now()}
+	// Without this pause, a series of readers that are stopped after one step would have no limit.
+	clock.Sleep(ctx, t.budget.charge(0))
+	t.workingSince = time.Now()
 	go func() {
 		for clock.Sleep(ctx, stallTime) {
-			if !t.hasWorked.Swap(false) && b.waiting.Load() > 0 {
+			if !t.hasWorked.Swap(false) && t.budget.waiting.Load() > 0 {
 				cancel(errTurnOver)
 			}
 		}
@@ -133,13 +161,31 @@ func (t *turn) pace(ctx context.Context, limit time.Duration) error {
 	if work < workSlice {
 		return nil
 	}
-	t.hasWorked.Store(true)
-	clock.Sleep(ctx, t.budget.charge(min(work, limit)))
-	t.workingSince = time.Now()
-	if t.budget.waiting.Load() > 0 && !t.advancedAt.IsZero() && time.Since(t.advancedAt) >= turnLength {
-		return errTurnOver
+	t.debt += min(work, limit)
+	for t.debt > 0 {
+		t.hasWorked.Store(true)
+		t.pay(ctx)
+		if t.budget.waiting.Load() > 0 && !t.advancedAt.IsZero() && time.Since(t.advancedAt) >= turnLength {
+			return errTurnOver
+		}
 	}
+	t.workingSince = time.Now()
 	return ctx.Err()
+}
+
+// pay charges a small part of the debt, and pauses. Every charge also delays the other readers. If
+// a costly filter paid for a record at once, they would get only one workSlice for each such record.
+func (t *turn) pay(ctx context.Context) {
+	payment := min(t.debt, maxPayment)
+	t.debt -= payment
+	clock.Sleep(ctx, t.budget.charge(payment))
+}
+
+// limitWork counts at most limit of the time since the last pause as work.
+func (t *turn) limitWork(limit time.Duration) {
+	if time.Since(t.workingSince) > limit {
+		t.workingSince = time.Now().Add(-limit)
+	}
 }
 
 // uncharged calls wait, which must use little processor time, without charging for it.

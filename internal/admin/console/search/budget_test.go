@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -80,4 +81,51 @@ func TestASlowBrowserUsesNoBudget(t *testing.T) {
 			t.Errorf("the reader paused for %v, want no pause", pause)
 		}
 	})
+}
+
+// costlyStep is a reader whose filter needs a second for one record.
+func costlyStep(ctx context.Context, t *turn) error {
+	time.Sleep(time.Second)
+	return t.pace(ctx, maxCharge)
+}
+
+func TestACostlyFilterPaysInFullWithoutStarvingOthers(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		budget, began := NewBudget(2), time.Now()
+		var costly sync.WaitGroup
+		costly.Go(func() { _ = budget.inTurns(t.Context(), costlyStep) })
+		time.Sleep(1100 * time.Millisecond)
+		kit.Must(t, budget.inTurns(t.Context(), work(20)))
+		cheap := time.Since(began)
+		costly.Wait()
+		if all := time.Since(began); cheap > 1500*time.Millisecond || all < 4*time.Second {
+			t.Errorf("the cheap reader ends after %v and the costly one after %v, want at most 1.5s and at least 4s", cheap, all)
+		}
+	})
+}
+
+func TestStoppedReadersStayWithinTheBudget(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		budget, began := NewBudget(2), time.Now()
+		for range 3 {
+			ctx, stop := context.WithCancel(t.Context())
+			_ = budget.inTurns(ctx, func(ctx context.Context, t *turn) error {
+				stop()
+				return costlyStep(ctx, t)
+			})
+		}
+		if got := time.Since(began); got < 8*time.Second {
+			t.Errorf("three seconds of work took %v, want at least 8s", got)
+		}
+	})
+}
+
+func TestOneUserCannotHaveAllExports(t *testing.T) {
+	b := NewBudget(2)
+	got := []bool{b.beginExport("ann"), b.beginExport("ann"), b.beginExport("bob"), b.beginExport("eve")}
+	b.endExport("ann")
+	got = append(got, b.beginExport("bob"), b.beginExport("ann"))
+	if want := []bool{true, false, true, false, false, true}; !slices.Equal(got, want) {
+		t.Errorf("the exports are admitted as %v, want %v", got, want)
+	}
 }

@@ -49,12 +49,14 @@ func appendJSON(dst []byte, decoder *codec.Decoder, d *Decoded) []byte {
 // Export writes all matches of a query, oldest first, except for aborted records. It fails rather
 // than skip a record. After a failure, w has either got nothing, or ends with a line that says so.
 func (s Source) Export(ctx context.Context, q *Query, format Format, w io.Writer) error {
-	select {
-	case s.Budget.exports <- struct{}{}:
-		defer func() { <-s.Budget.exports }()
-	default:
+	m, err := q.matcher()
+	if err != nil {
+		return err
+	}
+	if !s.Budget.beginExport(s.User) {
 		return ErrTooManyExports
 	}
+	defer s.Budget.endExport(s.User)
 	r, err := s.open(ctx, scan.Options{Keep: q.Includes, Patience: exportPatience})
 	if err != nil {
 		return err
@@ -64,7 +66,7 @@ func (s Source) Export(ctx context.Context, q *Query, format Format, w io.Writer
 	if err != nil {
 		return err
 	}
-	e := export{reader: r, query: q, format: format, w: w, pending: []byte(format.start), flushedAt: time.Now()}
+	e := export{reader: r, matcher: m, format: format, w: w, pending: []byte(format.start), flushedAt: time.Now()}
 	_, err = r.read(ctx, ranges, false, e.visit)
 	if err == nil {
 		return e.flush()
@@ -79,7 +81,7 @@ func (s Source) Export(ctx context.Context, q *Query, format Format, w io.Writer
 
 type export struct {
 	*reader
-	query     *Query
+	matcher   matcher
 	format    Format
 	w         io.Writer
 	pending   []byte
@@ -94,7 +96,11 @@ func (e *export) visit(d *Decoded) error {
 	if d.err() != nil && e.decoder.GaveUp() {
 		return fmt.Errorf("cannot decode offset %d of partition %d: %w", d.Offset, d.Partition, d.err())
 	}
-	ok, err := e.query.matches(d)
+	if err := e.matcher.missingSchema(d); err != nil {
+		return fmt.Errorf("cannot search offset %d of partition %d without its schema (to search the bytes, choose the decoder text): %w",
+			d.Offset, d.Partition, err)
+	}
+	ok, err := e.matcher.matches(d)
 	if err != nil {
 		return err
 	}

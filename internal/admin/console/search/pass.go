@@ -18,6 +18,10 @@ func (s *Search) readPass(ctx context.Context) (err error) {
 			err = fmt.Errorf("the search has met a bug in gregor, please report it: %v", failure)
 		}
 	}()
+	m, err := s.query.matcher()
+	if err != nil {
+		return err
+	}
 	r, err := s.source.open(ctx, scan.Options{
 		Keep: s.query.Includes, Patience: pagePatience, Skip: s.noteSkipped, Progress: func(offsets int64) { s.passed.Add(offsets) },
 	})
@@ -32,7 +36,7 @@ func (s *Search) readPass(ctx context.Context) (err error) {
 	}
 	rest, err := r.read(ctx, s.page.unread, s.query.Backward, func(d *Decoded) error {
 		s.noteNotDecoded(d, r.decoder.GaveUp())
-		return s.visit(d)
+		return s.visit(m, d)
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,8 +70,8 @@ func (s *Search) matchOf(d *Decoded) Match {
 	return Match{s.row(d), d.Partition, d.Offset, d.Undecided}
 }
 
-func (s *Search) visit(d *Decoded) error {
-	if ok, err := s.query.matches(d); !ok || err != nil {
+func (s *Search) visit(m matcher, d *Decoded) error {
+	if ok, err := m.matches(d); !ok || err != nil {
 		return err
 	}
 	s.mu.Lock()

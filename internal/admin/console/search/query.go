@@ -1,20 +1,14 @@
 package search
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"slices"
-	"strings"
 
 	"gregor/internal/admin/records/codec"
-	"gregor/internal/admin/records/filter"
 	"gregor/internal/admin/records/scan"
-	"gregor/internal/protocol/record"
 )
 
-// Query says which records of a topic are wanted. It is not safe for concurrent use.
+// Query says which records of a topic are wanted.
 type Query struct {
 	scan.Selection
 	// FirstOffsets has the lowest wanted offset of some partitions.
@@ -22,8 +16,8 @@ type Query struct {
 	Backward     bool   // Backward puts the newest record first.
 	After        Cursor // After is the end of the previous page.
 
-	Key, Text []byte         // Key is a whole key, and Text is a part of a record.
-	Where     *filter.Filter // Where may be nil.
+	Key, Text []byte // Key is a whole key, and Text is a part of a record.
+	Where     string // Where is an expression of package filter, or empty.
 }
 
 // Decoded is a record with its decoded key and value. It is valid only during the call that gets
@@ -66,37 +60,4 @@ func (q *Query) narrow(r scan.Range) scan.Range {
 	}
 	r.From = min(r.To, max(r.From, q.FirstOffsets[r.Partition]))
 	return r
-}
-
-func (q *Query) matches(d *Decoded) (bool, error) {
-	if !q.isKey(&d.KeyPart) || !q.isIn(&d.ValuePart) && !q.isIn(&d.KeyPart) && !slices.ContainsFunc(d.Headers, q.isInHeader) {
-		return false, nil
-	}
-	if q.Where == nil {
-		return true, nil
-	}
-	return q.Where.Match(d.Record, d.KeyPart, d.ValuePart)
-}
-
-// isKey reports whether key is the wanted key. A key that decodes to a JSON string also matches
-// without its quotes.
-func (q *Query) isKey(key *codec.Part) bool {
-	if len(q.Key) == 0 || bytes.Equal(key.Text, q.Key) {
-		return true
-	}
-	if key.Used == "" {
-		return false
-	}
-	var unquoted string
-	return json.Unmarshal(key.Text, &unquoted) == nil && unquoted == string(q.Key)
-}
-
-// isIn reports whether p contains the search text. Decoding escapes quotes and backslashes, so text
-// containing them is also searched for in the raw bytes.
-func (q *Query) isIn(p *codec.Part) bool {
-	return bytes.Contains(p.Text, q.Text) || p.Used != "" && bytes.ContainsAny(q.Text, `"\`) && bytes.Contains(p.Raw, q.Text)
-}
-
-func (q *Query) isInHeader(h record.Header) bool {
-	return strings.Contains(h.Key, string(q.Text)) || bytes.Contains(h.Value, q.Text)
 }

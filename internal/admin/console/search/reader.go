@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -20,11 +21,15 @@ const (
 	bytesPerPartition = 1 << 20
 	// pagePatience is how long a page waits for a partition's leader.
 	pagePatience = 4 * time.Second
+	// maxDecodeCharge limits the charge for decoding a record. A decoder that takes longer has most
+	// likely waited for a schema registry.
+	maxDecodeCharge = 250 * time.Millisecond
 )
 
 // Source is a topic as one user reads it.
 type Source struct {
 	Budget         *Budget
+	User           string // User is empty in a console without login.
 	Cluster        scan.Cluster
 	Schemas        *serde.Serde // Schemas is nil without a registry.
 	Topic          string
@@ -86,10 +91,9 @@ func (r *reader) read(ctx context.Context, ranges []scan.Range, backward bool, v
 		rest, err = merge(ctx, rest, func(record *scan.Record) error {
 			d.Record = record
 			d.KeyPart, d.ValuePart = r.decoder.Decode(record.Record)
-			if err := visit(&d); err != nil {
-				return err
-			}
-			return t.pace(ctx, maxCharge)
+			t.limitWork(maxDecodeCharge)
+			// A visit that ends the scan is charged too, because it may have run a costly filter.
+			return cmp.Or(visit(&d), t.pace(ctx, maxCharge))
 		})
 		d = Decoded{}
 		return err

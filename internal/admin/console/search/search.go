@@ -55,7 +55,7 @@ type Problems struct {
 type Result struct {
 	Problems
 	Matches    []Match
-	Partitions []int32 // Partitions are those of the query.
+	partitions []int32 // partitions are those of the query.
 	Next       *Cursor // Next is nil unless there is a next page.
 
 	Unfinished, Stopped bool
@@ -64,12 +64,18 @@ type Result struct {
 	Passed, Total       int64 // Passed and Total count the offsets of the pass.
 }
 
+// Covers reports whether the search has begun with a partition.
+func (r Result) Covers(partition int32) bool {
+	_, found := slices.BinarySearch(r.partitions, partition)
+	return found
+}
+
 // Result returns the present state of the search.
 func (s *Search) Result() Result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := Result{
-		Problems: s.problems, Matches: slices.Clone(s.page.matches), Partitions: s.query.Partitions,
+		Problems: s.problems, Matches: slices.Clone(s.page.matches), partitions: s.query.Partitions,
 		Unfinished: len(s.due) > 0, Stopped: s.stopped, Follows: s.follows, Began: s.dueSince, Passed: s.passed.Load(), Total: s.page.total,
 	}
 	if s.page.hasMore {

@@ -69,3 +69,17 @@ func TestAPanicEndsOnlyTheSearch(t *testing.T) {
 		t.Errorf("got %+v, want a search that has failed", got)
 	}
 }
+
+func TestAUserWithManySearchesDisplacesOnlyTheirOwn(t *testing.T) {
+	all := New(t.Context())
+	add := func(user string) string { return all.Add(user, Source{User: user}, &Query{}, nil).ID }
+	other, watched, left := add("ann"), add("bob"), add("bob")
+	for range keptSearches {
+		add("bob")
+		all.Find("bob", watched)
+	}
+	got := [3]bool{all.Find("ann", other) != nil, all.Find("bob", watched) != nil, all.Find("bob", left) != nil}
+	if got != [3]bool{true, true, false} {
+		t.Errorf("another user's, a watched and a left search are kept: %v, want only the first two", got)
+	}
+}

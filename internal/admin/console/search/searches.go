@@ -4,10 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
-
-	lru "github.com/hashicorp/golang-lru/v2"
 
 	"gregor/internal/admin/console/view"
 )
@@ -22,13 +21,14 @@ type Searches struct {
 
 	ctx     context.Context
 	running sync.WaitGroup
-	recent  *lru.Cache[string, *Search]
+
+	mu     sync.Mutex
+	recent []*Search // recent begins with the search that was used longest ago.
 }
 
 // New returns an empty Searches. All searches stop when ctx ends.
 func New(ctx context.Context) *Searches {
-	recent, _ := lru.New[string, *Search](keptSearches) // This fails only for a size that is not positive.
-	return &Searches{Budget: NewBudget(runtime.GOMAXPROCS(0)), Cursors: NewCursors(), ctx: ctx, recent: recent}
+	return &Searches{Budget: NewBudget(runtime.GOMAXPROCS(0)), Cursors: NewCursors(), ctx: ctx}
 }
 
 // Wait waits until no search runs.
@@ -41,14 +41,36 @@ func (all *Searches) Add(owner any, source Source, q *Query, row func(*Decoded) 
 		ID: rand.Text(), all: all, owner: owner, source: source, query: q, row: row,
 		page: newPage(q), due: q.Partitions, dueSince: time.Now(),
 	}
-	all.recent.Add(s.ID, s)
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.recent = append(all.recent, s)
+	if len(all.recent) > keptSearches {
+		all.forgetOne()
+	}
 	return s
+}
+
+// forgetOne forgets the oldest search of the user who has the most. So a script that loads many
+// pages does not make another user's search start over.
+func (all *Searches) forgetOne() {
+	counts, most := map[string]int{}, 0
+	for _, s := range all.recent {
+		counts[s.source.User]++
+		most = max(most, counts[s.source.User])
+	}
+	i := slices.IndexFunc(all.recent, func(s *Search) bool { return counts[s.source.User] == most })
+	all.recent = slices.Delete(all.recent, i, i+1)
 }
 
 // Find returns a recent search of the owner, or nil.
 func (all *Searches) Find(owner any, id string) *Search {
-	if s, ok := all.recent.Get(id); ok && s.owner == owner {
-		return s
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	i := slices.IndexFunc(all.recent, func(s *Search) bool { return s.ID == id && s.owner == owner })
+	if i < 0 {
+		return nil
 	}
-	return nil
+	s := all.recent[i]
+	all.recent = append(slices.Delete(all.recent, i, i+1), s)
+	return s
 }

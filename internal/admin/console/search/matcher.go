@@ -1,0 +1,90 @@
+package search
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"gregor/internal/admin/records/codec"
+	"gregor/internal/admin/records/filter"
+	"gregor/internal/protocol/record"
+	"gregor/internal/registry/client"
+)
+
+// matcher tests records against a query. A search keeps no matcher between its runs, because a
+// compiled filter refers to the last record, and thus to all records of that batch.
+type matcher struct {
+	*Query
+	where *filter.Filter // where may be nil.
+}
+
+func (q *Query) matcher() (m matcher, err error) {
+	m.Query = q
+	if q.Where != "" {
+		m.where, err = filter.Compile(q.Where, q.After.Now)
+	}
+	return m, err
+}
+
+// Check returns the mistake in Where, if there is one.
+func (q *Query) Check() error {
+	_, err := q.matcher()
+	return err
+}
+
+func (m matcher) matches(d *Decoded) (bool, error) {
+	if !m.isKey(&d.KeyPart) || !m.isIn(&d.ValuePart) && !m.isIn(&d.KeyPart) && !slices.ContainsFunc(d.Headers, m.isInHeader) {
+		return false, nil
+	}
+	if m.where == nil {
+		return true, nil
+	}
+	return m.where.Match(d.Record, d.KeyPart, d.ValuePart)
+}
+
+// missingSchema returns an error if the query looks into a key or value whose schema the console
+// cannot get. The result of matches then says nothing about the record.
+func (m matcher) missingSchema(d *Decoded) error {
+	switch {
+	case lacksSchema(&d.KeyPart) && (len(m.Key) > 0 || m.reads("key")):
+		return d.KeyPart.Err
+	case lacksSchema(&d.ValuePart) && m.reads("value"):
+		return d.ValuePart.Err
+	}
+	return nil
+}
+
+func (m matcher) reads(part string) bool {
+	return len(m.Text) > 0 || m.where != nil && m.where.Reads(part)
+}
+
+// lacksSchema is false for an id that the registry does not know, and for data that does not fit its
+// schema. Those are bad data, which no reader can decode.
+func lacksSchema(p *codec.Part) bool {
+	return errors.Is(p.Err, codec.ErrNoRegistry) || client.Status(p.Err) != 0 && !client.IsNotFound(p.Err)
+}
+
+// isKey reports whether key is the wanted key. A key that decodes to a JSON string also matches
+// without its quotes.
+func (m matcher) isKey(key *codec.Part) bool {
+	if len(m.Key) == 0 || bytes.Equal(key.Text, m.Key) {
+		return true
+	}
+	if key.Used == "" {
+		return false
+	}
+	var unquoted string
+	return json.Unmarshal(key.Text, &unquoted) == nil && unquoted == string(m.Key)
+}
+
+// isIn reports whether p contains the search text. Decoding escapes quotes and backslashes, so text
+// containing them is also searched for in the raw bytes.
+func (m matcher) isIn(p *codec.Part) bool {
+	return bytes.Contains(p.Text, m.Text) || p.Used != "" && bytes.ContainsAny(m.Text, `"\`) && bytes.Contains(p.Raw, m.Text)
+}
+
+func (m matcher) isInHeader(h record.Header) bool {
+	return strings.Contains(h.Key, string(m.Text)) || bytes.Contains(h.Value, m.Text)
+}
