@@ -56,7 +56,7 @@ type Console struct {
 
 	ctx     context.Context // ctx is cancelled by Close.
 	cancel  context.CancelFunc
-	serving sync.RWMutex // Each request read-locks serving, so that Close can wait.
+	serving sync.RWMutex // Each request read-locks serving, so that Close can wait; see response.
 }
 
 // New returns a console. It makes no connection before the first request.

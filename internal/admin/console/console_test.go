@@ -9,7 +9,9 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/admin/console/cluster"
@@ -89,6 +91,34 @@ func TestTheSearchesOfScriptsDoNotShutOutABrowser(t *testing.T) {
 		if _, err := c.finish(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), req); err != want {
 			t.Errorf("a request (of a browser: %v) gets the error %v, want %v", isBrowser, err, want)
 		}
+	}
+}
+
+// stalledResponse ignores deadlines, as a stream of HTTP/2 does while its connection is full.
+type stalledResponse struct{ *httptest.ResponseRecorder }
+
+func (stalledResponse) Write([]byte) (int, error) {
+	time.Sleep(time.Minute)
+	return 0, net.ErrClosed
+}
+
+func TestAStalledBrowserDoesNotDelayTheStop(t *testing.T) {
+	for path, accept := range map[string]string{"/login": "text/html", "/": "text/event-stream", "/static/console.css": ""} {
+		kit.Bubble(t, func(t *testing.T) {
+			c, r := newConsole(t, "PLAIN"), httptest.NewRequest("GET", path, nil)
+			r.Header.Set("Accept", accept)
+			var serving sync.WaitGroup
+			defer serving.Wait()
+			serving.Go(func() { c.ServeHTTP(stalledResponse{httptest.NewRecorder()}, r) })
+			time.Sleep(stalledWrite)
+			synctest.Wait()
+			// The simulated clock would stand still while Close waits for the lock.
+			if !c.serving.TryLock() {
+				t.Fatalf("Close would wait for the response to %s", path)
+			}
+			c.serving.Unlock()
+			c.Close()
+		})
 	}
 }
 

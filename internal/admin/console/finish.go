@@ -36,7 +36,7 @@ func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Requ
 	if req.Download == nil {
 		return false, req.Finish(ctx)
 	}
-	file := &attachment{ctx: c.ctx, w: w, download: req.Download}
+	file := &attachment{w: w, download: req.Download}
 	err = req.Download.Write(ctx, file)
 	if err != nil && file.hasBegun {
 		// The status 200 is sent. Only a broken response tells a browser or curl that the file is
@@ -66,7 +66,6 @@ func (c *Console) whileLoggedIn(r *http.Request) (context.Context, context.Cance
 // attachment is the body of a download. It sends the headers with the first write, so that an error
 // before that write can still be shown as a page.
 type attachment struct {
-	ctx      context.Context // ctx ends when the console closes.
 	w        http.ResponseWriter
 	download *pages.Download
 	hasBegun bool
@@ -78,31 +77,20 @@ func (a *attachment) Write(data []byte) (int, error) {
 		a.w.Header().Set("Content-Type", a.download.ContentType)
 		a.w.Header().Set("Content-Disposition", `attachment; filename="`+a.download.Name+`"`)
 	}
-	if err := writeNow(a.ctx, a.w, data, downloadTimeout); err != nil {
+	if err := writeNow(a.w, data, downloadTimeout); err != nil {
 		return 0, err
 	}
 	return len(data), nil
 }
 
-// writeNow sends a part of a long response. When ctx ends it gives up within a moment, so that a
-// stalled browser cannot delay the stop of the broker.
-func writeNow(ctx context.Context, w http.ResponseWriter, data []byte, timeout time.Duration) error {
+// writeNow sends a part of a long response.
+func writeNow(w http.ResponseWriter, data []byte, timeout time.Duration) error {
 	w.Header().Set("X-Accel-Buffering", "no") // Keep an nginx proxy from buffering the response.
 	control := http.NewResponseController(w)
 	_ = control.SetWriteDeadline(time.Now().Add(timeout))
 	// Clear the deadline afterwards, because HTTP/2 ends a stream at its deadline even while no
 	// write is in progress.
 	defer control.SetWriteDeadline(time.Time{})
-	hurried := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
-		_ = control.SetWriteDeadline(time.Now().Add(time.Second))
-		close(hurried)
-	})
-	defer func() {
-		if !stop() {
-			<-hurried // The response must not be used after its handler has returned.
-		}
-	}()
 	if _, err := w.Write(data); err != nil {
 		return err
 	}

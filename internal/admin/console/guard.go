@@ -73,5 +73,5 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request) {
 		}
 		_ = control.SetReadDeadline(time.Time{})
 	}
-	c.mux.ServeHTTP(w, r)
+	c.mux.ServeHTTP(response{w, &c.serving}, r)
 }

@@ -70,5 +70,5 @@ func (c *Console) send(w http.ResponseWriter, u update) error {
 		return err
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	return writeNow(c.ctx, w, fmt.Appendf(nil, "data: %s\n\n", data), waitTimeout)
+	return writeNow(w, fmt.Appendf(nil, "data: %s\n\n", data), waitTimeout)
 }

@@ -54,14 +54,15 @@ type Problems struct {
 // Result is what a search has found so far.
 type Result struct {
 	Problems
-	Matches    []Match
-	partitions []int32 // partitions are those of the query.
-	Next       *Cursor // Next is nil unless there is a next page.
+	Matches []Match
+	Next    *Cursor // Next is nil unless there is a next page.
 
 	Unfinished, Stopped bool
 	Follows             bool // Follows is set if the pass is one over new records.
 	Began               time.Time
 	Passed, Total       int64 // Passed and Total count the offsets of the pass.
+
+	partitions []int32 // partitions are those of the query.
 }
 
 // Covers reports whether the search has begun with a partition.
