@@ -20,7 +20,8 @@ func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Requ
 	if req.Finish == nil && req.Download == nil {
 		return false, nil
 	}
-	// A browser waits only briefly for a search, so the long searches of scripts do not shut it out.
+	// A browser waits only briefly for a search, so the long searches of scripts do not shut it
+	// out.
 	if req.Download != nil || !req.Updates {
 		if !c.waits.try() {
 			return false, errBusy

@@ -13,8 +13,9 @@ const stalledWrite = time.Second
 // Deadlines cannot do that, because HTTP/2 does not interrupt a write to a full connection.
 //
 // The request gives up its read lock during a long write, so the console may be closed when the
-// write returns. That is safe, because a page has done all its work before it writes, and streams and
-// downloads end with their context. The write itself ends when the listener closes its connections.
+// write returns. That is safe, because a page has done all its work before it writes, and streams
+// and downloads end with their context. The write itself ends when the listener closes its
+// connections.
 type response struct {
 	http.ResponseWriter
 	serving *sync.RWMutex

@@ -17,7 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// slowSite has v0 at the start of its topic. A quota keeps the console from v1 until hurry is called.
+// slowSite has v0 at the start of its topic. A quota keeps the console from v1 until hurry is
+// called.
 func slowSite(t *testing.T) (s *site, hurry func()) {
 	s = newSite(t, 1, keepOld, "quota.window.num=2")
 	s.write(0, 1, 1)

@@ -111,7 +111,8 @@ func (l *recordList) findSearch() (*search.Search, error) {
 // A filter may have to read the whole topic, so a registry that is down does not repeat its search.
 func (l *recordList) startsOver(result search.Result) bool {
 	hasFailed := result.Err != nil && !errors.Is(result.Err, filter.ErrTooCostly)
-	// Another pass would put the old records of a partition that has come back above the newest ones.
+	// Another pass would put the old records of a partition that has come back above the newest
+	// ones.
 	hasComeBack := slices.ContainsFunc(l.partitions, func(p *cluster.Partition) bool { return p.End >= 0 && !result.Covers(p.Partition) })
 	return l.follows() && !result.Unfinished && (hasFailed || hasComeBack || result.RegistryDown && !l.hasFilter())
 }

@@ -53,7 +53,8 @@ func NewBudget(processors int) *Budget {
 }
 
 // beginExport reports whether there is room for an export. If so, the caller must call endExport.
-// A user who has logged in gets only one, so that this user's slow downloads cannot shut out others.
+// A user who has logged in gets only one, so that this user's slow downloads cannot shut out
+// others.
 func (b *Budget) beginExport(user string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -174,7 +175,8 @@ func (t *turn) pace(ctx context.Context, limit time.Duration) error {
 }
 
 // pay charges a small part of the debt, and pauses. Every charge also delays the other readers. If
-// a costly filter paid for a record at once, they would get only one workSlice for each such record.
+// a costly filter paid for a record at once, they would get only one workSlice for each such
+// record.
 func (t *turn) pay(ctx context.Context) {
 	payment := min(t.debt, maxPayment)
 	t.debt -= payment

@@ -60,8 +60,8 @@ func (m matcher) reads(part string) bool {
 	return len(m.Text) > 0 || m.where != nil && m.where.Reads(part)
 }
 
-// lacksSchema is false for an id that the registry does not know, and for data that does not fit its
-// schema. Those are bad data, which no reader can decode.
+// lacksSchema is false for an id that the registry does not know, and for data that does not fit
+// its schema. Those are bad data, which no reader can decode.
 func lacksSchema(p *codec.Part) bool {
 	return errors.Is(p.Err, codec.ErrNoRegistry) || client.Status(p.Err) != 0 && !client.IsNotFound(p.Err)
 }
