@@ -5,6 +5,7 @@
 package when
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -67,8 +68,9 @@ func fromMilliseconds(ms int64) (time.Time, error) {
 	return time.UnixMilli(ms).UTC(), nil
 }
 
-// beforeEpoch returns the error for a time before 1970. In ListOffsets, negative timestamps have
-// special meanings, such as the latest offset.
+// ErrBefore1970 refuses a negative timestamp, which has a special meaning in ListOffsets.
+var ErrBefore1970 = errors.New("is before 1970, the earliest time in Kafka. To get the first record, use the earliest offset")
+
 func beforeEpoch(text string) error {
-	return fmt.Errorf("%q is before 1970, the earliest time in Kafka. To get the first record, use the earliest offset", text)
+	return fmt.Errorf("%q %w", text, ErrBefore1970)
 }

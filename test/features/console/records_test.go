@@ -132,6 +132,7 @@ func TestTheSearchFormTakesWhatPeopleTypeAndExplainsTheRest(t *testing.T) {
 		s.expectValues(logRecords+"&from=time&partition=1&at="+at, "v0", "v3")
 	}
 	s.expectValues(logRecords + "&from=time&at=7d")
+	s.expectValues(logRecords + "&from=time&at=0")
 	s.expectValues(logRecords + "&where=value.absent>1")
 	s.expectValues(logRecords+"&from=oldest&resume=1:1", "v1", "v3", "v4")
 	for query, reason := range map[string]string{

@@ -2,6 +2,7 @@ package pages
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -37,23 +38,20 @@ func (r *Request) position(where string, now time.Time) (p position, err error) 
 	return p, err
 }
 
-// parseTime is like when.Parse. But released addresses may also have any duration of Go, and times
-// before 1970, which mean the start.
+// parseTime is like when.Parse. But in released addresses a duration such as 0 or +1h means that
+// long ago, and a time before 1970 means the start.
 func parseTime(text string, now time.Time) (time.Time, error) {
-	at, mistake := when.Parse(text, now)
-	if mistake == nil {
-		return at, nil
+	if ago, err := time.ParseDuration(strings.TrimSpace(text)); err == nil {
+		text = ago.String()
 	}
-	text = strings.TrimSpace(text)
-	if ago, err := time.ParseDuration(text); err == nil {
-		return time.UnixMilli(max(0, now.Add(-ago.Abs()).UnixMilli())), nil
+	at, err := when.Parse(text, now)
+	switch {
+	case errors.Is(err, when.ErrBefore1970):
+		return time.UnixMilli(0), nil
+	case err != nil:
+		return at, invalid("%v", err)
 	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return time.UnixMilli(max(0, at.UnixMilli())), nil
-		}
-	}
-	return at, invalid("%v", mistake)
+	return at, nil
 }
 
 // timestamp returns what to ask ListOffsets for.

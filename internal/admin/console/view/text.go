@@ -95,23 +95,13 @@ func Indent(b []byte) (text string, ok bool) {
 // indentedBytes estimates the size of the JSON text b after indenting. With deep nesting, that size
 // grows with the square of len(b).
 func indentedBytes(b []byte) int64 {
-	size, depth, inString := int64(len(b)), int64(0), false
-	for i := 0; i < len(b); i++ {
-		switch c := b[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			inString = !inString
-		case inString:
-		case c == '[' || c == '{':
-			depth++
-			size += 4 * depth
-		case c == ']' || c == '}':
-			depth = max(0, depth-1)
-		case c == ',':
-			size += 2 * depth
+	size := int64(len(b))
+	codec.VisitLevels(b, func(mark byte, depth int) {
+		size += 2 * int64(depth)
+		if mark != ',' { // The closing bracket gets a line too.
+			size += 2 * int64(depth)
 		}
-	}
+	})
 	return size
 }
 

@@ -2,4 +2,7 @@
 // decodes registry schemas, the formats of Kafka's standard serializers, and the records of
 // internal topics. Unless the user chooses a format, a Decoder guesses it. Data that cannot be
 // decoded is returned unchanged, together with the reason.
+//
+// [Decoder.Line] writes a whole record as JSON, and [ParseLine] and [Typed.Encode] lead back to
+// bytes.
 package codec

@@ -43,6 +43,13 @@ func isJSON(text []byte) bool {
 }
 
 func depthOf(json []byte) (deepest int) {
+	VisitLevels(json, func(_ byte, depth int) { deepest = max(deepest, depth) })
+	return deepest
+}
+
+// VisitLevels calls visit with each opening bracket and each comma outside of strings, and with the
+// depth of what follows. The JSON need not be valid.
+func VisitLevels(json []byte, visit func(mark byte, depth int)) {
 	depth, inString := 0, false
 	for i := 0; i < len(json); i++ {
 		switch c := json[i]; {
@@ -53,12 +60,13 @@ func depthOf(json []byte) (deepest int) {
 		case inString:
 		case c == '[' || c == '{':
 			depth++
-			deepest = max(deepest, depth)
+			visit(c, depth)
 		case c == ']' || c == '}':
-			depth--
+			depth = max(0, depth-1)
+		case c == ',':
+			visit(c, depth)
 		}
 	}
-	return deepest
 }
 
 // IsText reports whether b is valid UTF-8 and has no control characters other than white space.
