@@ -93,7 +93,7 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 
 	schemas := newRegistry(t)
 	c := startSingle(t, s, schemas.setting(), "remote.log.backup.interval.ms=600000")
-	c.tiered(t, 1, "restore --at yesterday", "a time with its zone")
+	c.tiered(t, 1, "restore --at tuesday", "is not a time")
 	c.tiered(t, 1, "restore --at 2001-01-01T00:00:00Z", "no topic from")
 	c.tiered(t, 0, "restore --execute"+at, "Restored 1 topic", "newer than the chosen time: later", "leaves out 4 segments")
 	if !s.hasSaved(t, func(l backup.Log) bool { return l.LeaderEpoch > 100 }) {
