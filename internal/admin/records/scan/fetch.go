@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -51,8 +52,11 @@ func (s *scan) fetchPatiently(ctx context.Context, c *cursor) (size int, err err
 	if !request.IsTransient(err) {
 		return size, err
 	}
+	// The wait for a quota does not count, or one change of the leader after it would end the scan.
+	deadline := time.Now().Add(s.options.Patience - s.throttled)
+	again := func(err error) bool { return request.IsTransient(err) && time.Since(deadline) < s.throttled }
 	// From here on the partition is fetched alone, because another partition may have a hung disk.
-	err = request.Retry(ctx, s.options.Patience, func() error {
+	err = backoff.Retry(ctx, backoff.Backoff{First: 20 * time.Millisecond, Max: time.Second}, again, func() error {
 		if err := s.refresh(ctx); err != nil {
 			return err
 		}
@@ -143,6 +147,7 @@ func (r reply) isWithheld() bool { return len(r.answers) == 0 && !r.mutedUntil.I
 func (s *scan) askWhenAllowed(ctx context.Context, leader int32, req *kmsg.FetchRequest) (reply, error) {
 	since := time.Now()
 	for {
+		s.throttled += max(0, time.Until(s.quota.mutedUntil[leader]))
 		if err := s.quota.await(ctx, leader, since); err != nil {
 			return reply{}, err
 		}

@@ -3,6 +3,7 @@ package scan
 import (
 	"context"
 	"errors"
+	"time"
 
 	"gregor/internal/protocol/record"
 )
@@ -14,7 +15,8 @@ const maxResponseBytes = 8 << 20
 type scan struct {
 	*Topic
 	cursors       []*cursor
-	heldBytes     int // heldBytes is the sum over the cursors.
+	heldBytes     int           // heldBytes is the sum over the cursors.
+	throttled     time.Duration // throttled is how long the scan has waited for quotas.
 	shareBytes    int
 	maxFetchBytes int // maxFetchBytes limits the answer for one partition.
 	// silent has the leaders that the scan has given up, so that it does not wait for a leader

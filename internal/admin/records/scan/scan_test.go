@@ -291,3 +291,21 @@ func TestAScanWaitsForAQuotaAndSaysSoOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWaitForAQuotaIsNoWaitForALeader(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c := filled(1, 3, 1)
+		topic, ranges := open(t, c, Options{}, Selection{})
+		c.logs[0].leader = 1
+		c.spoil = func(resp *kmsg.FetchResponse) {
+			if c.fetches == 2 {
+				*resp = kmsg.FetchResponse{ThrottleMillis: 60_000}
+				c.logs[0].leader = 2
+			}
+		}
+		var got []written
+		_, err := topic.Forward(t.Context(), ranges, into(&got))
+		kit.Must(t, err)
+		wantSame(t, "after two new leaders", got, merged(c, Options{}, false))
+	})
+}
