@@ -3,6 +3,7 @@ package interop
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,8 +15,9 @@ import (
 // measuredCluster is one side of the comparison of metrics. Node 1 is a broker and the only
 // controller. Broker 2 comes and goes.
 type measuredCluster struct {
-	addr         string // of node 1
-	port         int    // the first of three ports: those of node 1, of its controller, and of broker 2
+	addr         string   // of node 1
+	port         int      // the first of three ports: those of node 1, of its controller, and of broker 2
+	extra        []string // additional settings of both nodes
 	launchBroker func() (stop func())
 	stopBroker   func()
 }
@@ -23,11 +25,11 @@ type measuredCluster struct {
 func (m *measuredCluster) brokerPort() int { return m.port + 2 }
 
 func (m *measuredCluster) settings(more ...string) []string {
-	return append([]string{
+	return slices.Concat([]string{
 		"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=1@localhost:", m.port+1),
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1",
 		"auto.leader.rebalance.enable=false",
-	}, more...)
+	}, m.extra, more)
 }
 
 func (m *measuredCluster) brokerSettings() []string {
@@ -44,8 +46,8 @@ func (m *measuredCluster) startBroker(t *testing.T) {
 }
 
 // startMeasuredGregor starts a cluster whose node 1 serves its metrics at url.
-func startMeasuredGregor(t *testing.T, url string) *measuredCluster {
-	m := &measuredCluster{port: kit.FreePorts(t, 3)}
+func startMeasuredGregor(t *testing.T, url string, extra ...string) *measuredCluster {
+	m := &measuredCluster{port: kit.FreePorts(t, 3), extra: extra}
 	m.addr = kit.Start(t, kit.Options{Ours: true, Port: m.port, Extra: m.settings(
 		"process.roles=broker,controller", "web.listener="+url,
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", m.port, m.port+1),
@@ -59,7 +61,7 @@ func startMeasuredGregor(t *testing.T, url string) *measuredCluster {
 }
 
 // startMeasuredKafka starts a cluster whose node 1 writes its beans into dir.
-func startMeasuredKafka(t *testing.T, dir string) *measuredCluster {
+func startMeasuredKafka(t *testing.T, dir string, extra ...string) *measuredCluster {
 	k := kafka(t)
 	start := func(o reference.NodeOptions) *reference.Node {
 		n, err := k.StartNode(t.Context(), o)
@@ -67,7 +69,7 @@ func startMeasuredKafka(t *testing.T, dir string) *measuredCluster {
 		t.Cleanup(n.Kill)
 		return n
 	}
-	m := &measuredCluster{port: kit.FreePorts(t, 3)}
+	m := &measuredCluster{port: kit.FreePorts(t, 3), extra: extra}
 	m.addr = start(reference.NodeOptions{
 		Dir: dir, DataDir: t.TempDir(), Port: m.port, NodeID: 1, Extra: m.settings(),
 		Main: "KafkaWithBeans", Classes: kit.MustGet(k.Compile(t.Context(), filepath.Join("java", "KafkaWithBeans.java"))),

@@ -74,6 +74,11 @@ func readBeans(t *testing.T, dir string) map[string][]bean {
 			name += attribute
 		}
 		all[comparableName(name)] = append(all[comparableName(name)], b)
+		// The count of a timer keeps its suffix.
+		if m[3] == "count" {
+			count := comparableName(name + "count")
+			all[count] = append(all[count], b)
+		}
 	}
 	return all
 }
@@ -103,7 +108,7 @@ func sumOfBeans(beans []bean, labels map[string]string) (sum float64) {
 
 // Each metric with one of Kafka's names must have Kafka's values, unless it is listed above. The
 // test compares node 1: alone, with a second broker, after that broker's stop, and after its
-// return. Tiered storage is off, so neither side has the metrics of tiered storage.
+// return. The metrics of tiered storage have a test of their own.
 func TestMetricsHaveTheValuesOfKafkasJMX(t *testing.T) {
 	url := fmt.Sprint("http://localhost:", kit.FreePort(t))
 	dir := t.TempDir()
@@ -125,15 +130,24 @@ func TestMetricsHaveTheValuesOfKafkasJMX(t *testing.T) {
 			stage.run(side, t)
 		}
 		kit.Eventually(t, func() error {
-			resp := kit.MustGet(http.Get(url + "/metrics"))
-			defer resp.Body.Close()
-			page := string(kit.MustGet(io.ReadAll(resp.Body)))
-			if !strings.Contains(page, stage.reached+"\n") {
-				return fmt.Errorf("the metrics lack %s", stage.reached)
+			page, err := metricsWith(url, stage.reached)
+			if err != nil {
+				return err
 			}
 			return compareWithBeans(page, readBeans(t, dir), stage.skipped)
 		})
 	}
+}
+
+// metricsWith returns the page of metrics at url, or an error if the page lacks a series.
+func metricsWith(url, series string) (string, error) {
+	resp := kit.MustGet(http.Get(url + "/metrics"))
+	defer resp.Body.Close()
+	page := string(kit.MustGet(io.ReadAll(resp.Body)))
+	if !strings.Contains(page, series+"\n") {
+		return "", fmt.Errorf("the metrics lack %s", series)
+	}
+	return page, nil
 }
 
 // compareWithBeans compares all kafka_* metrics of a page, except for the skipped values.

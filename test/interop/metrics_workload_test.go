@@ -43,13 +43,18 @@ func (m *measuredCluster) countedWorkload(t *testing.T) {
 	produceCounted(c, "transactional", key, 1, batches.BuilderOptions{Transactional: true, Producer: next})
 
 	for topic, offset := range map[string]int64{"plain": 3, "transactional": 0, "beyond": 99, "missing": 0} {
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.FetchOffset = offset
-		p.PartitionMaxBytes = 1 << 20
-		req := kmsg.NewPtrFetchRequest()
-		req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		c.Ask(12, req)
+		fetchCounted(c, topic, offset)
 	}
+}
+
+// fetchCounted sends one Fetch request, and accepts any answer.
+func fetchCounted(c *kit.Conn, topic string, offset int64) {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.FetchOffset = offset
+	p.PartitionMaxBytes = 1 << 20
+	req := kmsg.NewPtrFetchRequest()
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	c.Ask(12, req)
 }
 
 func beginCounted(t *testing.T, c *kit.Conn, id int64, epoch int16) {
