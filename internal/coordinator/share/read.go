@@ -3,13 +3,12 @@ package share
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/aborted"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
 )
 
@@ -164,13 +163,14 @@ func (p *partition) forgetPending() {
 func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64) (extents []extent, err error) {
 	scanner := record.NewScanner(p.replica.RecordsUnlessHung(res), headerChunk)
 	defer scanner.Close()
+	transactions := trackAborted(res)
 	for at, end, more := int64(0), int64(res.Slice.Len()), true; at < end && more; {
 		b, size, err := scanner.Header(at, end)
 		if err != nil {
 			return extents, err
 		}
 		acquired := false
-		if b.NumRecords() == 0 || isAborted(b, res.Aborted) {
+		if transactions.Next(b) || b.NumRecords() == 0 {
 			p.window.Skip(offset, b.LastOffset())
 		} else {
 			p.window.Skip(offset, b.BaseOffset()-1)
@@ -186,8 +186,10 @@ func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64)
 	return extents, nil
 }
 
-func isAborted(b record.Batch, aborted []logfile.AbortedTxn) bool {
-	return b.IsTransactional() && slices.ContainsFunc(aborted, func(t logfile.AbortedTxn) bool {
-		return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() < t.LastOffset
-	})
+func trackAborted(res *replica.ReadResult) *aborted.Tracker {
+	listed := make([]aborted.Transaction, len(res.Aborted))
+	for i, txn := range res.Aborted {
+		listed[i] = aborted.Transaction{ProducerID: txn.ProducerID, FirstOffset: txn.FirstOffset}
+	}
+	return aborted.NewTracker(listed)
 }
