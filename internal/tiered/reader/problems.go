@@ -87,11 +87,11 @@ func (r *Reader) noteFailedRead(l tiered.Log, offset int64, err error) {
 }
 
 // noteServed counts a read that has returned the records up to end. The caller holds mu.
-func (r *Reader) noteServed(rd *read, end, bytes int64, now time.Time) {
+func (r *Reader) noteServed(rd *read, end, bytes int64) {
 	counts := r.counters.of(rd.partition.Topic)
 	counts.FetchRequests++
 	counts.FetchBytes += bytes
-	r.served.Add(float64(bytes), now)
+	r.served.Charge(bytes)
 	delete(rd.segment.badReads, rd.Offset)
 	if p := r.problems[rd.partition]; p != nil && rd.Offset <= p.offset && p.offset < end {
 		delete(r.problems, rd.partition)

@@ -87,12 +87,9 @@ func (r *Reader) throttle() time.Duration {
 		return 0
 	}
 	limit := r.o.MaxBytesPerSecond()
-	if limit <= 0 || limit == math.MaxInt64 {
-		return 0
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	wait := r.served.Wait(float64(limit), time.Now())
+	wait := r.served.Wait(limit, time.Now())
 	if wait > 0 {
 		r.counters.throttleTimes.Add(wait)
 	}
@@ -272,7 +269,7 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	streamed := before + selected.bytes
 	rd.stream.from = cursor{offset: rd.Offset, segment: key, place: selected.first, streamed: before}
 	rd.stream.to = cursor{offset: w.next, segment: key, place: w.place, streamed: streamed}
-	r.noteServed(rd, w.next, selected.bytes, now)
+	r.noteServed(rd, w.next, selected.bytes)
 	w.spendPassed(start)
 	r.dispatch(now)
 	r.readAhead(rd, w.position, streamed, now)

@@ -264,21 +264,25 @@ func TestAFollowerGetsTheStateAfterASegment(t *testing.T) {
 	})
 }
 
+// The sizes are a fraction of the quota's window, nearly all of it, and several windows.
 func TestTheQuotaLimitsAllReadsOfTheBroker(t *testing.T) {
 	const limit = 10_000
-	run(t, setup{reader: Options{MaxBytesPerSecond: func() int64 { return limit }}}, func(w *world) {
-		begin := time.Now()
-		for i := range int32(2) {
-			l := w.newLog("t", i)
-			l.fill(1, 400, 1000)
-			l.mustConsume(0, 5000)
-		}
-		stats := w.reader.Stats()
-		rate := float64(stats.Topics["t"].FetchBytes) / time.Since(begin).Seconds()
-		if rate < 0.8*limit || rate > 1.25*limit || stats.ThrottleTimes.Total() == 0 {
-			w.t.Errorf("%.0f bytes a second were read, with %d waits; want %d", rate, stats.ThrottleTimes.Total(), limit)
-		}
-	})
+	for _, readBytes := range []int{5000, 90_000, 300_000} {
+		run(t, setup{reader: Options{MaxBytesPerSecond: func() int64 { return limit }}}, func(w *world) {
+			begin := time.Now()
+			for i := range int32(2) {
+				l := w.newLog("t", i)
+				l.fill(1, 2000, 1000)
+				l.mustConsume(0, readBytes)
+			}
+			stats := w.reader.Stats()
+			rate := float64(stats.Topics["t"].FetchBytes) / time.Since(begin).Seconds()
+			if rate < 0.9*limit || rate > 1.1*limit || stats.ThrottleTimes.Total() == 0 {
+				w.t.Errorf("reads of %d bytes got %.0f bytes a second, with %d waits; want %d",
+					readBytes, rate, stats.ThrottleTimes.Total(), limit)
+			}
+		})
+	}
 }
 
 func TestASearchThatMayNotWaitAsksOnlyTheCatalog(t *testing.T) {

@@ -102,7 +102,7 @@ type Reader struct {
 	jobs     jobs
 	streams  streams
 	problems map[tiered.Partition]*problem
-	served   *quota.Rate
+	served   tiered.Quota
 	counters counters
 	sweeper  *time.Timer // nil while there is nothing to sweep
 }
@@ -119,7 +119,7 @@ func New(o Options) *Reader {
 		lines:      logging.NewLogLimiter(o.Log),
 		stateSlots: make(chan struct{}, concurrentStates),
 		problems:   map[tiered.Partition]*problem{},
-		served:     quota.NewRate(o.QuotaWindow),
+		served:     tiered.Quota{Window: o.QuotaWindow},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.pages = pageCache{limit: o.CacheBytes, buffers: &r.buffers}

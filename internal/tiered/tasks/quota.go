@@ -9,26 +9,19 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/turn"
-	"gregor/internal/network/quota"
+	"gregor/internal/tiered"
 )
 
 // quotaRecheck is how often a waiting upload checks whether the quota has been raised.
 const quotaRecheck = time.Second
 
-// copyQuota limits the rate at which a broker uploads segments to the remote store (KIP-956). As in
-// Kafka, an upload waits until the quota is no longer exceeded. The whole segment is then counted
-// at once.
-//
-// Kafka forgets the counted bytes when its sampling window has passed, so large segments can far
-// exceed the quota. copyQuota instead lets the count drain at the configured rate.
+// copyQuota lets uploads wait for the broker's quota, and records how long they wait.
 type copyQuota struct {
-	limit  func() int64
-	window quota.Window
+	limit func() int64
 	// An upload holds this mutex while it waits for the quota, so that uploads proceed in order of
-	// arrival. The mutex also guards the next two fields.
+	// arrival. The mutex also guards the next field.
 	waiting turn.Mutex
-	used    float64 // bytes counted against the quota at the time usedAt
-	usedAt  time.Time
+	used    tiered.Quota
 	unused  atomic.Int64 // refunded bytes, not yet subtracted from copyQuota.used
 
 	mu    sync.Mutex // no other lock is acquired while mu is held
@@ -48,8 +41,10 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 	}
 	defer q.waiting.Unlock()
 	for {
-		wait := q.tryTake(size, time.Now())
+		q.used.Charge(-q.unused.Swap(0))
+		wait := q.used.Wait(q.limit(), time.Now())
 		if wait == 0 {
+			q.used.Charge(size)
 			return nil
 		}
 		q.noteWait(wait)
@@ -62,27 +57,6 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 // refund gives back the bytes that were charged for a segment whose upload never began, so that
 // retries do not exhaust the quota.
 func (q *copyQuota) refund(size int64) { q.unused.Add(size) }
-
-// tryTake charges size bytes and returns 0 if the quota allows a copy. Otherwise it returns how
-// long to wait.
-func (q *copyQuota) tryTake(size int64, now time.Time) time.Duration {
-	q.used -= float64(q.unused.Swap(0))
-	limit := float64(q.limit())
-	if limit <= 0 {
-		q.used = 0
-		return 0
-	}
-	q.used = max(0, q.used-limit*now.Sub(q.usedAt).Seconds())
-	q.usedAt = now
-	burst := time.Duration(max(q.window.Samples-1, 1)) * q.window.Width
-	seconds := q.used/limit - burst.Seconds()
-	if seconds > 0 {
-		const year = 365 * 24 * 3600 // keeps the duration from overflowing
-		return max(time.Duration(min(seconds, year)*float64(time.Second)), time.Millisecond)
-	}
-	q.used += float64(size)
-	return 0
-}
 
 func (q *copyQuota) noteWait(length time.Duration) {
 	q.mu.Lock()

@@ -112,7 +112,7 @@ func New(o Options) *Tasks {
 		stop:     stop,
 		wake:     make(chan struct{}, 1),
 		logLimit: logging.NewLogLimiter(o.Log),
-		quota:    &copyQuota{limit: o.CopyBytesPerSecond, window: o.CopyWindow},
+		quota:    &copyQuota{limit: o.CopyBytesPerSecond, used: tiered.Quota{Window: o.CopyWindow}},
 		pace:     pace{bytesPerSecond: o.UploadBytesPerSecond},
 	}
 	t.partitions.Store(&map[tiered.Partition]*partition{})
