@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -49,6 +50,7 @@ func TestAnExportThatBreaksOffDoesNotLookComplete(t *testing.T) {
 		}
 	}
 	s.expect(http.StatusBadGateway, logRecords+"&export=csv&from=offset&at=200", "offsets 200 to 200")
+	s.expect(http.StatusOK, logRecords+"&text=absent", "The search is incomplete.", "offsets 200 to 200")
 }
 
 func TestStalledDownloadsHoldUpNeitherSearchesNorTheBroker(t *testing.T) {
@@ -84,6 +86,39 @@ func TestAnExportFailsIfItsFilterLacksASchema(t *testing.T) {
 		}
 		for _, query := range []string{"", "key=v0", "where=offset==0", "text=T&value-as=text"} {
 			s.expectValues(logRecords+"&export=json&"+query, "v0")
+		}
+	}
+}
+
+func TestASearchThatLacksASchemaDoesNotLookComplete(t *testing.T) {
+	t.Parallel()
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/schemas/ids/1":
+			http.Error(w, `{"error_code":40403}`, http.StatusNotFound)
+		case "/schemas/ids/2":
+			w.WriteHeader(http.StatusForbidden)
+		case "/schemas/ids/3":
+			fmt.Fprint(w, `{"schema":"\"E\"","references":[{"name":"E","subject":"lost","version":1}]}`)
+		case "/subjects/lost/versions/1":
+			http.Error(w, `{"error_code":40401}`, http.StatusNotFound)
+		default:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	t.Cleanup(registry.Close)
+	reasons := []string{"Forbidden", "version 1 of lost", "not available"}
+	s := newSite(t, len(reasons), "web.console.schema.registry.url="+registry.URL)
+	for p, reason := range reasons {
+		// The first record is bad data, which must not hide the trouble with the second.
+		for _, id := range []int{1, p + 2} {
+			kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Partition: int32(p), Value: []byte{0, 0, 0, 0, byte(id), 84}})
+		}
+		page := fmt.Sprint(logRecords, "&from=oldest&partition=", p)
+		s.expect(http.StatusOK, page+"&where=value>1", "The search is incomplete.", reason)
+		s.expect(http.StatusOK, page+"&where=offset>1", "reached the end")
+		if resp, body := get(t, s.base+page+"&where=value>1&export=json"); resp.StatusCode == http.StatusOK {
+			t.Errorf("an export that meets %q looks complete: %s", reason, body)
 		}
 	}
 }

@@ -2,9 +2,11 @@ package pages
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
 )
@@ -59,7 +61,11 @@ func (l *recordList) summary(result search.Result) string {
 	case l.from() == "newest":
 		text = "Newest first."
 	}
-	if result.Next == nil && (l.hasFilter() || !l.follows()) {
+	isLeftOut := func(p *cluster.Partition) bool { return !result.Covers(p.Partition) }
+	switch {
+	case result.LacksSchema || len(result.Skipped) > 0 || slices.ContainsFunc(l.partitions, isLeftOut):
+		text += " The search is incomplete."
+	case result.Next == nil && (l.hasFilter() || !l.follows()):
 		text += " The search has reached the end."
 	}
 	return text

@@ -46,11 +46,12 @@ func (m matcher) matches(d *Decoded) (bool, error) {
 
 // missingSchema returns an error if the query looks into a key or value whose schema the console
 // cannot get. The result of matches then says nothing about the record.
-func (m matcher) missingSchema(d *Decoded) error {
+func (m matcher) missingSchema(d *Decoded, isRegistryDown bool) error {
+	isMissing := func(p *codec.Part) bool { return p.Err != nil && (isRegistryDown || lacksSchema(p)) }
 	switch {
-	case lacksSchema(&d.KeyPart) && (len(m.Key) > 0 || m.reads("key")):
+	case isMissing(&d.KeyPart) && (len(m.Key) > 0 || m.reads("key")):
 		return d.KeyPart.Err
-	case lacksSchema(&d.ValuePart) && m.reads("value"):
+	case isMissing(&d.ValuePart) && m.reads("value"):
 		return d.ValuePart.Err
 	}
 	return nil
@@ -63,7 +64,7 @@ func (m matcher) reads(part string) bool {
 // lacksSchema is false for an id that the registry does not know, and for data that does not fit
 // its schema. Those are bad data, which no reader can decode.
 func lacksSchema(p *codec.Part) bool {
-	return errors.Is(p.Err, codec.ErrNoRegistry) || client.Status(p.Err) != 0 && !client.IsNotFound(p.Err)
+	return errors.Is(p.Err, codec.ErrNoRegistry) || client.Status(p.Err) != 0 && client.Code(p.Err) != client.SchemaNotFound
 }
 
 // isKey reports whether key is the wanted key. A key that decodes to a JSON string also matches

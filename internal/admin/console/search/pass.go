@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -35,7 +36,7 @@ func (s *Search) readPass(ctx context.Context) (err error) {
 		}
 	}
 	rest, err := r.read(ctx, s.page.unread, s.query.Backward, func(d *Decoded) error {
-		s.noteNotDecoded(d, r.decoder.GaveUp())
+		s.noteNotDecoded(m, d, r.decoder.GaveUp())
 		return s.visit(m, d)
 	})
 	s.mu.Lock()
@@ -98,14 +99,17 @@ func (s *Search) noteSkipped(err error) {
 	}
 }
 
-func (s *Search) noteNotDecoded(d *Decoded, isRegistryDown bool) {
+func (s *Search) noteNotDecoded(m matcher, d *Decoded, isRegistryDown bool) {
 	if d.err() == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.problems.RegistryDown = s.problems.RegistryDown || isRegistryDown
-	if s.problems.NotDecoded == "" {
-		s.problems.NotDecoded = fmt.Sprintf("At offset %d of partition %d: %v", d.Offset, d.Partition, d.err())
+	// A missing schema hides matches, so it takes the place of an earlier record with bad data.
+	missing := m.missingSchema(d, isRegistryDown)
+	if s.problems.NotDecoded == "" || missing != nil && !s.problems.LacksSchema {
+		s.problems.NotDecoded = fmt.Sprintf("At offset %d of partition %d: %v", d.Offset, d.Partition, cmp.Or(missing, d.err()))
+		s.problems.LacksSchema = missing != nil
 	}
 }

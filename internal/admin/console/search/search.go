@@ -47,7 +47,8 @@ type run struct {
 type Problems struct {
 	Err          error    // Err has ended the search.
 	Skipped      []string // Skipped describes the first few batches and partitions that were unreadable.
-	NotDecoded   string   // NotDecoded describes the first record that could not be decoded.
+	NotDecoded   string   // NotDecoded describes one record that could not be decoded.
+	LacksSchema  bool     // LacksSchema is set if the query has needed a schema that it could not get.
 	RegistryDown bool
 }
 
