@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net/url"
-	"slices"
 	"time"
 
 	"gregor/internal/admin/console/cluster"
@@ -93,10 +92,7 @@ type searchOwner struct {
 func (l *recordList) findSearch() (*search.Search, error) {
 	owner := searchOwner{l.Kafka, l.topic.ID, view.With(l.address)}
 	s := l.Searches.Find(owner, cmp.Or(l.searchID, l.Query.Get(searchParameter)))
-	if s != nil && !l.startsOver(s.Result()) {
-		if l.follows() {
-			s.Follow(l.ends())
-		}
+	if s != nil && (!l.follows() || !l.startsOver(s.Result()) && s.Follow(l.ends())) {
 		return s, nil
 	}
 	q, err := l.searchQuery(l.topic, reachable(l.partitions))
@@ -111,10 +107,7 @@ func (l *recordList) findSearch() (*search.Search, error) {
 // A filter may have to read the whole topic, so a registry that is down does not repeat its search.
 func (l *recordList) startsOver(result search.Result) bool {
 	hasFailed := result.Err != nil && !errors.Is(result.Err, filter.ErrTooCostly)
-	// Another pass would put the old records of a partition that has come back above the newest
-	// ones.
-	hasComeBack := slices.ContainsFunc(l.partitions, func(p *cluster.Partition) bool { return p.End >= 0 && !result.Covers(p.Partition) })
-	return l.follows() && !result.Unfinished && (hasFailed || hasComeBack || result.RegistryDown && !l.hasFilter())
+	return !result.Unfinished && (hasFailed || result.RegistryDown && !l.hasFilter())
 }
 
 func (l *recordList) ends() map[int32]int64 {

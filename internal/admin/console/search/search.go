@@ -150,12 +150,20 @@ func (s *Search) SetStopped(stopped bool) {
 }
 
 // Follow gives a finished backward search another pass, if partitions have grown. ends has the
-// present end offsets.
-func (s *Search) Follow(ends map[int32]int64) {
+// present end offsets, or -1 for a partition that does not answer.
+//
+// Follow returns false if a partition has come back that the first pass had to leave out. The
+// caller must then start over, because a pass would put its old records above the newest ones.
+func (s *Search) Follow(ends map[int32]int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.due) > 0 || s.problems.Err != nil {
-		return
+		return true
+	}
+	for partition, end := range ends {
+		if _, isKnown := s.page.ends[partition]; !isKnown && end >= 0 {
+			return false
+		}
 	}
 	for partition, end := range ends {
 		if end > s.page.ends[partition] {
@@ -164,4 +172,5 @@ func (s *Search) Follow(ends map[int32]int64) {
 	}
 	s.follows = true
 	s.dueSince = time.Now()
+	return true
 }

@@ -54,6 +54,28 @@ func TestASearchRunsOnlyWhileItIsWatched(t *testing.T) {
 	})
 }
 
+// leaderlessCluster has a topic with one partition, which no broker leads.
+type leaderlessCluster struct{ scan.Cluster }
+
+func (leaderlessCluster) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	topic := kmsg.MetadataResponseTopic{Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: -1}}}
+	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
+}
+
+func TestASearchDoesNotFollowAPartitionThatItHasSkipped(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		all, q := New(t.Context()), &Query{Selection: scan.Selection{Partitions: []int32{0}}, Backward: true}
+		s := all.Add("ann", Source{Budget: all.Budget, Cluster: leaderlessCluster{}}, q, nil)
+		s.Watch(t.Context())
+		if got := s.Result(); got.Err != nil || len(got.Skipped) != 1 {
+			t.Fatalf("got %+v, want a search that has skipped the partition", got)
+		}
+		if whileDown, whenBack := s.Follow(map[int32]int64{0: -1}), s.Follow(map[int32]int64{0: 30}); !whileDown || whenBack {
+			t.Errorf("the search goes on while the partition is down: %v, and when it is back: %v; want true and false", whileDown, whenBack)
+		}
+	})
+}
+
 func TestOnlyItsOwnerFindsASearch(t *testing.T) {
 	all := New(t.Context())
 	s := all.Add("ann", Source{}, &Query{}, nil)
