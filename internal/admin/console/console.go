@@ -84,6 +84,7 @@ func New(o Options) (*Console, error) {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.runs = background.New(c.ctx, o.Logger)
 	c.searches = search.New(c.ctx)
+	c.sessions.searches = c.searches
 	c.doctor = background.NewDoctor(c.ctx, o.Addr, o.Trust)
 	c.mux.HandleFunc("GET /static/{file}", view.ServeStatic)
 	for _, route := range c.routes {

@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/console/search"
 	"gregor/test/kit"
 )
 
@@ -158,9 +159,26 @@ func TestSlotStaysOccupiedForAsLongAsItsWorkTook(t *testing.T) {
 	})
 }
 
+func TestALogoutForgetsTheSearchesOfThatSession(t *testing.T) {
+	c := newConsole(t, "PLAIN")
+	login := func() (token string, hasSearch func() bool) {
+		kafka := kit.MustGet(cluster.New("broker.invalid:1", noBroker, nil))
+		token, _ = c.sessions.add("ann", kafka, nil)
+		owner := search.Owner{Session: kafka}
+		id := c.searches.Add(owner, search.Source{}, &search.Query{}, nil).ID
+		return token, func() bool { return c.searches.Find(owner, id) != nil }
+	}
+	token, endedHasSearch := login()
+	_, otherHasSearch := login()
+	ask(c, "POST", "/logout", "", "Cookie", c.cookie(token).Name+"="+token)
+	if endedHasSearch() || !otherHasSearch() {
+		t.Errorf("the ended session has its search: %v, and the other: %v; want false and true", endedHasSearch(), otherHasSearch())
+	}
+}
+
 func TestSessionsAreBounded(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		var all sessions
+		all := sessions{searches: search.New(t.Context())}
 		defer all.close()
 		login := func(user string) string {
 			<-time.After(time.Second)

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/admin/console/background"
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/console/search"
 )
 
 const (
@@ -30,6 +31,8 @@ type session struct {
 }
 
 type sessions struct {
+	searches *search.Searches
+
 	mu      sync.Mutex
 	byToken map[string]*session
 	closing sync.WaitGroup
@@ -90,6 +93,7 @@ func (all *sessions) endLocked(token string) {
 	if s := all.byToken[token]; s != nil {
 		delete(all.byToken, token)
 		s.expiry.Stop()
+		all.searches.Forget(s.kafka)
 		all.closing.Go(s.kafka.Close)
 	}
 }

@@ -81,16 +81,9 @@ func reachable(partitions []*cluster.Partition) []*cluster.Partition {
 	return only(partitions, func(p *cluster.Partition) bool { return p.End >= 0 })
 }
 
-// searchOwner is what a request must have in common with a search to be shown its matches.
-type searchOwner struct {
-	session *cluster.Client
-	topicID [16]byte
-	address string
-}
-
 // findSearch returns the search that the page has begun, or else a new search.
 func (l *recordList) findSearch() (*search.Search, error) {
-	owner := searchOwner{l.Kafka, l.topic.ID, view.With(l.address)}
+	owner := search.Owner{Session: l.Kafka, TopicID: l.topic.ID, Address: view.With(l.address)}
 	s := l.Searches.Find(owner, cmp.Or(l.searchID, l.Query.Get(searchParameter)))
 	if s != nil && (!l.follows() || !l.startsOver(s.Result()) && s.Follow(l.ends())) {
 		return s, nil

@@ -19,7 +19,7 @@ const unwatchedTime = 3 * time.Second
 type Search struct {
 	ID     string
 	all    *Searches
-	owner  any
+	owner  Owner
 	source Source
 	query  *Query
 	row    func(*Decoded) view.Row

@@ -13,6 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
+var ann, bob = Owner{Session: "ann"}, Owner{Session: "bob"}
+
 // silentCluster never answers, and counts the requests that wait.
 type silentCluster struct{ waiting atomic.Int32 }
 
@@ -28,7 +30,7 @@ func (c *silentCluster) Request(ctx context.Context, _ kmsg.Request) (kmsg.Respo
 func TestASearchRunsOnlyWhileItIsWatched(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		all, cluster := New(t.Context()), &silentCluster{}
-		s := all.Add("ann", Source{Budget: all.Budget, Cluster: cluster}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
+		s := all.Add(ann, Source{Budget: all.Budget, Cluster: cluster}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
 		watch := func() {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			defer cancel()
@@ -65,7 +67,7 @@ func (leaderlessCluster) Request(context.Context, kmsg.Request) (kmsg.Response, 
 func TestASearchDoesNotFollowAPartitionThatItHasSkipped(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		all, q := New(t.Context()), &Query{Selection: scan.Selection{Partitions: []int32{0}}, Backward: true}
-		s := all.Add("ann", Source{Budget: all.Budget, Cluster: leaderlessCluster{}}, q, nil)
+		s := all.Add(ann, Source{Budget: all.Budget, Cluster: leaderlessCluster{}}, q, nil)
 		s.Watch(t.Context())
 		if got := s.Result(); got.Err != nil || len(got.Skipped) != 1 {
 			t.Fatalf("got %+v, want a search that has skipped the partition", got)
@@ -78,14 +80,14 @@ func TestASearchDoesNotFollowAPartitionThatItHasSkipped(t *testing.T) {
 
 func TestOnlyItsOwnerFindsASearch(t *testing.T) {
 	all := New(t.Context())
-	s := all.Add("ann", Source{}, &Query{}, nil)
-	if own, other := all.Find("ann", s.ID), all.Find("bob", s.ID); own != s || other != nil {
+	s := all.Add(ann, Source{}, &Query{}, nil)
+	if own, other := all.Find(ann, s.ID), all.Find(bob, s.ID); own != s || other != nil {
 		t.Errorf("the owner finds %p and another user %p, want %p and nothing", own, other, s)
 	}
 }
 
 func TestAPanicEndsOnlyTheSearch(t *testing.T) {
-	s := New(t.Context()).Add("ann", Source{Cluster: nil}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
+	s := New(t.Context()).Add(ann, Source{Cluster: nil}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
 	s.Watch(t.Context())
 	if got := s.Result(); got.Err == nil || got.Unfinished {
 		t.Errorf("got %+v, want a search that has failed", got)
@@ -94,13 +96,13 @@ func TestAPanicEndsOnlyTheSearch(t *testing.T) {
 
 func TestAUserWithManySearchesDisplacesOnlyTheirOwn(t *testing.T) {
 	all := New(t.Context())
-	add := func(user string) string { return all.Add(user, Source{User: user}, &Query{}, nil).ID }
+	add := func(user string) string { return all.Add(Owner{Session: user}, Source{User: user}, &Query{}, nil).ID }
 	other, watched, left := add("ann"), add("bob"), add("bob")
 	for range keptSearches {
 		add("bob")
-		all.Find("bob", watched)
+		all.Find(bob, watched)
 	}
-	got := [3]bool{all.Find("ann", other) != nil, all.Find("bob", watched) != nil, all.Find("bob", left) != nil}
+	got := [3]bool{all.Find(ann, other) != nil, all.Find(bob, watched) != nil, all.Find(bob, left) != nil}
 	if got != [3]bool{true, true, false} {
 		t.Errorf("another user's, a watched and a left search are kept: %v, want only the first two", got)
 	}

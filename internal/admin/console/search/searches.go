@@ -34,9 +34,15 @@ func New(ctx context.Context) *Searches {
 // Wait waits until no search runs.
 func (all *Searches) Wait() { all.running.Wait() }
 
-// Add returns a new search, which begins when it is watched. It calls row for each match. The
-// comparable owner must identify the session, so that nobody else can get the session's records.
-func (all *Searches) Add(owner any, source Source, q *Query, row func(*Decoded) view.Row) *Search {
+// Owner is what a request must have in common with a search to be shown its matches.
+type Owner struct {
+	Session any // Session must be comparable. No other session can get the matches.
+	TopicID [16]byte
+	Address string
+}
+
+// Add returns a new search, which begins when it is watched. It calls row for each match.
+func (all *Searches) Add(owner Owner, source Source, q *Query, row func(*Decoded) view.Row) *Search {
 	s := &Search{
 		ID: rand.Text(), all: all, owner: owner, source: source, query: q, row: row,
 		page: newPage(q), due: q.Partitions, dueSince: time.Now(),
@@ -62,8 +68,16 @@ func (all *Searches) forgetOne() {
 	all.recent = slices.Delete(all.recent, i, i+1)
 }
 
+// Forget forgets the searches of a session that has ended. They refer to its clients, which have
+// the user's password and a copy of the cluster's state.
+func (all *Searches) Forget(session any) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.recent = slices.DeleteFunc(all.recent, func(s *Search) bool { return s.owner.Session == session })
+}
+
 // Find returns a recent search of the owner, or nil.
-func (all *Searches) Find(owner any, id string) *Search {
+func (all *Searches) Find(owner Owner, id string) *Search {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	i := slices.IndexFunc(all.recent, func(s *Search) bool { return s.ID == id && s.owner == owner })
