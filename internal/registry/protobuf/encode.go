@@ -126,6 +126,8 @@ func (e *encoder) match(m *message, members []jsontree.Member) map[*slot]*jsontr
 	for _, member := range members {
 		switch s := m.layout().byName[member.Key]; {
 		case s == nil && member.Key == mayAlsoBeKey && e.isNatural:
+			e.failf("the type of this record is uncertain; remove the member %q to write it as this type, "+
+				"or copy its bytes with gregor consume --value-as base64 --output json", mayAlsoBeKey)
 		case s == nil:
 			e.failf("the message %s has no field %.100q", m, member.Key)
 		case member.Value.Is(jsontree.Null) && !s.hasNullAsValue():

@@ -81,29 +81,35 @@ func (m *message) nestedAt(index int) *message {
 // not fit that one, and fits exactly one of the others.
 //
 // If several messages fit, nothing in the record or the schema tells which one was written. Then m
-// is the one that Java's deserializer reads, and others has the rest.
-func (p *parsed) messageOf(indexes []int, data []byte) (m *message, others []*message, err error) {
+// is the one that Java's deserializer reads, and others has the names of the rest. If there are too
+// many to try, others has one name such as "Event.*", which stands for the types nested in Event.
+// If Java's deserializer finds no message, others comes with the error.
+func (p *parsed) messageOf(indexes []int, data []byte) (m *message, others []string, err error) {
 	m, err = p.messageAt(indexes)
 	if len(indexes) < 2 {
 		return m, nil, err
 	}
-	others = slices.DeleteFunc(p.candidatesAt(indexes), func(c *message) bool { return c == m || c.isMapEntry || !c.fits(data) })
-	if len(others) == 1 && (err != nil || !m.fits(data)) {
-		return others[0], nil, nil
-	}
-	return m, others, err
-}
-
-// candidatesAt returns the messages that the indexes can mean if they count generated types. It
-// returns none if there are too many to try.
-func (p *parsed) candidatesAt(indexes []int) []*message {
-	const maxCandidates = 32
 	outermost := itemAt(p.recordFile().messages, indexes[0])
 	if outermost == nil {
-		return nil
+		return nil, nil, err
 	}
-	candidates := []*message{outermost}
-	for _, index := range indexes[1:] {
+	candidates, ok := outermost.candidatesAt(indexes[1:])
+	if !ok {
+		return m, []string{outermost.String() + ".*"}, err
+	}
+	candidates = slices.DeleteFunc(candidates, func(c *message) bool { return c == m || c.isMapEntry || !c.fits(data) })
+	if len(candidates) == 1 && (err != nil || !m.fits(data)) {
+		return candidates[0], nil, nil
+	}
+	return m, convert(candidates, (*message).String), err
+}
+
+// candidatesAt returns the messages inside m that the indexes can mean if they count generated
+// types. ok is false if there are too many to try.
+func (m *message) candidatesAt(indexes []int) (candidates []*message, ok bool) {
+	const maxCandidates = 32
+	candidates = []*message{m}
+	for _, index := range indexes {
 		var nested []*message
 		for _, m := range candidates {
 			if first := max(0, index-m.layout().generatedTypes); index >= 0 && first < len(m.messages) {
@@ -112,11 +118,11 @@ func (p *parsed) candidatesAt(indexes []int) []*message {
 			}
 		}
 		if len(nested) > maxCandidates {
-			return nil
+			return nil, false
 		}
 		candidates = nested
 	}
-	return candidates
+	return candidates, true
 }
 
 // fits reports whether each field in data has a number and a wire type that m allows.

@@ -14,11 +14,12 @@ func MessageName(s schema.Parsed, indexes []int) (string, error) {
 
 // DecodedMessageName returns the full name of the message type as which Decode reads a record, or
 // "" if there is none. It differs from [MessageName] only where the data decides; see
-// [parsed.messageOf]. Encode takes that name, to write a record of the same type.
-func DecodedMessageName(s schema.Parsed, indexes []int, data []byte) string {
-	m, _, err := s.(*parsed).messageOf(indexes, data)
+// [parsed.messageOf]. Encode takes that name, to write a record of the same type. mayAlsoBe names
+// the other types that the record may have.
+func DecodedMessageName(s schema.Parsed, indexes []int, data []byte) (name string, mayAlsoBe []string) {
+	m, mayAlsoBe, err := s.(*parsed).messageOf(indexes, data)
 	if err != nil {
-		return ""
+		return "", mayAlsoBe
 	}
-	return m.String()
+	return m.String(), mayAlsoBe
 }

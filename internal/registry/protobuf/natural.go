@@ -25,16 +25,17 @@ func (p *parsed) EncodeNatural(json []byte, message string) (data []byte, indexe
 }
 
 // mayAlsoBeKey is a member that lists the other types that a record may have; see
-// [parsed.messageOf]. The encoder ignores that member.
+// [parsed.messageOf]. The encoder refuses that member: a guess may have cut a number or dropped a
+// field, and the new record would no longer be marked.
 const mayAlsoBeKey = "@mayAlsoBe"
 
 // ambiguous prints a record as a value of m, and names the other messages that fit.
-func (d *decoder) ambiguous(m *message, others []*message, data []byte) {
+func (d *decoder) ambiguous(m *message, others []string, data []byte) {
 	d.depth++
 	d.write("{")
 	d.members(m, []datum{{bytes: data}})
 	d.key(mayAlsoBeKey)
-	d.out = jsontree.NewStrings(convert(others, (*message).String)).Append(d.out, jsontree.Style{})
+	d.out = jsontree.NewStrings(others).Append(d.out, jsontree.Style{})
 	d.write("}")
 	d.depth--
 }

@@ -113,7 +113,8 @@ func TestEncodingNaturalJSONGivesTheRecordThatWasDecoded(t *testing.T) {
 				want, got := drawMessage(t, d, drawAnyValue, 1), dynamicpb.NewMessage(d)
 				json, err := p.DecodeNatural(marshal(t, want), nil)
 				check(t, err)
-				data, _, err := p.EncodeNatural(json, DecodedMessageName(p, nil, nil))
+				name, _ := DecodedMessageName(p, nil, nil)
+				data, _, err := p.EncodeNatural(json, name)
 				check(t, err)
 				check(t, proto.Unmarshal(data, got))
 				if !proto.Equal(got, want) || len(data) != proto.Size(want) {
@@ -140,7 +141,16 @@ func TestNaturalJSONNamesTheOtherMessagesThatARecordMayBe(t *testing.T) {
 	json, err := p.Decode([]byte("\x08\x05"), []int{0, 1})
 	check(t, err)
 	wantEqual(t, "Confluent's JSON", string(json), `{"refunded":5}`)
-	data, indexes, err := p.EncodeNatural([]byte(`{"refunded":5,"@mayAlsoBe":["p.M.Paid"]}`), "M.Refunded")
+	_, _, err = p.EncodeNatural([]byte(`{"refunded":5,"@mayAlsoBe":["p.M.Paid"]}`), "M.Refunded")
+	wantError(t, "the record written again", err, "the type of this record is uncertain")
+}
+
+func TestNaturalJSONIsMarkedIfThereAreTooManyMessagesToTry(t *testing.T) {
+	body := ""
+	for i := range 40 {
+		body += fmt.Sprintf("map<string, N> m%d = %d; message Kind%[1]d { int32 n%[1]d = 1; }", i, i+1)
+	}
+	json, err := mustParse(t, in3(body)).DecodeNatural([]byte("\x08\x05"), []int{0, 35})
 	check(t, err)
-	wantEqual(t, "the record written again", fmt.Sprint(indexes, data), "[0 1] [8 5]")
+	wantEqual(t, "the record", string(json), `{"n35":5,"@mayAlsoBe":["p.M.*"]}`)
 }

@@ -158,8 +158,9 @@ func TestTheDataDecidesBetweenNestedMessagesAfterAMap(t *testing.T) {
 			wantEqual(t, fmt.Sprint("index ", index), string(json), want)
 		}
 	}
-	wantEqual(t, "the name", DecodedMessageName(p, []int{0, 1}, nil), "p.M.Refunded")
-	wantEqual(t, "the name of no message", DecodedMessageName(p, []int{7}, nil), "")
+	for want, indexes := range map[string][]int{"p.M.Refunded [p.M.Paid]\n": {0, 1}, " []\n": {7, 0}} {
+		wantEqual(t, fmt.Sprint("the names at ", indexes), fmt.Sprintln(DecodedMessageName(p, indexes, nil)), want)
+	}
 }
 
 func BenchmarkDecodeNatural(b *testing.B) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/base/words"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
@@ -72,6 +73,11 @@ type Decoded struct {
 	Subject string
 	Version int
 	Message string // the full name of the Protobuf message, if any
+	Indexes []int  // the record's indexes of that message
+	// MayAlsoBe names the other Protobuf messages that the record may be. If there are any, then
+	// Message and JSON are a guess, and the caller must let the user know. Natural JSON says so
+	// itself.
+	MayAlsoBe []string
 }
 
 // Decode converts a key or value to JSON. It returns ErrNoSchema if the data is null or has no
@@ -101,31 +107,34 @@ func (s *Serde) decodeWith(ctx context.Context, p Part, method decodeMethod) (De
 	if found.err != nil {
 		return Decoded{Name: name}, fmt.Errorf("schema %v: %w", name, found.err)
 	}
-	json, message, err := decode(found.parsed, method, p, rest)
-	if err != nil {
+	d := Decoded{Type: found.parsed.Type(), Name: name, Subject: found.subject, Version: found.version}
+	err := d.decode(found.parsed, method, p, rest)
+	switch {
+	case err != nil && len(d.MayAlsoBe) > 0:
+		err = fmt.Errorf("the type of the record is uncertain, and may be %s of schema %v: %w", words.Some(d.MayAlsoBe, 10), name, err)
+	case err != nil:
 		err = fmt.Errorf("the data does not fit schema %v: %w", name, err)
 	}
-	return Decoded{json, found.parsed.Type(), name, found.subject, found.version, message}, err
+	return d, err
 }
 
 // decode converts a key or value to JSON. The caller has read the schema id or guid from p.Header,
 // or from p.Data if there is no header. The last argument holds the bytes that followed the id.
-func decode(parsed schema.Parsed, method decodeMethod, p Part, rest []byte) (json []byte, message string, err error) {
-	var indexes []int
+func (d *Decoded) decode(parsed schema.Parsed, method decodeMethod, p Part, rest []byte) (err error) {
 	if parsed.Type() == schema.Protobuf {
-		indexes, rest, err = framing.CutIndexes(rest)
+		d.Indexes, rest, err = framing.CutIndexes(rest)
 		if err != nil {
-			return nil, "", err
+			return err
 		}
 	}
 	if p.Header != nil {
 		rest = p.Data
 	}
 	if parsed.Type() == schema.Protobuf {
-		message = protobuf.DecodedMessageName(parsed, indexes, rest)
+		d.Message, d.MayAlsoBe = protobuf.DecodedMessageName(parsed, d.Indexes, rest)
 	}
-	json, err = method(parsed, rest, indexes)
-	return json, message, err
+	d.JSON, err = method(parsed, rest, d.Indexes)
+	return err
 }
 
 func (s *Serde) find(ctx context.Context, key cacheKey) entry {

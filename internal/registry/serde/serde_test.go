@@ -237,3 +237,15 @@ func TestBytesOfADecimalThatSpellANumberCauseOneWarning(t *testing.T) {
 		t.Errorf("got %q, want one warning with the stored number", got)
 	}
 }
+
+func TestARecordOfAnUncertainTypeIsNotCalledBadData(t *testing.T) {
+	const text = `syntax = "proto3"; message M { map<int32, M> a = 1; map<int32, M> b = 2; message A {} message B {} }`
+	s, _ := serdeOn(t, func(string) client.Version {
+		return client.Version{ID: 1, Schema: client.Schema{Type: schema.Protobuf, Text: text}}
+	})
+	// The indexes 0 2 mean A if both maps were declared before it, and B if only one was.
+	_, err := s.Decode(t.Context(), Value[Header]("t", []byte{0, 0, 0, 0, 1, 4, 0, 4}, nil))
+	if want := "uncertain, and may be M.A, M.B of schema 1"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got the error %v, want one with %q", err, want)
+	}
+}

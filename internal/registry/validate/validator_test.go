@@ -46,7 +46,8 @@ func exampleState(t testing.TB) *subjects.State {
 	add(avroID, "AVRO", `{"type":"record","name":"a.Order","fields":[{"name":"n","type":"int"},{"name":"s","type":"string"}]}`,
 		"", "t-value", "a.Order")
 	add(jsonID, "JSON", `{"title":"Note"}`, "", "t-value", "t-Note")
-	add(protobufID, "PROTOBUF", `syntax = "proto3"; package p; message A {} message B { message C {} }`, "", "p.B.C")
+	add(protobufID, "PROTOBUF", `syntax = "proto3"; package p; message A {}
+		message B { map<int32, A> m = 1; message C {} message D {} }`, "", "p.B.C")
 	add(referrerID, "AVRO", `{"type":"record","name":"Cart","fields":[{"name":"o","type":"a.Order"}]}`,
 		`{"name":"a.Order","subject":"a.Order","version":1}`, "Cart")
 	add(keyID, "JSON", `{}`, "", "t-key")
@@ -119,6 +120,8 @@ func TestRecordsPassOnlyWithASchemaOfTheirSubject(t *testing.T) {
 			{"its indexes in a header", value(text, append(guid(protobufID), 4, 2, 0)), ""},
 			{"a record with a reference", value(withID(referrerID)), ""},
 			{"another message", value(withID(protobufID, 0)), "not registered under the subject p.A"},
+			// Python's serializer gives these indexes to C, but Java's consumers would read a D.
+			{"an uncertain message", value(withID(protobufID, 4, 2, 2)), "not registered under the subject p.B.D"},
 			{"no such message", value(withID(protobufID, 2, 8)), "no message"},
 			{"another subject", value(withID(jsonID)), "not registered under the subject Note"},
 			{"no title", value(withID(keyID)), "no name"},
