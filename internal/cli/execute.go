@@ -42,6 +42,10 @@ func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Com
 			return 0
 		}
 	}
+	if len(argv) > 2 && argv[0] == cobra.ShellCompRequestCmd {
+		last := len(argv) - 1
+		argv = slices.Concat(argv[:1], withoutLeadingProfile(argv[1:last], commands), argv[last:])
+	}
 	root := newRoot(io, commands)
 	root.SetArgs(argv)
 	if err := root.ExecuteContext(ctx); err != nil {
@@ -105,6 +109,19 @@ func profileAfterCommand(args []string, commands []tool.Command) []string {
 		return slices.Concat(rest[:2], option, rest[2:])
 	}
 	return args
+}
+
+// withoutLeadingProfile takes the words before the one that is being completed. If they begin with
+// --profile, which cobra does not know, it returns other words that have the same choices.
+func withoutLeadingProfile(typed []string, commands []tool.Command) []string {
+	typed = profileAfterCommand(typed, commands)
+	switch {
+	case typed[0] != "--profile":
+		return typed
+	case len(typed) == 1:
+		return []string{"profile", "use"}
+	}
+	return typed[2:]
 }
 
 // setUsage makes root list its commands in groups. It makes the usage of cobra's own commands say
