@@ -3,6 +3,7 @@ package profile
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -136,7 +137,7 @@ func (o *addOptions) settings() (map[string]string, error) {
 		}
 	}
 	if err := config.Override(settings, o.property.Values()); err != nil {
-		return nil, fmt.Errorf("--command-property: %w", err)
+		return nil, errors.New(strings.Replace(err.Error(), "--override", "--command-property", 1))
 	}
 	dirOfFile, err := filepath.Abs(filepath.Dir(o.config.Value()))
 	return searchPath{here, dirOfFile}.anchor(settings), err

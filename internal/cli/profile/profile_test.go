@@ -66,6 +66,7 @@ func TestRefusedCommandsKeepTheProfiles(t *testing.T) {
 		"add b --bootstrap-server b.test":      "give host:port",
 		"add b":                                "No address given",
 		"add b --command-config missing":       "cannot read the properties file",
+		"add b --command-property x":           "--command-property x: expected key=value",
 		"use b":                                `no profile "b", only a`,
 		"use a --none":                         "either",
 		"remove a b":                           "one profile",

@@ -27,7 +27,7 @@ var nodeKeys = []string{
 func parseOverrides(pairs []string) (map[string]string, error) {
 	overrides := map[string]string{}
 	if err := config.Override(overrides, pairs); err != nil {
-		return nil, tool.Usagef("--override: %v", err)
+		return nil, tool.Usagef("%v", err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(overrides)) {
 		if option := optionFor[key]; option != "" {

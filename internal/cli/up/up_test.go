@@ -76,7 +76,7 @@ func TestUpRefusesInvalidOptions(t *testing.T) {
 		{"--topic a:1:1 --data " + cluster, "NAME:PARTITIONS"},
 		{"--topic a/b --data " + cluster, "--topic a/b: "},
 		{"--topic a:1 --topic a:2 --data " + cluster, "another number of partitions"},
-		{"--override a --data " + cluster, "expected key=value"},
+		{"--override a --data " + cluster, "\n--override a: expected key=value"},
 		{"--override log.dirs=x --data " + cluster, "use --data"},
 		{"--override node.id=7 --brokers 3 --port 0 --data " + cluster, "cannot be overridden in a cluster"},
 		{"--override num.partitions=many --brokers 3 --port 0 --data " + cluster, "num.partitions"},
@@ -88,7 +88,7 @@ func TestUpRefusesInvalidOptions(t *testing.T) {
 	} {
 		var out, errs bytes.Buffer
 		if code := run(t.Context(), strings.Fields(c.args), tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs},
-			func() {}); code == 0 || !strings.Contains(errs.String(), c.want) {
+			func() {}); code == 0 || !strings.Contains("\n"+errs.String(), c.want) {
 			t.Errorf("%s: code %d, %s", c.args, code, errs.String())
 		}
 	}
