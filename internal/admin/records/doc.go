@@ -2,6 +2,7 @@
 // command line and the console:
 //
 //   - scan reads records without a group, and merges the partitions by time.
+//   - write appends records exactly once, also those with old timestamps.
 //   - codec turns keys and values into text and JSON, and back.
 //   - filter chooses records by an expression.
 //   - dump saves a topic to a file, and loads that file again.

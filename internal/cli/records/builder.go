@@ -10,9 +10,15 @@ import (
 	"time"
 
 	"gregor/internal/admin/records/codec"
-
-	"github.com/twmb/franz-go/pkg/kgo"
+	"gregor/internal/protocol/record"
 )
+
+// line is the record of a line of the input.
+type line struct {
+	record.Record
+	number    int
+	partition int32 // partition is anyPartition until the sender chooses one.
+}
 
 // builder makes records of the lines of the input.
 type builder struct {
@@ -25,8 +31,8 @@ type builder struct {
 }
 
 // build returns no record for a blank line, unless the lines are plain text.
-func (b *builder) build(ctx context.Context, line []byte) (*kgo.Record, error) {
-	if len(bytes.TrimSpace(line)) == 0 {
+func (b *builder) build(ctx context.Context, text []byte) (*line, error) {
+	if len(bytes.TrimSpace(text)) == 0 {
 		if b.flags.input.Value() == "json" || b.flags.separator.Seen() {
 			return nil, nil
 		}
@@ -34,14 +40,15 @@ func (b *builder) build(ctx context.Context, line []byte) (*kgo.Record, error) {
 			return nil, err
 		}
 	}
-	draft, err := b.read(line)
+	draft, err := b.read(text)
 	if err != nil {
 		return nil, err
 	}
 	if b.flags.key.Seen() {
 		draft.Key = codec.Typed{Text: []byte(b.flags.key.Value())}
 	}
-	r := &kgo.Record{Topic: b.topic.name, Partition: b.partition(draft), Timestamp: b.timestamp(draft), Headers: b.headers(draft)}
+	l := &line{partition: b.partition(draft), Record: record.Record{Timestamp: b.timestamp(draft), Headers: b.headers(draft)}}
+	r := &l.Record
 	r.Key, err = b.keys.encode(ctx, draft.Key, r)
 	if err != nil {
 		return nil, err
@@ -53,20 +60,20 @@ func (b *builder) build(ctx context.Context, line []byte) (*kgo.Record, error) {
 	if err := b.topic.checkSize(r); err != nil {
 		return nil, err
 	}
-	return r, nil
+	return l, nil
 }
 
-func (b *builder) read(line []byte) (codec.Draft, error) {
+func (b *builder) read(text []byte) (codec.Draft, error) {
 	if b.flags.input.Value() == "json" {
-		return codec.ParseLine(line, time.Now())
+		return codec.ParseLine(text, time.Now())
 	}
-	draft := codec.Draft{Partition: anyPartition, Value: codec.Typed{Text: line}}
+	draft := codec.Draft{Partition: anyPartition, Value: codec.Typed{Text: text}}
 	if !b.flags.separator.Seen() {
 		return draft, nil
 	}
 	separator := strings.ReplaceAll(b.flags.separator.Value(), `\t`, "\t")
 	found := false
-	draft.Key.Text, draft.Value.Text, found = bytes.Cut(line, []byte(separator))
+	draft.Key.Text, draft.Value.Text, found = bytes.Cut(text, []byte(separator))
 	if !found {
 		return draft, fmt.Errorf("the line has no %q between a key and a value", separator)
 	}
@@ -94,9 +101,9 @@ func (b *builder) partition(d codec.Draft) int32 {
 	return partition
 }
 
-func (b *builder) timestamp(d codec.Draft) time.Time {
-	if b.ignores("timestamp") {
-		return time.Time{}
+func (b *builder) timestamp(d codec.Draft) int64 {
+	if d.Time.IsZero() || b.ignores("timestamp") {
+		return time.Now().UnixMilli()
 	}
 	isExpired := d.Time.UnixMilli() >= 0 && b.topic.retentionMs >= 0 && time.Since(d.Time).Milliseconds() > b.topic.retentionMs
 	if isExpired && !b.warnedOfAge {
@@ -104,18 +111,16 @@ func (b *builder) timestamp(d codec.Draft) time.Time {
 		fmt.Fprintf(b.log, "WARN Some records are older than retention.ms of topic %s, so the brokers may delete them soon. "+
 			"With --ignore timestamp they get the present time.\n", b.topic.name)
 	}
-	return d.Time
+	return d.Time.UnixMilli()
 }
 
-func (b *builder) headers(d codec.Draft) (headers []kgo.RecordHeader) {
+func (b *builder) headers(d codec.Draft) (headers []record.Header) {
 	if !b.ignores("headers") {
-		for _, h := range d.Headers {
-			headers = append(headers, kgo.RecordHeader(h))
-		}
+		headers = d.Headers
 	}
 	for _, header := range b.flags.header.Values() {
 		name, value, _ := strings.Cut(header, "=")
-		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+		headers = append(headers, record.Header{Key: name, Value: []byte(value)})
 	}
 	return headers
 }

@@ -8,9 +8,8 @@ import (
 
 	"gregor/internal/admin/records/codec"
 	"gregor/internal/cli/client"
+	"gregor/internal/protocol/record"
 	"gregor/internal/registry/framing"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // encoder encodes the keys, or the values, of the input.
@@ -54,7 +53,7 @@ func (e *encoder) formatOf(ctx context.Context, t codec.Typed) (string, error) {
 }
 
 // encode returns the bytes of a key or value. It corrects the header of r that names the schema.
-func (e *encoder) encode(ctx context.Context, t codec.Typed, r *kgo.Record) ([]byte, error) {
+func (e *encoder) encode(ctx context.Context, t codec.Typed, r *record.Record) ([]byte, error) {
 	if t.Text == nil {
 		return nil, nil
 	}
@@ -64,7 +63,7 @@ func (e *encoder) encode(ctx context.Context, t codec.Typed, r *kgo.Record) ([]b
 	}
 	count := len(r.Headers)
 	if format == "schema" || t.Format == "schema" {
-		r.Headers = slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == e.header })
+		r.Headers = slices.DeleteFunc(r.Headers, func(h record.Header) bool { return h.Key == e.header })
 	}
 	if format != "schema" {
 		data, err := t.Encode(format)
@@ -86,7 +85,7 @@ func (e *encoder) encode(ctx context.Context, t codec.Typed, r *kgo.Record) ([]b
 		return nil, fmt.Errorf("the %s does not fit %s: %v", e.part, found.name, err)
 	}
 	if header != nil {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: e.header, Value: header})
+		r.Headers = append(r.Headers, record.Header{Key: e.header, Value: header})
 	}
 	return data, nil
 }

@@ -1,29 +1,55 @@
 package records
 
-import "github.com/twmb/franz-go/pkg/kgo"
+import (
+	"math/rand/v2"
 
-const anyPartition = -1
+	"gregor/internal/admin/records/write"
 
-// chosenOr is a partitioner that keeps the partition of a record, unless that is anyPartition.
-type chosenOr struct{ usual kgo.Partitioner }
+	"github.com/twmb/franz-go/pkg/kgo"
+)
 
-func (p chosenOr) ForTopic(topic string) kgo.TopicPartitioner {
-	return chosenOrForTopic{p.usual.ForTopic(topic)}
+const (
+	anyPartition = -1
+	// Lines without keys stay in one partition for stickyBytes, and so keep their order. Each line
+	// counts with lineOverheadBytes, so that empty lines move on too.
+	stickyBytes       = 16 << 10
+	lineOverheadBytes = 7
+)
+
+// partitioner chooses partitions as Kafka's Java client does.
+type partitioner struct {
+	byKey     kgo.TopicPartitioner
+	sticky    int
+	roomBytes int // roomBytes is how much more goes to the sticky partition.
 }
 
-type chosenOrForTopic struct{ kgo.TopicPartitioner }
-
-func (p chosenOrForTopic) RequiresConsistency(r *kgo.Record) bool {
-	return r.Partition != anyPartition || p.TopicPartitioner.RequiresConsistency(r)
+func newPartitioner() *partitioner {
+	return &partitioner{byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
 }
 
-// PartitionByBackup is called instead of Partition, which some partitioners do not implement.
-func (p chosenOrForTopic) PartitionByBackup(r *kgo.Record, n int, backlog kgo.TopicBackupIter) int {
-	if r.Partition != anyPartition {
-		return int(r.Partition)
+// choose returns the partition of a line. leaders has the leader of each partition, or -1.
+func (p *partitioner) choose(l *line, leaders []int32) int32 {
+	switch {
+	case l.partition != anyPartition:
+		return l.partition
+	case l.Key != nil:
+		return int32(p.byKey.Partition(&kgo.Record{Key: l.Key}, len(leaders)))
+	case p.roomBytes <= 0 || p.sticky >= len(leaders):
+		p.sticky = randomPartition(leaders)
+		p.roomBytes = stickyBytes
 	}
-	if usual, ok := p.TopicPartitioner.(kgo.TopicBackupPartitioner); ok {
-		return usual.PartitionByBackup(r, n, backlog)
+	p.roomBytes -= write.DataBytes(&l.Record) + lineOverheadBytes
+	return int32(p.sticky)
+}
+
+// randomPartition prefers the partitions that have a leader.
+func randomPartition(leaders []int32) int {
+	start := rand.N(len(leaders))
+	for i := range leaders {
+		partition := (start + i) % len(leaders)
+		if leaders[partition] >= 0 {
+			return partition
+		}
 	}
-	return p.Partition(r, n)
+	return start
 }

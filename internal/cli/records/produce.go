@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
-	"sync"
 
 	"gregor/internal/admin/records/codec"
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ProduceCommand returns gregor produce.
@@ -84,7 +81,13 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 	if err != nil {
 		return err
 	}
-	topic, err := lookUpTopic(ctx, io, destination, name)
+	destination.Props = tool.Merge(map[string]string{"client.id": "gregor-produce"}, destination.Props)
+	kafka, closeClient, err := destination.Dial(ctx, io)
+	if err != nil {
+		return quietIfCancelled(ctx, err)
+	}
+	defer closeClient()
+	topic, err := lookUpTopic(ctx, io, kafka, destination.Props, name)
 	if err != nil {
 		return quietIfCancelled(ctx, scan.Denied(err, "Write", name))
 	}
@@ -95,79 +98,45 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 	builder := &builder{flags: o, topic: topic, log: io.Err}
 	builder.keys = newEncoder(o.keyFormat, name, schemas)
 	builder.values = newEncoder(o.valueFormat, name, schemas)
-	sender, err := newSender(ctx, io, destination, topic)
+	sender, err := newSender(ctx, io, scan.Through(kafka), destination.Props, topic)
 	if err != nil {
-		return err
+		return quietIfCancelled(ctx, err)
 	}
-	defer sender.Close()
 	if tool.IsTerminal(io.In) {
 		fmt.Fprintln(io.Err, "Type one record on each line. Ctrl-D ends the input.")
 	}
-	written, err := send(ctx, io, builder, sender)
-	fmt.Fprintf(io.Err, "Wrote %s to %s.\n", words.Count(written, "record"), name)
+	err = sendInput(ctx, io, builder, sender)
+	fmt.Fprintf(io.Err, "Wrote %s to %s.\n", words.Count(sender.written, "record"), name)
 	return err
 }
 
-func newSender(ctx context.Context, io tool.IO, d *client.Destination, topic topicFacts) (*client.Sender, error) {
-	// The client library fills a batch up to max.request.size, so that must fit the topic.
-	props := tool.Merge(map[string]string{
-		"max.request.size": strconv.Itoa(max(topic.maxBatchBytes, 1024)),
-		"buffer.memory":    strconv.Itoa(maxLineBytes),
-		"client.id":        "gregor-produce",
-		// This is the Java client's default. Lines without keys stay together, and so in order.
-		"partitioner.class": "",
-	}, d.Props)
-	options, err := client.ProducerOptions(props)
-	if err != nil {
-		return nil, err
-	}
-	usual, err := client.PartitionerFor(props)
-	if err != nil {
-		return nil, err
-	}
-	// The library counts its timeout from a record's timestamp, which may be old. The Sender's is
-	// enough.
-	options = append(options, kgo.RecordPartitioner(chosenOr{usual}), kgo.RecordDeliveryTimeout(0))
-	kafka, err := client.New(io, d.Bootstrap, props, options...)
-	if err != nil {
-		return nil, err
-	}
-	return client.NewSender(ctx, kafka, props)
-}
-
-// send writes the input until it ends or a record fails, and returns how many records the brokers
-// have acknowledged.
-func send(ctx context.Context, io tool.IO, b *builder, sender *client.Sender) (int64, error) {
+// sendInput writes the input until it ends or a record fails. The lines that are read while one
+// window is on its way form the next window.
+func sendInput(ctx context.Context, io tool.IO, b *builder, s *sender) error {
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
-	var mu sync.Mutex
-	var written int64
-	var refusal error
-	readErr := eachLine(io.Input(reading), b.flags.input.Value() == "json", func(number int, line []byte) error {
-		if sender.Ended() {
-			stopReading()
+	// After Ctrl-C, the lines that are already read still get a moment.
+	sending, stopSending := clock.WithGrace(ctx, client.CloseTimeout)
+	defer stopSending()
+	waiting := newQueue()
+	sent := make(chan error)
+	go func() {
+		err := s.sendAll(sending, waiting)
+		stopReading()
+		waiting.close()
+		sent <- err
+	}()
+	readErr := eachLine(io.Input(reading), b.flags.input.Value() == "json", func(number int, text []byte) error {
+		l, err := b.build(reading, text)
+		if l != nil {
+			l.number = number
+			waiting.add(l)
 		}
-		r, err := b.build(reading, line)
-		if r == nil || reading.Err() != nil {
-			return errors.Join(err, reading.Err())
-		}
-		sender.Send(r, func(r *kgo.Record, err error) {
-			mu.Lock()
-			defer mu.Unlock()
-			if err == nil {
-				written++
-			} else if refusal == nil {
-				refusal = fmt.Errorf("line %d has failed, and later lines may be written or not: %s", number, b.topic.explain(r, err))
-				stopReading()
-			}
-		})
-		return nil
+		return errors.Join(err, reading.Err())
 	})
 	readErr = quietIfCancelled(reading, readErr)
-	flushErr := sender.Flush()
-	mu.Lock()
-	defer mu.Unlock()
-	return written, errors.Join(refusal, readErr, flushErr)
+	waiting.close()
+	return errors.Join(<-sent, readErr)
 }
 
 // formatFlags say how to encode the keys, or the values.

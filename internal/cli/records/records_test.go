@@ -21,24 +21,31 @@ import (
 
 type cluster struct {
 	*testing.T
-	*gregor.Broker
+	*gregor.Cluster
 	registry string
 }
 
-func start(t *testing.T) cluster { return startWith(t, gregor.Config{SchemaRegistry: true}) }
+func start(t *testing.T) cluster { return startWith(t, gregor.ClusterConfig{SchemaRegistry: true}) }
 
-func startWith(t *testing.T, config gregor.Config) cluster {
+// startWith starts one node, unless the config asks for more.
+func startWith(t *testing.T, config gregor.ClusterConfig) cluster {
 	t.Parallel()
-	b, err := gregor.Start(t.Context(), config)
+	config.Nodes = max(1, config.Nodes)
+	c, err := gregor.StartCluster(t.Context(), config)
 	kit.Must(t, err)
-	t.Cleanup(func() { kit.Must(t, b.Close()) })
-	return cluster{t, b, b.RegistryURL()}
+	t.Cleanup(func() { kit.Must(t, c.Close()) })
+	return cluster{t, c, c.Node(1).RegistryURL()}
 }
+
+func (c cluster) Addr() string { return c.Node(1).Addr() }
 
 // args splits a command line at spaces. Whatever follows --where is one word.
 func (c cluster) args(line string) []string {
 	line, where, hasFilter := strings.Cut(line, " --where ")
-	args := append(strings.Fields(line), "--bootstrap-server", c.Addr(), "--registry", c.registry)
+	args := append(strings.Fields(line), "--bootstrap-server", c.Addr())
+	if c.registry != "" {
+		args = append(args, "--registry", c.registry)
+	}
 	if hasFilter {
 		args = append(args, "--where", where)
 	}
@@ -232,17 +239,16 @@ func TestProduceWritesNothingAfterALineThatIsTooLarge(t *testing.T) {
 }
 
 func TestMissingPermissionsAreNamed(t *testing.T) {
-	c := startWith(t, gregor.Config{Properties: map[string]string{
+	c := startWith(t, gregor.ClusterConfig{Properties: map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true",
 	}})
-	c.registry = "http://" + tooltest.ClosedPort(t)
-	c.produce("a", "visible --value-as text")
+	c.produce("a", "visible")
 	admin := kadm.NewClient(kit.Client(t, c.Addr()))
 	for topic, user := range map[string]string{"visible": "User:*", "hidden": "User:other"} {
 		acl := kadm.NewACLs().Allow(user).AllowHosts().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral)
 		kit.MustGet(admin.CreateACLs(t.Context(), acl.Operations(kadm.OpDescribe)))
 		kit.Until(t, "the ACL is in effect", func() bool { return len(kit.MustGet(admin.DescribeACLs(t.Context(), acl))[0].Described) > 0 })
-		c.run(ProduceCommand(), "a", topic+" --value-as text", 1, "needs the permission Write on topic "+topic)
+		c.run(ProduceCommand(), "a", topic, 1, "needs the permission Write on topic "+topic)
 		c.run(ConsumeCommand(), "", topic, 1, "needs the permission Read on topic "+topic)
 	}
 }

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/admin/records/write"
 	"gregor/internal/base/words"
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,12 +35,7 @@ type topicFacts struct {
 	retentionMs   int64  // retentionMs is -1 if old timestamps do no harm, or if that is unknown.
 }
 
-func lookUpTopic(ctx context.Context, io tool.IO, d *client.Destination, name string) (topicFacts, error) {
-	kafka, closeClient, err := d.Dial(ctx, io)
-	if err != nil {
-		return topicFacts{}, err
-	}
-	defer closeClient()
+func lookUpTopic(ctx context.Context, io tool.IO, kafka *kgo.Client, props map[string]string, name string) (topicFacts, error) {
 	topic, err := scan.Open(ctx, scan.Through(kafka), name, scan.Options{})
 	if errors.Is(err, scan.ErrNoTopic) {
 		topic, err = create(ctx, kafka, name)
@@ -52,7 +48,7 @@ func lookUpTopic(ctx context.Context, io tool.IO, d *client.Destination, name st
 	}
 	facts := topicFacts{name: name, partitions: topic.Partitions(), maxBatchBytes: 1 << 20, limitedBy: clientLimit, retentionMs: -1}
 	facts.readSettings(ctx, kafka)
-	if limit, err := strconv.Atoi(strings.TrimSpace(d.Props["max.request.size"])); err == nil {
+	if limit, err := strconv.Atoi(strings.TrimSpace(props["max.request.size"])); err == nil {
 		facts.maxBatchBytes = limit
 		facts.limitedBy = clientLimit
 	}
@@ -101,33 +97,24 @@ func (t *topicFacts) readSettings(ctx context.Context, kafka *kgo.Client) {
 	}
 }
 
-// checkSize refuses a record that cannot fit. The client library would refuse it only after it has
-// taken later records.
-func (t *topicFacts) checkSize(r *kgo.Record) error {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
+// checkSize refuses a record that cannot fit, before later lines are read.
+func (t *topicFacts) checkSize(r *record.Record) error {
+	size := write.DataBytes(r)
 	if size > t.maxBatchBytes {
 		return fmt.Errorf("the record has %d bytes, but %s allows only %d", size, t.limitedBy, t.maxBatchBytes)
 	}
 	return nil
 }
 
-// explain says why the topic has not taken a record, and what to do.
-func (t *topicFacts) explain(r *kgo.Record, err error) string {
-	text := tool.KafkaMessage(err, nil)
-	if denied := scan.Denied(err, "Write", t.name); denied != err {
-		return denied.Error()
-	}
+// advice says what to do about a refusal. It is empty, or begins with a space.
+func advice(err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
-		return fmt.Sprintf("The record has %d bytes, too many for the topic's max.message.bytes or the client's max.request.size.",
-			len(r.Key)+len(r.Value))
+		return " A record is too large for the topic's max.message.bytes."
 	case errors.Is(err, kerr.InvalidTimestamp):
-		return text + " With --ignore timestamp the records get the present time."
+		return " With --ignore timestamp the records get the present time."
 	case errors.Is(err, kerr.InvalidRecord):
-		return text + " A compacted topic needs keys (--key-separator), and a topic with schema validation needs a schema (--registry)."
+		return " A compacted topic needs keys (--key-separator), and a topic with schema validation needs a schema (--registry)."
 	}
-	return text
+	return ""
 }

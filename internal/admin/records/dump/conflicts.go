@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/admin/records/write"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 )
@@ -44,7 +45,7 @@ func (f *File) conflicts(topic settings, largest sizes, nowMs int64) []conflict 
 	} {
 		if need.bytes > topic.limit(need.key) {
 			// A new schema id can make a compressed record a little larger.
-			remedy := strconv.FormatInt(need.bytes+codecOverheadBytes, 10)
+			remedy := strconv.FormatInt(need.bytes+write.CodecOverheadBytes, 10)
 			all = append(all, conflict{refuses, need.key, remedy, "refuses the largest record, which needs " + words.Size(need.bytes)})
 		}
 	}

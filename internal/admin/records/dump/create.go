@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/admin/records/write"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/protocol/request"
@@ -29,7 +31,7 @@ func shapesRecords(key string) bool {
 // planNew plans a topic that is as much like the original as the cluster allows.
 func (l *loader) planNew(ctx context.Context, brokers int) (*target, error) {
 	h := l.file.header
-	t := &target{isNew: true, replicas: l.ReplicationFactor, relaxed: settings{}, ends: make([]int64, h.Partitions)}
+	t := &target{isNew: true, replicas: l.ReplicationFactor, relaxed: settings{}}
 	if t.replicas == 0 {
 		t.replicas = int16(min(int(h.ReplicationFactor), brokers))
 		if t.replicas < h.ReplicationFactor {
@@ -123,7 +125,7 @@ func (l *loader) create(ctx context.Context, t *target) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	ctx, cancel := withGrace(ctx)
+	ctx, cancel := clock.WithGrace(ctx, write.AnswerGrace)
 	defer cancel()
 	_, err := l.requestTopic(ctx, t, t.own.with(t.relaxed), false)
 	_, isAnswer := errors.AsType[*kerr.Error](err)

@@ -7,7 +7,7 @@
 //  1. It reads the settings of the topic, or has the cluster check those of a new topic (target.go,
 //     create.go), and compares them with the records (conflicts.go).
 //  2. It registers the schemas (package carry), and creates the topic.
-//  3. It packs the records into new batches (pack.go), and sends them (send.go).
+//  3. It packs the records into new batches, and sends them (package write).
 //  4. It gives a new topic the settings that would have refused or changed the records.
 //
 // Memory depends on the largest batch and the largest record, but not on the size of the topic, the

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 
 	"gregor/internal/admin/records/dump/carry"
+	"gregor/internal/admin/records/write"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/record"
-	"gregor/internal/protocol/request"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // LoadOptions are the user's choices for [Load].
@@ -38,11 +36,10 @@ type Loaded struct {
 	Partitions []Count
 }
 
-// Count says how far the load of a partition has come. The topic has the first Written of the
-// dump's Total records. The next InDoubt records were sent, but not acknowledged: the topic has all
-// of them or none.
+// Count says how far the load of a partition has come, of the Total records in the dump.
 type Count struct {
-	Written, InDoubt, Total int64
+	write.Count
+	Total int64
 }
 
 // Sum adds up the counts of all partitions.
@@ -78,7 +75,10 @@ func (l *loader) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	producer, err := l.newProducer(ctx)
+	writer, err := write.Open(ctx, l.Cluster, l.Name, write.Options{
+		Patience: l.Patience, NeedsTimestamps: !l.AllowLoss, Warn: l.Reporter.Warn,
+		Progress: func(written int64) { l.Reporter.Progress("Loading", written, l.file.trailer.Records) },
+	})
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,10 @@ func (l *loader) run(ctx context.Context) error {
 			return err
 		}
 	}
-	err = l.write(ctx, t, producer, rewriter)
+	err = l.write(ctx, t, writer, rewriter)
+	for partition := range l.result.Partitions {
+		l.result.Partitions[partition].Count = writer.Count(int32(partition))
+	}
 	if rewriter != nil {
 		l.reportRewrites(rewriter)
 	}
@@ -99,18 +102,6 @@ func (l *loader) run(ctx context.Context) error {
 		return err
 	}
 	return l.finish(ctx, t)
-}
-
-func (l *loader) newProducer(ctx context.Context) (producer *record.Producer, err error) {
-	err = request.Retry(ctx, l.Patience, func() error {
-		resp, err := request.Send[*kmsg.InitProducerIDResponse](ctx, l.Cluster, l.Patience, kmsg.NewPtrInitProducerIDRequest())
-		if err != nil {
-			return err
-		}
-		producer = &record.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}
-		return request.Answer(resp.ErrorCode, nil)
-	})
-	return producer, l.denied(err, "Write")
 }
 
 // registerSchemas returns nil if the records keep their ids.
@@ -146,37 +137,38 @@ func (l *loader) reportRewrites(w *carry.Rewriter) {
 }
 
 // write packs the next window of batches while the previous window is being sent.
-func (l *loader) write(ctx context.Context, t *target, producer *record.Producer, rewriter *carry.Rewriter) error {
+func (l *loader) write(ctx context.Context, t *target, writer *write.Writer, rewriter *carry.Rewriter) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	windows := make(chan *window)
+	windows := make(chan *write.Window)
 	var packErr error
 	go func() {
 		defer close(windows)
-		next := newWindow()
-		p := newPacker(t.effective, func(partition int32, b record.Batch) error {
-			next.add(partition, slices.Clone(b))
-			if next.isFull() {
+		next := write.NewWindow()
+		p := writer.NewPacker(t.effective.format(), func(partition int32, b record.Batch) error {
+			next.Add(partition, b)
+			if next.IsFull() {
 				windows <- next
-				next = newWindow()
+				next = write.NewWindow()
 			}
 			return ctx.Err()
 		})
-		p.producer = producer
 		packErr = l.file.pack(ctx, p, rewriter)
 		if packErr == nil {
 			windows <- next
 		}
 	}()
-	s := sender{Topic: l.Topic, counts: l.result.Partitions, ends: t.ends, total: l.file.trailer.Records, mayRestamp: l.AllowLoss}
 	var sendErr error
 	for w := range windows {
 		if sendErr == nil {
-			sendErr = s.send(ctx, w)
+			sendErr = writer.Send(ctx, w)
 		}
 		if sendErr != nil {
 			stop()
 		}
+	}
+	if errors.Is(sendErr, write.ErrRestamped) {
+		return fmt.Errorf("%w; set its message.timestamp.type to CreateTime, or give --allow-loss", sendErr)
 	}
 	return cmp.Or(sendErr, packErr)
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/records/dump/carry"
 	"gregor/internal/admin/records/dump/dumpfile"
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/admin/records/write"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/record"
 )
@@ -127,12 +128,12 @@ func (s *saver) save(ctx context.Context, within scan.Range, b record.Batch) err
 	case selected == b.NumRecords():
 		return s.file.Batch(within.Partition, b)
 	}
-	part := newPacker(settings{}, s.file.Batch)
-	err = s.eachSelected(within, b, func(r record.Record) error { return part.add(within.Partition, b.Codec(), &r) })
+	part := write.NewPacker(write.Format{MaxBatchBytes: unlimited}, s.file.Batch)
+	err = s.eachSelected(within, b, func(r record.Record) error { return part.Add(within.Partition, b.Codec(), &r) })
 	if err != nil {
 		return err
 	}
-	return part.flush()
+	return part.Flush()
 }
 
 func (s *saver) eachSelected(within scan.Range, b record.Batch, visit func(record.Record) error) error {

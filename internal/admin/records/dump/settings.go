@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/admin/records/write"
 )
 
 // settings are topic settings by name.
@@ -31,6 +33,10 @@ func (s settings) limit(key string) int64 {
 		return unlimited
 	}
 	return n
+}
+
+func (s settings) format() write.Format {
+	return write.Format{MaxBatchBytes: min(s.limit("max.message.bytes"), s.limit("segment.bytes")), Compression: s["compression.type"]}
 }
 
 func (s settings) hasPolicy(policy string) bool { return strings.Contains(s["cleanup.policy"], policy) }

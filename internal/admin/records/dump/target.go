@@ -19,7 +19,6 @@ import (
 type target struct {
 	clusterID string
 	effective settings // own and inherited settings, as far as they are known
-	ends      []int64  // the end offsets before the load, by partition
 
 	// The other fields are for a topic that has to be created.
 	isNew    bool
@@ -82,7 +81,7 @@ func (l *loader) planExisting(ctx context.Context, partitions int) (*target, err
 	if err == nil && own == nil {
 		l.warnUnknownSettings()
 	}
-	return &target{effective: inherited.with(own), ends: ends}, err
+	return &target{effective: inherited.with(own)}, err
 }
 
 func (l *loader) warnUnknownSettings() {

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/admin/records/dump/carry"
 	"gregor/internal/admin/records/dump/dumpfile"
+	"gregor/internal/admin/records/write"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/framing"
 )
@@ -64,7 +65,7 @@ func Verify(ctx context.Context, content io.ReaderAt, sizeBytes int64, reporter 
 
 func (s *survey) note(partition int32, r *record.Record) {
 	s.records[partition]++
-	s.largestBytes = max(s.largestBytes, maxEncodedBytes(r))
+	s.largestBytes = max(s.largestBytes, write.MaxEncodedBytes(r))
 	if r.Timestamp != record.NoTimestamp {
 		s.oldestMs = min(s.oldestMs, r.Timestamp)
 		s.newestMs = max(s.newestMs, r.Timestamp)
@@ -89,7 +90,7 @@ func isPlain(data []byte, headers []record.Header, schemaHeader string) bool {
 func (f *File) sourceSettings() settings { return settings(f.header.Defaults).with(f.header.Settings) }
 
 // pack reads the file again, and gives all records to p. The rewriter may be nil.
-func (f *File) pack(ctx context.Context, p *packer, rewriter *carry.Rewriter) error {
+func (f *File) pack(ctx context.Context, p *write.Packer, rewriter *carry.Rewriter) error {
 	reader, err := dumpfile.NewReader(f.content, f.sizeBytes)
 	if err != nil {
 		return err
@@ -107,7 +108,7 @@ func (f *File) pack(ctx context.Context, p *packer, rewriter *carry.Rewriter) er
 			if rewriter != nil {
 				rewriter.Rewrite(&r)
 			}
-			if err := p.add(partition, b.Codec(), &r); err != nil {
+			if err := p.Add(partition, b.Codec(), &r); err != nil {
 				return err
 			}
 		}
@@ -119,7 +120,7 @@ func (f *File) pack(ctx context.Context, p *packer, rewriter *carry.Rewriter) er
 	if reader.Checksum() != f.wholeChecksum {
 		return errChanged
 	}
-	return p.flush()
+	return p.Flush()
 }
 
 // sizes are the largest sizes that the records will have in a topic.
@@ -132,18 +133,19 @@ type sizes struct {
 // of the topic can be reached.
 func (f *File) measure(ctx context.Context, topic settings, reporter Reporter) (largest sizes, err error) {
 	mayExceedRecordLimit := int64(f.largestBytes) > topic.limit("max.decompressed.message.bytes")
-	if record.HeaderSize+f.largestBytes <= budgetBytes(topic) && !mayExceedRecordLimit && topic.retention("retention.bytes") == unlimited {
+	allFit := record.HeaderSize+f.largestBytes <= topic.format().BudgetBytes()
+	if allFit && !mayExceedRecordLimit && topic.retention("retention.bytes") == unlimited {
 		return sizes{}, nil
 	}
 	var done int64
 	partitionBytes := map[int32]int64{}
-	err = f.pack(ctx, newPacker(topic, func(partition int32, b record.Batch) error {
+	err = f.pack(ctx, write.NewPacker(topic.format(), func(partition int32, b record.Batch) error {
 		partitionBytes[partition] += int64(len(b))
 		largest.partitionBytes = max(largest.partitionBytes, partitionBytes[partition])
 		largest.batchBytes = max(largest.batchBytes, int64(len(b)))
 		if mayExceedRecordLimit && b.Codec() != record.None {
 			for r := range b.Records() {
-				largest.compressedRecordBytes = max(largest.compressedRecordBytes, int64(maxEncodedBytes(&r)))
+				largest.compressedRecordBytes = max(largest.compressedRecordBytes, int64(write.MaxEncodedBytes(&r)))
 			}
 		}
 		done += int64(b.NumRecords())

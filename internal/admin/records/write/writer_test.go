@@ -1,0 +1,182 @@
+package write
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// forgetfulBroker leads one partition, and recognizes no repeated batch. Each batch has one record.
+type forgetfulBroker struct {
+	// events has a word for each Produce request; the requests after the last word succeed. Each of
+	// its letters is something that happens, in this order:
+	//
+	//	o  another producer writes
+	//	w  the batch is written
+	//	c  the log is committed
+	//	d  retention deletes all that is committed
+	//	a  the answer is sent
+	events      []string
+	deniesFetch bool
+	throttle    time.Duration
+
+	log              []record.Batch
+	start, committed int64
+	mutedUntil       time.Time
+	looks            int // looks counts the requests that read the partition.
+}
+
+func (b *forgetfulBroker) At(int32) kmsg.Requestor { return b }
+
+func (b *forgetfulBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	switch req := req.(type) {
+	case *kmsg.InitProducerIDRequest:
+		return &kmsg.InitProducerIDResponse{ProducerID: 7}, nil
+	case *kmsg.ProduceRequest:
+		return b.produce(ctx, slices.Clone(req.Topics[0].Partitions[0].Records))
+	case *kmsg.FetchRequest:
+		b.looks++
+		answers := []kmsg.FetchResponseTopicPartition{b.fetch(req.Topics[0].Partitions[0].FetchOffset)}
+		return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: answers}}}, nil
+	case *kmsg.ListOffsetsRequest:
+		b.looks++
+		answers := []kmsg.ListOffsetsResponseTopicPartition{{Offset: b.committed}}
+		if req.Topics[0].Partitions[0].Timestamp == request.Earliest {
+			answers[0].Offset = b.start
+		}
+		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: answers}}}, nil
+	}
+	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Partitions: []kmsg.MetadataResponseTopicPartition{{}}}}}, nil
+}
+
+func (b *forgetfulBroker) fetch(offset int64) kmsg.FetchResponseTopicPartition {
+	answer := kmsg.FetchResponseTopicPartition{PreferredReadReplica: -1, HighWatermark: b.committed, LastStableOffset: b.committed}
+	switch {
+	case b.deniesFetch:
+		answer.ErrorCode = kerr.TopicAuthorizationFailed.Code
+	case offset < b.start:
+		answer.ErrorCode = kerr.OffsetOutOfRange.Code
+	case offset < b.committed:
+		answer.RecordBatches = b.log[offset]
+	}
+	return answer
+}
+
+func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg.Response, error) {
+	if !clock.Sleep(ctx, time.Until(b.mutedUntil)) {
+		return nil, ctx.Err()
+	}
+	events := "wca"
+	if len(b.events) > 0 {
+		events = b.events[0]
+		b.events = b.events[1:]
+	}
+	for _, event := range events {
+		switch event {
+		case 'o':
+			other := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: 8, BaseSequence: batch.BaseSequence()}})
+			other.Append(1, nil, []byte("-"))
+			b.append(other.Build())
+		case 'w':
+			b.append(batch)
+		case 'c':
+			b.committed = int64(len(b.log))
+		case 'd':
+			b.start = b.committed
+		case 'a':
+			b.mutedUntil = time.Now().Add(b.throttle)
+			answers := []kmsg.ProduceResponseTopicPartition{{BaseOffset: batch.BaseOffset(), LogAppendTime: record.NoTimestamp}}
+			topics := []kmsg.ProduceResponseTopic{{Partitions: answers}}
+			return &kmsg.ProduceResponse{Topics: topics, ThrottleMillis: int32(b.throttle.Milliseconds())}, nil
+		}
+	}
+	return nil, io.EOF
+}
+
+func (b *forgetfulBroker) append(batch record.Batch) {
+	batch.SetBaseOffset(int64(len(b.log)))
+	b.log = append(b.log, batch)
+}
+
+func (b *forgetfulBroker) values() (all string) {
+	for _, batch := range b.log {
+		for r := range batch.Records() {
+			all += string(r.Value)
+		}
+	}
+	return all
+}
+
+// writeABC writes three batches with records of some age.
+func writeABC(t *testing.T, to *forgetfulBroker, age time.Duration) (warnings []string, err error) {
+	warn := func(text string) { warnings = append(warnings, text) }
+	w := kit.MustGet(Open(t.Context(), to, "t", Options{Patience: time.Minute, Warn: warn}))
+	window := NewWindow()
+	packer := w.NewPacker(Format{}, func(partition int32, b record.Batch) error {
+		window.Add(partition, b)
+		return nil
+	})
+	for _, value := range []string{"a", "b", "c"} {
+		kit.Must(t, packer.Add(0, record.None, &record.Record{Timestamp: time.Now().Add(-age).UnixMilli(), Value: []byte(value)}))
+	}
+	kit.Must(t, packer.Flush())
+	err = w.Send(t.Context(), window)
+	return warnings, err
+}
+
+func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
+	for _, c := range []struct {
+		name, events  string
+		deniesFetch   bool
+		want, failure string
+	}{
+		{name: "a lost answer", events: "wc", want: "abc"},
+		{name: "a lost answer among other records", events: "owoca oowoc", want: "-a---b-c"},
+		{name: "a lost request among other records", events: "oc oowca", want: "---abc"},
+		{name: "retention before the batch", events: "oocdwc", want: "--abc"},
+		{name: "a copy that is not committed", events: "w owca", want: "a-a", failure: "has stored a repeated batch twice, at the offsets 0 and 2"},
+		{name: "two lost answers", events: "w wc", want: "aa", failure: "has stored a repeated batch twice, at the offsets 0 and 1"},
+		{name: "a lost request without Read", events: "c", deniesFetch: true, want: "abc"},
+		{name: "a lost answer without Read", events: "wc", deniesFetch: true, want: "aa", failure: "needs the permission Read"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			broker := &forgetfulBroker{events: strings.Fields(c.events), deniesFetch: c.deniesFetch}
+			_, err := writeABC(t, broker, 48*time.Hour)
+			if broker.values() != c.want || (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) {
+				t.Errorf("the log has %s with the error %v, want %s with %q", broker.values(), err, c.want, c.failure)
+			}
+		})
+	}
+}
+
+func TestRecordsOfThePresentAreRepeatedWithoutALookAtTheLog(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		broker := &forgetfulBroker{events: []string{"oc"}}
+		_, err := writeABC(t, broker, 0)
+		if err != nil || broker.values() != "-abc" || broker.looks != 0 {
+			t.Errorf("got %v and the log %s after %d looks, want -abc after none", err, broker.values(), broker.looks)
+		}
+	})
+}
+
+func TestAWriterWaitsAsLongAsAQuotaDemands(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		broker := &forgetfulBroker{throttle: time.Hour}
+		warned, err := writeABC(t, broker, 0)
+		if err != nil || broker.values() != "abc" || len(warned) != 1 || !strings.Contains(warned[0], "quota") {
+			t.Errorf("got %v, the log %s and the warnings %q, want abc and one warning of the quota", err, broker.values(), warned)
+		}
+	})
+}
