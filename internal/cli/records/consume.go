@@ -181,12 +181,7 @@ func (c *consumer) matches(r *scan.Record) (bool, error) {
 }
 
 func (c *consumer) decode(r *scan.Record) {
-	if c.decoder.IsPlain(&r.Record) {
-		c.key = codec.Part{Raw: r.Key, Text: r.Key}
-		c.value = codec.Part{Raw: r.Value, Text: r.Value}
-		return
-	}
-	c.key, c.value = c.decoder.Decode(r.Record)
+	c.decoder.DecodeInto(&r.Record, &c.key, &c.value)
 	if c.key.Err != nil || c.value.Err != nil {
 		c.gaps.undecoded(r, "key", c.key, c.filter != nil && c.filter.Reads("key"))
 		c.gaps.undecoded(r, "value", c.value, c.filter != nil && c.filter.Reads("value"))

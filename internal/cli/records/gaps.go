@@ -40,7 +40,7 @@ func (g *gaps) skipped(err error) {
 func (g *gaps) waiting(err error) { g.warn("Still waiting for some records: %v", err) }
 
 // undecoded reports the first key or value that could not be decoded. A filter cannot see into such
-// data. That is a failure if the registry did not serve the schema, and not if the data is bad.
+// data. That is a failure if no registry has served the schema, and not if the data is bad.
 func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered bool) {
 	err := p.Err
 	isAbsent := g.isRegistryGuessed && errors.Is(err, registry.ErrNotThere)
@@ -50,11 +50,10 @@ func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered b
 	if isAbsent || errors.Is(err, codec.ErrNoRegistry) {
 		err = errNoRegistry
 	}
-	isDenied := registry.Status(err) != 0 && !registry.IsNotFound(err)
-	mayMissMatches := isFiltered && p.Format == "" && (isDenied || errors.Is(err, registry.ErrUnavailable))
+	mayMissMatches := isFiltered && p.LacksSchema()
 	if !g.hasUndecoded || mayMissMatches && !g.isIncomplete {
-		g.warn("Some records are not decoded, so the output and --where see only their bytes. The %s at offset %d of partition %d: %s",
-			name, r.Offset, r.Partition, client.ExplainRegistry(err))
+		g.warn("Some records are not decoded, so the output and --where see only their bytes; --%s-as text accepts that. "+
+			"The %[1]s at offset %d of partition %d: %s", name, r.Offset, r.Partition, client.ExplainRegistry(err))
 	}
 	g.hasUndecoded = true
 	g.isIncomplete = g.isIncomplete || mayMissMatches

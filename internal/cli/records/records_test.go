@@ -219,6 +219,11 @@ func TestValuesWithASchemaAreWrittenAsPeopleMeanThem(t *testing.T) {
 	c.registry = "http://" + tooltest.ClosedPort(t)
 	c.run(ConsumeCommand(), "", "t --where value.amount > 1", 1, "may be incomplete")
 	c.run(ProduceCommand(), failed, "t", 1, "cannot tell whether the values need a schema", "Wrote 0")
+
+	c.registry = ""
+	c.run(ConsumeCommand(), "", "t --where value.amount > 1", 1, "may be incomplete", "add --registry")
+	c.run(ConsumeCommand(), "", "t --where offset == 0", 0, "add --registry")
+	c.run(ConsumeCommand(), "", `t --value-as text --where value contains "FAILED"`, 0)
 }
 
 func TestAFewLinesWithoutKeysComeBackInTheirOrder(t *testing.T) {

@@ -59,19 +59,29 @@ func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs
 
 // Decode decodes the key and value of a record. The results may alias the record's bytes.
 func (d *Decoder) Decode(r record.Record) (key, value Part) {
-	if d.IsPlain(&r) {
-		return Part{Raw: r.Key, Text: r.Key}, Part{Raw: r.Value, Text: r.Value}
+	d.DecodeInto(&r, &key, &value)
+	return key, value
+}
+
+// DecodeInto is like Decode, but copies less, which counts in a scan of small records.
+func (d *Decoder) DecodeInto(r *record.Record, key, value *Part) {
+	if d.isPlain(r) {
+		*key = Part{Raw: r.Key, Text: r.Key}
+		*value = Part{Raw: r.Value, Text: r.Value}
+		return
 	}
+	var internalKey, internalValue Part
 	if d.isInternal() {
-		key, value = d.internal(r)
+		internalKey, internalValue = d.internal(*r)
 	}
-	return d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), key), d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), value)
+	*key = d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), internalKey)
+	*value = d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), internalValue)
 }
 
 func (d *Decoder) isInternal() bool { return len(d.types) > 0 || d.topic == ident.RemoteLogTopic }
 
-// IsPlain quickly recognizes the usual record, in which there is nothing to decode.
-func (d *Decoder) IsPlain(r *record.Record) bool {
+// isPlain quickly recognizes the usual record, in which there is nothing to decode.
+func (d *Decoder) isPlain(r *record.Record) bool {
 	return d.keyAs == Auto && d.valueAs == Auto && !d.isInternal() &&
 		needsNoGuess(r.Key) && needsNoGuess(r.Value) && !slices.ContainsFunc(r.Headers, namesSchema)
 }

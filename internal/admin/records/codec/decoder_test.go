@@ -3,7 +3,6 @@ package codec
 import (
 	"bytes"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -73,22 +72,22 @@ func (s *silentRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestASilentRegistryIsAskedOnceForAPage(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		registry := &silentRegistry{}
-		c, err := client.New(client.Options{URLs: []string{"http://registry.invalid"}, Transport: registry, Timeout: time.Second})
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := newDecoder(t, serde.New(c), "t", Auto)
-		for id := range byte(50) {
-			if _, p := d.Decode(record.Record{Value: []byte{0, 0, 0, 1, id}}); !errors.Is(p.Err, client.ErrUnavailable) {
-				t.Fatalf("record %d has the error %v, want that the registry is not available", id, p.Err)
+	// Either the client gives up first, or the decoder.
+	for _, timeout := range []time.Duration{time.Second, time.Hour} {
+		kit.Bubble(t, func(t *testing.T) {
+			registry := &silentRegistry{}
+			c := kit.MustGet(client.New(client.Options{URLs: []string{"http://registry.invalid"}, Transport: registry, Timeout: timeout}))
+			d := newDecoder(t, serde.New(c), "t", Auto)
+			for id := range byte(50) {
+				if _, p := d.Decode(record.Record{Value: []byte{0, 0, 0, 1, id}}); !p.LacksSchema() {
+					t.Fatalf("record %d has the error %v, want that its schema is lacking", id, p.Err)
+				}
 			}
-		}
-		if registry.requests != 1 || !d.GaveUp() {
-			t.Errorf("%d requests and GaveUp %v, want 1 and true", registry.requests, d.GaveUp())
-		}
-	})
+			if registry.requests != 1 || !d.GaveUp() {
+				t.Errorf("%d requests and GaveUp %v, want 1 and true", registry.requests, d.GaveUp())
+			}
+		})
+	}
 }
 
 func FuzzDecode(f *testing.F) {

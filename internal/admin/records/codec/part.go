@@ -2,9 +2,11 @@ package codec
 
 import (
 	"bytes"
+	"errors"
 	"unicode"
 	"unicode/utf8"
 
+	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
 
 	"github.com/tidwall/gjson"
@@ -24,6 +26,16 @@ type Part struct {
 	// Subject and Version identify where the schema is registered, if the registry reports that.
 	Subject string
 	Version int
+}
+
+// LacksSchema reports whether the data seems to have a schema that no registry has served. A filter
+// that looks into such data may miss a match, so the result of a search is then incomplete.
+//
+// It is false for an id that the registry does not know, and for data that does not fit its schema.
+// Those are bad data, which no reader can decode.
+func (p *Part) LacksSchema() bool {
+	isDenied := client.Status(p.Err) != 0 && client.Code(p.Err) != client.SchemaNotFound
+	return isDenied || errors.Is(p.Err, ErrNoRegistry) || errors.Is(p.Err, client.ErrUnavailable)
 }
 
 // IsJSON reports whether Text is one JSON value.

@@ -65,7 +65,7 @@ func (r *registry) bySchema(in serde.Part) Part {
 		}
 	case errors.Is(err, client.ErrUnavailable):
 	case errors.Is(err, r.fetching.Err()):
-		err = fmt.Errorf("schema %v: the schema registry is slow; try again", decoded.Name)
+		err = fmt.Errorf("schema %v: %w: it is too slow; try again", decoded.Name, client.ErrUnavailable)
 	default:
 		return Part{Err: err}
 	}
