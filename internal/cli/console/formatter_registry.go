@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	registry "gregor/internal/registry/client"
@@ -72,7 +73,12 @@ type schemaColumn struct {
 	needsSchema bool // If false, data without a known schema is printed unchanged.
 	printID     bool
 	idSeparator string
+	log         io.Writer
+	warned      map[string]bool // the schemas and message indexes that have had their warning
 }
+
+// maxGuessWarnings limits the warnings of a column about guessed types, and so their memory.
+const maxGuessWarnings = 100
 
 func newSchemaColumn(ctx context.Context, side string, needsSchema bool, props map[string]string, log io.Writer) (*schemaColumn, error) {
 	if err := checkSupported(props); err != nil {
@@ -83,7 +89,7 @@ func newSchemaColumn(ctx context.Context, side string, needsSchema bool, props m
 		return nil, err
 	}
 	schemas := serde.New(connection)
-	c := &schemaColumn{side: side, needsSchema: needsSchema, idSeparator: "\t"}
+	c := &schemaColumn{side: side, needsSchema: needsSchema, idSeparator: "\t", log: log, warned: map[string]bool{}}
 	c.decode = func(p serde.Part) (serde.Decoded, error) { return schemas.Decode(ctx, p) }
 	if separator, ok := props["schema.id.separator"]; ok {
 		c.idSeparator = separator
@@ -103,11 +109,31 @@ func (c *schemaColumn) text(r *kgo.Record, null string) ([]byte, error) {
 	decoded, err := c.decode(part)
 	switch {
 	case err == nil:
+		c.warnOfGuess(r, decoded)
 		return c.withID(decoded.JSON, decoded.Name.String()), nil
 	case !c.needsSchema && (errors.Is(err, serde.ErrNoSchema) || registry.IsNotFound(err)):
 		return c.withID(part.Data, null), nil
 	}
 	return nil, c.explain(err)
+}
+
+// warnOfGuess warns if the Protobuf type of a record is a guess, once for each schema and message
+// indexes. The JSON cannot say so, because it must be that of Confluent's consumer.
+func (c *schemaColumn) warnOfGuess(r *kgo.Record, d serde.Decoded) {
+	if len(d.MayAlsoBe) == 0 || len(c.warned) == maxGuessWarnings {
+		return
+	}
+	kind := fmt.Sprint(d.Name, d.Indexes)
+	if c.warned[kind] {
+		return
+	}
+	c.warned[kind] = true
+	fmt.Fprintf(c.log, "WARN The %s at offset %d of %s-%d is printed as %s, but may also be %s of schema %v, "+
+		"because serializers number the types after a map differently. Later records of this type get no warning; "+
+		"gregor consume marks each one.\n", c.side, r.Offset, r.Topic, r.Partition, d.Message, words.Some(d.MayAlsoBe, 10), d.Name)
+	if len(c.warned) == maxGuessWarnings {
+		fmt.Fprintf(c.log, "WARN Further %ss of uncertain types get no warning.\n", c.side)
+	}
 }
 
 func (c *schemaColumn) withID(text []byte, id string) []byte {
