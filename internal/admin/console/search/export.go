@@ -96,7 +96,7 @@ func (e *export) visit(d *Decoded) error {
 	if d.err() != nil && e.decoder.GaveUp() {
 		return fmt.Errorf("cannot decode offset %d of partition %d: %w", d.Offset, d.Partition, d.err())
 	}
-	if err := e.matcher.missingSchema(d, e.decoder.GaveUp()); err != nil {
+	if err := e.matcher.missingSchema(d); err != nil {
 		return fmt.Errorf("cannot search offset %d of partition %d without its schema (to search the bytes, choose the decoder text): %w",
 			d.Offset, d.Partition, err)
 	}

@@ -3,14 +3,12 @@ package search
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 
 	"gregor/internal/admin/records/codec"
 	"gregor/internal/admin/records/filter"
 	"gregor/internal/protocol/record"
-	"gregor/internal/registry/client"
 )
 
 // matcher tests records against a query. A search keeps no matcher between its runs, because a
@@ -46,12 +44,11 @@ func (m matcher) matches(d *Decoded) (bool, error) {
 
 // missingSchema returns an error if the query looks into a key or value whose schema the console
 // cannot get. The result of matches then says nothing about the record.
-func (m matcher) missingSchema(d *Decoded, isRegistryDown bool) error {
-	isMissing := func(p *codec.Part) bool { return p.Err != nil && (isRegistryDown || lacksSchema(p)) }
+func (m matcher) missingSchema(d *Decoded) error {
 	switch {
-	case isMissing(&d.KeyPart) && (len(m.Key) > 0 || m.reads("key")):
+	case d.KeyPart.LacksSchema() && (len(m.Key) > 0 || m.reads("key")):
 		return d.KeyPart.Err
-	case isMissing(&d.ValuePart) && m.reads("value"):
+	case d.ValuePart.LacksSchema() && m.reads("value"):
 		return d.ValuePart.Err
 	}
 	return nil
@@ -59,12 +56,6 @@ func (m matcher) missingSchema(d *Decoded, isRegistryDown bool) error {
 
 func (m matcher) reads(part string) bool {
 	return len(m.Text) > 0 || m.where != nil && m.where.Reads(part)
-}
-
-// lacksSchema is false for an id that the registry does not know, and for data that does not fit
-// its schema. Those are bad data, which no reader can decode.
-func lacksSchema(p *codec.Part) bool {
-	return errors.Is(p.Err, codec.ErrNoRegistry) || client.Status(p.Err) != 0 && client.Code(p.Err) != client.SchemaNotFound
 }
 
 // isKey reports whether key is the wanted key. A key that decodes to a JSON string also matches

@@ -107,7 +107,7 @@ func (s *Search) noteNotDecoded(m matcher, d *Decoded, isRegistryDown bool) {
 	defer s.mu.Unlock()
 	s.problems.RegistryDown = s.problems.RegistryDown || isRegistryDown
 	// A missing schema hides matches, so it takes the place of an earlier record with bad data.
-	missing := m.missingSchema(d, isRegistryDown)
+	missing := m.missingSchema(d)
 	if s.problems.NotDecoded == "" || missing != nil && !s.problems.LacksSchema {
 		s.problems.NotDecoded = fmt.Sprintf("At offset %d of partition %d: %v", d.Offset, d.Partition, cmp.Or(missing, d.err()))
 		s.problems.LacksSchema = missing != nil

@@ -73,7 +73,7 @@ func TestASearchDoesNotFollowAPartitionThatItHasSkipped(t *testing.T) {
 			t.Fatalf("got %+v, want a search that has skipped the partition", got)
 		}
 		if whileDown, whenBack := s.Follow(map[int32]int64{0: -1}), s.Follow(map[int32]int64{0: 30}); !whileDown || whenBack {
-			t.Errorf("the search goes on while the partition is down: %v, and when it is back: %v; want true and false", whileDown, whenBack)
+			t.Errorf("Follow gives %v while the partition is down and %v when it is back, want true and false", whileDown, whenBack)
 		}
 	})
 }
