@@ -16,7 +16,8 @@ func TestEachGuessedTypeGetsOneWarningUpToALimit(t *testing.T) {
 	for _, step := range []struct{ schemas, wantWarnings int }{{2, 4}, {2, 4}, {maxGuessWarnings, maxGuessWarnings + 1}} {
 		for id := range int32(step.schemas) {
 			for index := range 2 {
-				c.warnOfGuess(&kgo.Record{}, serde.Decoded{Name: framing.Name{ID: id}, Indexes: []int{0, index}, MayAlsoBe: []string{"M.A"}})
+				guess := serde.Decoded{Name: framing.Name{ID: id}, Indexes: []int{0, index}, MayAlsoBe: []string{"M.A"}}
+				c.warnOfGuess(&kgo.Record{}, guess)
 			}
 		}
 		if got := strings.Count(log.String(), "WARN"); got != step.wantWarnings {
