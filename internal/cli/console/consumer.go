@@ -192,7 +192,8 @@ func (c *consoleConsumer) checkErrors(fetches kgo.Fetches) error {
 				failed = client.FetchError(topic, partition, err)
 			}
 		default:
-			fmt.Fprintf(c.io.Err, "WARN %v. Trying again.\n", client.FetchError(topic, partition, err))
+			cause := strings.TrimSuffix(client.FetchError(topic, partition, err).Error(), ".")
+			fmt.Fprintf(c.io.Err, "WARN %s. Trying again.\n", cause)
 		}
 	})
 	return failed

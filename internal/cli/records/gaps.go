@@ -40,7 +40,7 @@ func (g *gaps) skipped(err error) {
 func (g *gaps) waiting(err error) { g.warn("Still waiting for some records: %v", err) }
 
 // undecoded reports the first key or value that could not be decoded. A filter cannot see into such
-// data. That is a failure if no registry has served the schema, and not if the data is bad.
+// data. That is a failure if the schema is lacking, and not if the data is bad.
 func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered bool) {
 	err := p.Err
 	isAbsent := g.isRegistryGuessed && errors.Is(err, registry.ErrNotThere)

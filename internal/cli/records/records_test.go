@@ -226,6 +226,18 @@ func TestValuesWithASchemaAreWrittenAsPeopleMeanThem(t *testing.T) {
 	c.run(ConsumeCommand(), "", `t --value-as text --where value contains "FAILED"`, 0)
 }
 
+func TestAFilterFailsOnlyIfAnotherReaderCouldDecodeTheRecord(t *testing.T) {
+	c := start(t)
+	c.register("plain-value", schema.Avro, `"string"`)
+	rules := []byte(`{"encodingRules":[{"name":"r","kind":"TRANSFORM","type":"ENCRYPT_PAYLOAD","mode":"WRITEREAD"}]}`)
+	client := kit.MustGet(registry.New(registry.Options{URLs: []string{c.registry}}))
+	kit.MustGet(client.Register(t.Context(), "secret-value", registry.Schema{Type: schema.Avro, Text: `"bytes"`, RuleSet: rules}, false))
+	c.produce("0000000001 7f\n0000000063 00", "bad --value-as hex")
+	c.run(ConsumeCommand(), "", `bad --where value == "a"`, 0, "does not fit schema 1")
+	c.produce("0000000002 00", "secret --value-as hex")
+	c.run(ConsumeCommand(), "", `secret --where value == "a"`, 1, "cannot execute", "may be incomplete")
+}
+
 func TestAFewLinesWithoutKeysComeBackInTheirOrder(t *testing.T) {
 	c := start(t)
 	kit.CreateTopic(t, c.Addr(), "t", 3)

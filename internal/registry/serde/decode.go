@@ -17,6 +17,9 @@ import (
 // ErrNoSchema means that a key or value has no schema id or guid.
 var ErrNoSchema = errors.New("it does not begin with the id of a schema (unknown magic byte), and no header names one")
 
+// ErrUnfit means that a key or value is not valid data of the schema that it names.
+var ErrUnfit = errors.New("the data does not fit")
+
 // Serde decodes and encodes records with the schemas of one registry. It is safe for concurrent
 // use. It caches the schemas that its client may read, so users with different permissions must not
 // share a Serde.
@@ -113,7 +116,7 @@ func (s *Serde) decodeWith(ctx context.Context, p Part, method decodeMethod) (De
 	case err != nil && len(d.MayAlsoBe) > 0:
 		err = fmt.Errorf("the type of the record is uncertain, and may be %s of schema %v: %w", words.Some(d.MayAlsoBe, 10), name, err)
 	case err != nil:
-		err = fmt.Errorf("the data does not fit schema %v: %w", name, err)
+		err = fmt.Errorf("%w schema %v: %w", ErrUnfit, name, err)
 	}
 	return d, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
+	"gregor/internal/registry/serde"
 
 	"github.com/tidwall/gjson"
 )
@@ -28,15 +29,21 @@ type Part struct {
 	Version int
 }
 
-// LacksSchema reports whether the data seems to have a schema that no registry has served. A filter
+// LacksSchema reports whether the data names a schema that cannot be had or cannot be used. A filter
 // that looks into such data may miss a match, so the result of a search is then incomplete.
 //
 // It is false for an id that the registry does not know, and for data that does not fit its schema.
 // Those are bad data, which no reader can decode.
 func (p *Part) LacksSchema() bool {
-	isDenied := client.Status(p.Err) != 0 && client.Code(p.Err) != client.SchemaNotFound
-	return isDenied || errors.Is(p.Err, ErrNoRegistry) || errors.Is(p.Err, client.ErrUnavailable)
+	_, isOfSchema := errors.AsType[schemaError](p.Err)
+	isBadData := errors.Is(p.Err, serde.ErrUnfit) || errors.Is(p.Err, serde.ErrNoSchema) || client.Code(p.Err) == client.SchemaNotFound
+	return isOfSchema && !isBadData
 }
+
+// schemaError is a failure to decode data with a schema.
+type schemaError struct{ error }
+
+func (e schemaError) Unwrap() error { return e.error }
 
 // IsJSON reports whether Text is one JSON value.
 func (p *Part) IsJSON() bool {

@@ -48,7 +48,7 @@ func (r *registry) GaveUp() bool { return r.unavailable != nil }
 // bySchema decodes a key or value with its schema from the schema registry.
 func (r *registry) bySchema(in serde.Part) Part {
 	if r.schemas == nil {
-		return Part{Err: ErrNoRegistry}
+		return Part{Err: schemaError{ErrNoRegistry}}
 	}
 	if time.Until(r.renewAt) <= 0 {
 		r.Close()
@@ -65,14 +65,14 @@ func (r *registry) bySchema(in serde.Part) Part {
 		}
 	case errors.Is(err, client.ErrUnavailable):
 	case errors.Is(err, r.fetching.Err()):
-		err = fmt.Errorf("schema %v: %w: it is too slow; try again", decoded.Name, client.ErrUnavailable)
+		err = fmt.Errorf("schema %v: the schema registry is slow; try again", decoded.Name)
 	default:
-		return Part{Err: err}
+		return Part{Err: schemaError{err}}
 	}
 	if r.unavailable == nil {
 		r.stop()
 		r.renewAt = time.Now().Add(restTime)
 	}
 	r.unavailable = cmp.Or(r.unavailable, err)
-	return Part{Err: r.unavailable}
+	return Part{Err: schemaError{r.unavailable}}
 }
