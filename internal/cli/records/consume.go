@@ -182,6 +182,9 @@ func (c *consumer) matches(r *scan.Record) (bool, error) {
 
 func (c *consumer) decode(r *scan.Record) {
 	c.decoder.DecodeInto(&r.Record, &c.key, &c.value)
+	if c.filter != nil && (c.key.IsUncertain && c.filter.Reads("key") || c.value.IsUncertain && c.filter.Reads("value")) {
+		c.gaps.uncertain(r)
+	}
 	if c.key.Err != nil || c.value.Err != nil {
 		c.gaps.undecoded(r, "key", c.key, c.filter != nil && c.filter.Reads("key"))
 		c.gaps.undecoded(r, "value", c.value, c.filter != nil && c.filter.Reads("value"))

@@ -22,6 +22,7 @@ type gaps struct {
 	isRegistryGuessed bool
 
 	hasUndecoded bool
+	hasUncertain bool
 	isIncomplete bool
 }
 
@@ -57,6 +58,16 @@ func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered b
 	}
 	g.hasUndecoded = true
 	g.isIncomplete = g.isIncomplete || mayMissMatches
+}
+
+// uncertain reports the first record whose Protobuf type is a guess. The record's own mark is not
+// enough, because a filter may leave the record out.
+func (g *gaps) uncertain(r *scan.Record) {
+	if !g.hasUncertain {
+		g.warn("Some records have an uncertain Protobuf type, so --where may miss them. The first is at offset %d of partition %d. "+
+			`Without --where, their member "@mayAlsoBe" names the other types.`, r.Offset, r.Partition)
+	}
+	g.hasUncertain = true
 }
 
 func (g *gaps) result() error {

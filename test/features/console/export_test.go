@@ -123,6 +123,18 @@ func TestASearchThatLacksASchemaDoesNotLookComplete(t *testing.T) {
 	}
 }
 
+func TestASearchWarnsOfUncertainTypes(t *testing.T) {
+	t.Parallel()
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"schemaType":"PROTOBUF","schema":%q}`, `syntax = "proto3"; message Event { map<string, string> labels = 1;
+			message Paid { int32 paid = 1; } message Refunded { int32 refunded = 1; } }`)
+	}))
+	t.Cleanup(registry.Close)
+	s := newSite(t, 1, "web.console.schema.registry.url="+registry.URL)
+	kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Value: []byte{0, 0, 0, 0, 1, 4, 0, 2, 8, 5}})
+	s.expect(http.StatusOK, logRecords+"&from=oldest&where=value.paid>1", "an uncertain Protobuf type")
+}
+
 func TestAnExportSaysWhyItWasInterrupted(t *testing.T) {
 	t.Parallel()
 	for reason, interrupt := range map[string]func(*site){

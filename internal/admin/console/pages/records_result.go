@@ -87,6 +87,10 @@ func (l *recordList) warn(section *view.Section, result search.Result) {
 	if result.NotDecoded != "" {
 		section.Problem += " Some records are not decoded, so a search sees only their bytes. " + result.NotDecoded
 	}
+	if result.HasGuessed {
+		section.Problem += ` Some records have an uncertain Protobuf type, so a search may miss them. ` +
+			`Their member "@mayAlsoBe" names the other types.`
+	}
 	section.Problem = strings.TrimSpace(section.Problem)
 }
 

@@ -46,13 +46,20 @@ func (m matcher) matches(d *Decoded) (bool, error) {
 // cannot get. The result of matches then says nothing about the record.
 func (m matcher) missingSchema(d *Decoded) error {
 	switch {
-	case d.KeyPart.LacksSchema() && (len(m.Key) > 0 || m.reads("key")):
+	case d.KeyPart.LacksSchema() && m.readsKey():
 		return d.KeyPart.Err
 	case d.ValuePart.LacksSchema() && m.reads("value"):
 		return d.ValuePart.Err
 	}
 	return nil
 }
+
+// seesGuess reports whether the query looks into a key or value of an uncertain Protobuf type.
+func (m matcher) seesGuess(d *Decoded) bool {
+	return d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value")
+}
+
+func (m matcher) readsKey() bool { return len(m.Key) > 0 || m.reads("key") }
 
 func (m matcher) reads(part string) bool {
 	return len(m.Text) > 0 || m.where != nil && m.where.Reads(part)

@@ -37,6 +37,9 @@ func (s *Search) readPass(ctx context.Context) (err error) {
 	}
 	rest, err := r.read(ctx, s.page.unread, s.query.Backward, func(d *Decoded) error {
 		s.noteNotDecoded(m, d, r.decoder.GaveUp())
+		if m.seesGuess(d) {
+			s.noteGuess()
+		}
 		return s.visit(m, d)
 	})
 	s.mu.Lock()
@@ -97,6 +100,12 @@ func (s *Search) noteSkipped(err error) {
 	if len(s.problems.Skipped) < maxSkipped && !slices.Contains(s.problems.Skipped, err.Error()) {
 		s.problems.Skipped = append(s.problems.Skipped, err.Error())
 	}
+}
+
+func (s *Search) noteGuess() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.problems.HasGuessed = true
 }
 
 func (s *Search) noteNotDecoded(m matcher, d *Decoded, isRegistryDown bool) {

@@ -24,13 +24,15 @@ type Part struct {
 	// The other fields are only for the format "schema".
 	Schema  framing.Name
 	Message string // Message is the full name of a Protobuf message.
+	// IsUncertain is true if the data may also be another message than Message.
+	IsUncertain bool
 	// Subject and Version identify where the schema is registered, if the registry reports that.
 	Subject string
 	Version int
 }
 
-// LacksSchema reports whether the data names a schema that cannot be had or cannot be used. A filter
-// that looks into such data may miss a match, so the result of a search is then incomplete.
+// LacksSchema reports whether the data names a schema that cannot be had or cannot be used. A
+// filter that looks into such data may miss a match, so the result of a search is then incomplete.
 //
 // It is false for an id that the registry does not know, and for data that does not fit its schema.
 // Those are bad data, which no reader can decode.

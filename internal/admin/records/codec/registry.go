@@ -62,6 +62,7 @@ func (r *registry) bySchema(in serde.Part) Part {
 		return Part{
 			Text: decoded.JSON, Format: "schema", Used: FormatName(decoded.Type) + ", id " + decoded.Name.String(),
 			Schema: decoded.Name, Message: decoded.Message, Subject: decoded.Subject, Version: decoded.Version,
+			IsUncertain: len(decoded.MayAlsoBe) > 0,
 		}
 	case errors.Is(err, client.ErrUnavailable):
 	case errors.Is(err, r.fetching.Err()):

@@ -6,6 +6,7 @@ import (
 	"gregor/internal/registry/avro"
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
+	"gregor/internal/registry/protobuf"
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/serde"
 )
@@ -42,8 +43,14 @@ func (c *checker) fits(index int, data []byte) bool {
 	if parsed.Type() == schema.Protobuf {
 		indexes, data, err = framing.CutIndexes(data)
 	}
-	if err == nil {
-		_, err = parsed.Decode(data, indexes)
+	if err != nil {
+		return false
+	}
+	_, err = parsed.Decode(data, indexes)
+	if err != nil && parsed.Type() == schema.Protobuf {
+		// A record of an uncertain type may not decode, but it belongs to this schema all the same.
+		_, mayAlsoBe := protobuf.DecodedMessageName(parsed, indexes, data)
+		return len(mayAlsoBe) > 0
 	}
 	return err == nil
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/admin/records/dump/dumpfile"
@@ -16,6 +17,10 @@ import (
 
 // restoreTimeout limits the request that puts a compatibility level back, also after an interrupt.
 const restoreTimeout = 3 * time.Second
+
+// mapEntryOption marks the entry type of a map in a stored Protobuf text. Records count such types
+// in their message indexes, and normalizing removes them.
+const mapEntryOption = "option map_entry = true;"
 
 // Target says where schemas are registered.
 type Target struct {
@@ -123,6 +128,11 @@ func (r *registration) place(ctx context.Context, index int) error {
 	}
 	if err != nil {
 		return fmt.Errorf("schema %d of the dump cannot be registered under subject %s: %w", s.ID, subject, err)
+	}
+	if strings.Count(v.Text, mapEntryOption) < strings.Count(s.Text, mapEntryOption) {
+		r.Warn(fmt.Sprintf("The registry has normalized schema %d of the dump, which renumbers the Protobuf messages after a map. "+
+			"Consumers may read a record of such a nested message as the next message. "+
+			"To avoid that, load under a name whose subject is not normalized.", s.ID))
 	}
 	r.placed[index] = v
 	return nil
