@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -87,6 +88,7 @@ func (l leader) produce(ctx context.Context, all []*delivery) {
 		d.isRestamped = answer.LogAppendTime != record.NoTimestamp && answer.LogAppendTime != d.batch.MaxTimestamp()
 		if request.IsTransient(d.err) && !errors.Is(d.err, kerr.NotEnoughReplicas) {
 			d.InDoubt = d.records()
+			d.doubtEnd = math.MaxInt64
 		}
 	}
 }

@@ -18,11 +18,11 @@ import (
 // This file keeps a repeated batch of old records from being stored twice.
 //
 // Before such a batch is first sent, the writer knows an offset below which the batch cannot land.
-// If the answer is lost, the writer searches the log from that offset to the high watermark for its
-// producer id and sequence number, and repeats the batch only if it is not there. Others may write
-// to the partition meanwhile.
+// If the answer is lost, the writer asks for the end of the leader's log, and waits until that is
+// committed. It then searches this part of the log for its producer id and sequence number, and
+// repeats the batch only if it is not there. Others may write to the partition meanwhile.
 //
-// The search cannot see a copy that is not yet committed. The broker usually still recognizes the
+// The search cannot see a request that is still on its way. The broker usually still recognizes the
 // repetition then. If it has forgotten the producer just at that moment, the repetition gets a later
 // offset, and its acknowledgement has committed the first copy too. So a second search, up to that
 // offset, finds the first copy, and the writer fails with both offsets.
@@ -33,21 +33,35 @@ const (
 	freshAge = time.Minute
 	// maxEndAge keeps a search short if the writer has paused while others wrote.
 	maxEndAge = time.Minute
+
+	// The replica id of a ListOffsets request chooses which end of the log is the latest offset.
+	highWatermark = -1
+	logEnd        = -2
 )
+
+var errUncommitted = request.Transient(errors.New("the followers have not yet copied the leader's last records"))
 
 func isOld(b record.Batch) bool { return b.MaxTimestamp() < time.Now().Add(-freshAge).UnixMilli() }
 
 // lookBefore notes where a new batch will land at the earliest, and searches for a batch in doubt.
 func (l leader) lookBefore(ctx context.Context, all []*delivery) {
 	all = those(all, func(d *delivery) bool { return d.InDoubt > 0 || time.Since(d.endKnown) > maxEndAge })
-	ends := l.highWatermarks(ctx, all)
+	logEnds := l.offsets(ctx, those(all, func(d *delivery) bool { return d.InDoubt > 0 }), logEnd)
+	ends := l.offsets(ctx, those(all, func(d *delivery) bool { return d.err == nil }), highWatermark)
 	doubted := map[*delivery]int64{}
 	for d, end := range ends {
-		if d.InDoubt > 0 {
-			doubted[d] = end
-		} else {
+		if d.InDoubt == 0 {
 			d.end = max(d.end, end)
 			d.endKnown = time.Now()
+			continue
+		}
+		// The earliest answer counts, or others could keep the end ahead of the followers forever.
+		// The log of a new leader may be shorter.
+		d.doubtEnd = min(d.doubtEnd, logEnds[d])
+		if end < d.doubtEnd {
+			d.err = errUncommitted
+		} else {
+			doubted[d] = end
 		}
 	}
 	copies, err := l.search(ctx, doubted)
@@ -94,9 +108,8 @@ func storedTwice(first, second int64) error {
 // fitsBelow reports whether the log has room for a copy of the batch below an offset.
 func (d *delivery) fitsBelow(offset int64) bool { return offset-d.end >= d.records() }
 
-// highWatermarks fails the deliveries that it leaves out. A new leader answers only when all that it
-// has from the former leader is committed (KIP-207), so a search then misses nothing of that.
-func (l leader) highWatermarks(ctx context.Context, all []*delivery) map[*delivery]int64 {
+// offsets returns the highWatermark or the logEnd of each partition, or else fails its delivery.
+func (l leader) offsets(ctx context.Context, all []*delivery, replicaID int32) map[*delivery]int64 {
 	if len(all) == 0 {
 		return nil
 	}
@@ -104,7 +117,9 @@ func (l leader) highWatermarks(ctx context.Context, all []*delivery) map[*delive
 	for _, d := range all {
 		partitions = append(partitions, ident.TopicPartition{Topic: l.topic.Name, Partition: d.number})
 	}
-	answers, unanswered := request.ListOffsets(ctx, l.broker, request.NewListOffsets(request.Latest, partitions...))
+	req := request.NewListOffsets(request.Latest, partitions...)
+	req.ReplicaID = replicaID
+	answers, unanswered := request.ListOffsets(ctx, l.broker, req)
 	ends := map[*delivery]int64{}
 	for i, d := range all {
 		end, err := answers.Of(partitions[i])

@@ -82,6 +82,8 @@ type partition struct {
 	end      int64
 	endKnown time.Time // when end was last the real end of the log
 	isOld    bool      // the broker may not recognize the batch if it is repeated
+	// A batch in doubt that has reached the leader is stored below the offset doubtEnd.
+	doubtEnd int64
 }
 
 // Open gets a producer id for a topic, which need not exist yet.

@@ -28,6 +28,8 @@ type forgetfulBroker struct {
 	//	c  the log is committed
 	//	d  retention deletes all that is committed
 	//	a  the answer is sent
+	//
+	// Besides, one more batch is committed after each question for the high watermark.
 	events      []string
 	deniesFetch bool
 	throttle    time.Duration
@@ -52,13 +54,23 @@ func (b *forgetfulBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.R
 		return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: answers}}}, nil
 	case *kmsg.ListOffsetsRequest:
 		b.looks++
-		answers := []kmsg.ListOffsetsResponseTopicPartition{{Offset: b.committed}}
-		if req.Topics[0].Partitions[0].Timestamp == request.Earliest {
-			answers[0].Offset = b.start
-		}
+		answers := []kmsg.ListOffsetsResponseTopicPartition{{Offset: b.offset(req)}}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: answers}}}, nil
 	}
 	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Partitions: []kmsg.MetadataResponseTopicPartition{{}}}}}, nil
+}
+
+func (b *forgetfulBroker) offset(req *kmsg.ListOffsetsRequest) int64 {
+	end := int64(len(b.log))
+	switch {
+	case req.Topics[0].Partitions[0].Timestamp == request.Earliest:
+		return b.start
+	case req.ReplicaID != -1:
+		return end
+	}
+	highWatermark := b.committed
+	b.committed = min(b.committed+1, end)
+	return highWatermark
 }
 
 func (b *forgetfulBroker) fetch(offset int64) kmsg.FetchResponseTopicPartition {
@@ -107,7 +119,7 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 
 func (b *forgetfulBroker) append(batch record.Batch) {
 	batch.SetBaseOffset(int64(len(b.log)))
-	b.log = append(b.log, batch)
+	b.log = append(b.log, slices.Clone(batch))
 }
 
 func (b *forgetfulBroker) values() (all string) {
@@ -146,8 +158,10 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		{name: "a lost answer among other records", events: "owoca oowoc", want: "-a---b-c"},
 		{name: "a lost request among other records", events: "oc oowca", want: "---abc"},
 		{name: "retention before the batch", events: "oocdwc", want: "--abc"},
-		{name: "a copy that is not committed", events: "w owca", want: "a-a", failure: "has stored a repeated batch twice, at the offsets 0 and 2"},
-		{name: "two lost answers", events: "w wc", want: "aa", failure: "has stored a repeated batch twice, at the offsets 0 and 1"},
+		{name: "a copy that is not committed", events: "oow owca", want: "--a-bc"},
+		{name: "two copies that would be committed one by one", events: "w w", want: "abc"},
+		{name: "a request that arrives late", events: "c wowca", want: "a-a", failure: "a repeated batch twice, at the offsets 0 and 2"},
+		{name: "a late request and a lost answer", events: "c ww", want: "aa", failure: "a repeated batch twice, at the offsets 0 and 1"},
 		{name: "a lost request without Read", events: "c", deniesFetch: true, want: "abc"},
 		{name: "a lost answer without Read", events: "wc", deniesFetch: true, want: "aa", failure: "needs the permission Read"},
 	} {
