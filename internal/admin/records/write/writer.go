@@ -33,7 +33,9 @@ var (
 	// ErrRestamped means that a batch is stored, but with the broker's time.
 	ErrRestamped = errors.New("the topic replaces the timestamps")
 
-	errLost = errors.New("the cluster has lost records that it had acknowledged, as in an unclean leader election")
+	// Before Kafka 4.1, a Produce request has no topic id, and so reaches a new topic of that name.
+	errLost = errors.New("the cluster has lost records that it had acknowledged, " +
+		"as in an unclean leader election, or if the topic was deleted and created again")
 )
 
 // Options adjust a Writer.
@@ -246,6 +248,8 @@ func (w *Writer) findLeaders(ctx context.Context) error {
 	}
 	found := resp.Topics[0]
 	switch {
+	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code: // The broker's metadata may be stale.
+		return request.Transient(fmt.Errorf("topic %s %w", w.topic.Name, scan.ErrNoTopic))
 	case found.ErrorCode != 0:
 		return scan.Denied(request.Answer(found.ErrorCode, nil), "Write", w.topic.Name)
 	case len(found.Partitions) == 0:

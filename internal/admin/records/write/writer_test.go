@@ -27,6 +27,8 @@ type forgetfulBroker struct {
 	//	w  the batch is written
 	//	c  the log is committed
 	//	d  retention deletes all that is committed
+	//	x  the topic is deleted
+	//	n  the topic is deleted and created again
 	//	a  the answer is sent
 	//
 	// Besides, one more batch is committed after each question for the high watermark.
@@ -37,6 +39,7 @@ type forgetfulBroker struct {
 	log              []record.Batch
 	start, committed int64
 	mutedUntil       time.Time
+	topicError       int16
 	looks            int // looks counts the requests that read the partition.
 }
 
@@ -57,7 +60,8 @@ func (b *forgetfulBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.R
 		answers := []kmsg.ListOffsetsResponseTopicPartition{{Offset: b.offset(req)}}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: answers}}}, nil
 	}
-	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Partitions: []kmsg.MetadataResponseTopicPartition{{}}}}}, nil
+	topic := kmsg.MetadataResponseTopic{ErrorCode: b.topicError, Partitions: []kmsg.MetadataResponseTopicPartition{{}}}
+	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
 }
 
 func (b *forgetfulBroker) offset(req *kmsg.ListOffsetsRequest) int64 {
@@ -107,6 +111,10 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 			b.committed = int64(len(b.log))
 		case 'd':
 			b.start = b.committed
+		case 'x':
+			b.topicError = kerr.UnknownTopicOrPartition.Code
+		case 'n':
+			b.log = nil
 		case 'a':
 			b.mutedUntil = time.Now().Add(b.throttle)
 			answers := []kmsg.ProduceResponseTopicPartition{{BaseOffset: batch.BaseOffset(), LogAppendTime: record.NoTimestamp}}
@@ -183,6 +191,17 @@ func TestRecordsOfThePresentAreRepeatedWithoutALookAtTheLog(t *testing.T) {
 			t.Errorf("got %v and the log %s after %d looks, want -abc after none", err, broker.values(), broker.looks)
 		}
 	})
+}
+
+func TestAWriterNamesTheDeletionOfItsTopic(t *testing.T) {
+	for events, want := range map[string]string{"wca x": "topic t does not exist", "wca nwca": "the topic was deleted and created again"} {
+		kit.Bubble(t, func(t *testing.T) {
+			_, err := writeABC(t, &forgetfulBroker{events: strings.Fields(events)}, 0)
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("the events %q give the error %v, want %q", events, err, want)
+			}
+		})
+	}
 }
 
 func TestAWriterWaitsAsLongAsAQuotaDemands(t *testing.T) {
