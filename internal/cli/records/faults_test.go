@@ -4,14 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"gregor"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/tooltest"
 	"gregor/test/kit"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -90,4 +93,24 @@ func TestLinesWithoutKeysAvoidAPartitionWithoutALeader(t *testing.T) {
 	kit.Must(t, c.Node(3).Stop())
 	kit.Must(t, c.Settle(kit.Context(t)))
 	c.produce(strings.Repeat(strings.Repeat("a", 20_000)+"\n", 50), "t", "Wrote 50 records")
+}
+
+// withSettings returns the option for a file with a client's settings.
+func withSettings(t *testing.T, settings string) string {
+	return " --command-config " + filepath.Join(tooltest.WriteFiles(t, map[string]string{"settings": settings}), "settings")
+}
+
+func TestALargeRequestSizeMakesNoBatchTooLargeForTheTopic(t *testing.T) {
+	c := startWith(t, gregor.ClusterConfig{})
+	kit.CreateTopic(t, c.Addr(), "t", 1, "max.message.bytes", "1000")
+	c.produce(strings.Repeat("a\n", 50_000), "t"+withSettings(t, "max.request.size=5000000"), "Wrote 50000 records")
+}
+
+func TestAUserWhoCannotSeeTheTopicsLimitIsToldToSetIt(t *testing.T) {
+	c := startWithACLs(t)
+	kit.CreateTopic(t, c.Addr(), "t", 1, "max.message.bytes", "1000")
+	c.allow("User:*", kadm.OpWrite, "t")
+	lines := strings.Repeat("a\n", 50_000)
+	c.run(ProduceCommand(), lines, "t", 1, "set max.request.size")
+	c.produce(lines, "t"+withSettings(t, "max.request.size=1000"), "Wrote 50000 records")
 }

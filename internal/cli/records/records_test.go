@@ -255,16 +255,25 @@ func TestProduceWritesNothingAfterALineThatIsTooLarge(t *testing.T) {
 	}
 }
 
-func TestMissingPermissionsAreNamed(t *testing.T) {
-	c := startWith(t, gregor.ClusterConfig{Properties: map[string]string{
+// startWithACLs starts a broker on which everyone may use a topic until it has an ACL.
+func startWithACLs(t *testing.T) cluster {
+	return startWith(t, gregor.ClusterConfig{Properties: map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true",
 	}})
+}
+
+func (c cluster) allow(user string, operation kadm.ACLOperation, topic string) {
+	admin := kadm.NewClient(kit.Client(c.T, c.Addr()))
+	acl := kadm.NewACLs().Allow(user).AllowHosts().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).Operations(operation)
+	kit.MustGet(admin.CreateACLs(c.Context(), acl))
+	kit.Until(c.T, "the ACL is in effect", func() bool { return len(kit.MustGet(admin.DescribeACLs(c.Context(), acl))[0].Described) > 0 })
+}
+
+func TestMissingPermissionsAreNamed(t *testing.T) {
+	c := startWithACLs(t)
 	c.produce("a", "visible")
-	admin := kadm.NewClient(kit.Client(t, c.Addr()))
 	for topic, user := range map[string]string{"visible": "User:*", "hidden": "User:other"} {
-		acl := kadm.NewACLs().Allow(user).AllowHosts().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral)
-		kit.MustGet(admin.CreateACLs(t.Context(), acl.Operations(kadm.OpDescribe)))
-		kit.Until(t, "the ACL is in effect", func() bool { return len(kit.MustGet(admin.DescribeACLs(t.Context(), acl))[0].Described) > 0 })
+		c.allow(user, kadm.OpDescribe, topic)
 		c.run(ProduceCommand(), "a", topic, 1, "needs the permission Write on topic "+topic)
 		c.run(ConsumeCommand(), "", topic, 1, "needs the permission Read on topic "+topic)
 	}

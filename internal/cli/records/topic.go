@@ -31,8 +31,10 @@ type topicFacts struct {
 	name          string
 	partitions    int
 	maxBatchBytes int
-	limitedBy     string // limitedBy names the setting that maxBatchBytes comes from.
-	retentionMs   int64  // retentionMs is -1 if old timestamps do no harm, or if that is unknown.
+	// maxRecordBytes may be above maxBatchBytes, for records that only fit when they are compressed.
+	maxRecordBytes int
+	limitedBy      string // limitedBy names the setting that maxRecordBytes comes from.
+	retentionMs    int64  // retentionMs is -1 if old timestamps do no harm, or if that is unknown.
 }
 
 func lookUpTopic(ctx context.Context, io tool.IO, kafka *kgo.Client, props map[string]string, name string) (topicFacts, error) {
@@ -48,8 +50,10 @@ func lookUpTopic(ctx context.Context, io tool.IO, kafka *kgo.Client, props map[s
 	}
 	facts := topicFacts{name: name, partitions: topic.Partitions(), maxBatchBytes: 1 << 20, limitedBy: clientLimit, retentionMs: -1}
 	facts.readSettings(ctx, kafka)
+	facts.maxRecordBytes = facts.maxBatchBytes
 	if limit, err := strconv.Atoi(strings.TrimSpace(props["max.request.size"])); err == nil {
-		facts.maxBatchBytes = limit
+		facts.maxBatchBytes = min(facts.maxBatchBytes, limit)
+		facts.maxRecordBytes = limit
 		facts.limitedBy = clientLimit
 	}
 	return facts, nil
@@ -100,8 +104,8 @@ func (t *topicFacts) readSettings(ctx context.Context, kafka *kgo.Client) {
 // checkSize refuses a record that cannot fit, before later lines are read.
 func (t *topicFacts) checkSize(r *record.Record) error {
 	size := write.DataBytes(r)
-	if size > t.maxBatchBytes {
-		return fmt.Errorf("the record has %d bytes, but %s allows only %d", size, t.limitedBy, t.maxBatchBytes)
+	if size > t.maxRecordBytes {
+		return fmt.Errorf("the record has %d bytes, but %s allows only %d", size, t.limitedBy, t.maxRecordBytes)
 	}
 	return nil
 }
@@ -110,7 +114,7 @@ func (t *topicFacts) checkSize(r *record.Record) error {
 func advice(err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
-		return " A record is too large for the topic's max.message.bytes."
+		return " If no record is too large for the topic's max.message.bytes, set " + clientLimit + " to that limit."
 	case errors.Is(err, kerr.InvalidTimestamp):
 		return " With --ignore timestamp the records get the present time."
 	case errors.Is(err, kerr.InvalidRecord):
