@@ -114,3 +114,11 @@ func TestAUserWhoCannotSeeTheTopicsLimitIsToldToSetIt(t *testing.T) {
 	c.run(ProduceCommand(), lines, "t", 1, "set max.request.size")
 	c.produce(lines, "t"+withSettings(t, "max.request.size=1000"), "Wrote 50000 records")
 }
+
+func TestProduceNamesTheLineThatTheBrokerFindsInvalid(t *testing.T) {
+	c := startWith(t, gregor.ClusterConfig{})
+	kit.CreateTopic(t, c.Addr(), "t", 1, "cleanup.policy", "compact")
+	good := strings.Repeat(`{"key":"k","value":"v"}`+"\n", 500)
+	c.run(ProduceCommand(), good+`{"value":"v"}`+"\n"+good, "t --input json", 1, "Line 501 is invalid")
+	c.run(ProduceCommand(), good+`{"key":"k","value":"v","timestamp":"2199-01-01"}`, "t --input json", 1, "Line 501 is invalid")
+}

@@ -99,7 +99,7 @@ func (s *sender) send(ctx context.Context, lines []*line) error {
 		count := s.writer.Count(partition)
 		written := count.Written - before[partition]
 		s.written += written
-		left.note(lines[written:], count.InDoubt)
+		left.note(lines[written:], count)
 	}
 	if err != nil {
 		return left.describe(explain(ctx, err))
@@ -117,18 +117,25 @@ func explain(ctx context.Context, err error) string {
 
 // unwritten sums up the lines of a window that the brokers have not acknowledged.
 type unwritten struct {
-	firstLine int // firstLine is 0 if there is none.
-	inDoubt   int64
+	firstLine, invalidLine int // Each is 0 if there is no such line.
+	inDoubt                int64
 }
 
-func (u *unwritten) note(lines []*line, inDoubt int64) {
+func (u *unwritten) note(lines []*line, count write.Count) {
 	if len(lines) > 0 && (u.firstLine == 0 || lines[0].number < u.firstLine) {
 		u.firstLine = lines[0].number
 	}
-	u.inDoubt += inDoubt
+	if 0 < count.Invalid && count.Invalid <= int64(len(lines)) {
+		number := lines[count.Invalid-1].number
+		u.invalidLine = min(number, cmp.Or(u.invalidLine, number))
+	}
+	u.inDoubt += count.InDoubt
 }
 
 func (u *unwritten) describe(cause string) error {
+	if u.invalidLine > 0 {
+		cause += fmt.Sprintf(" Line %d is invalid.", u.invalidLine)
+	}
 	if u.inDoubt > 0 {
 		cause += fmt.Sprintf(" The topic may have %s for which no answer came.", words.Count(u.inDoubt, "more record"))
 	}

@@ -82,6 +82,9 @@ func (l leader) produce(ctx context.Context, all []*delivery) {
 			d.err = request.Answer(answer.ErrorCode, answer.ErrorMessage)
 			d.throttle = time.Duration(resp.ThrottleMillis) * time.Millisecond
 		}
+		if invalid := answer.ErrorRecords; len(invalid) > 0 { // KIP-467
+			d.Invalid = int64(invalid[0].RelativeOffset) + 1
+		}
 		d.isWritten = d.err == nil
 		d.offset = answer.BaseOffset
 		// The answer to a repeated batch has that batch's own timestamp in this field.

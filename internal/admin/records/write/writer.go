@@ -54,6 +54,9 @@ type Options struct {
 // The next InDoubt records were sent, but not acknowledged: the topic has all of them or none.
 type Count struct {
 	Written, InDoubt int64
+	// If the leader has named an invalid record, that is the record number Written+Invalid, counted
+	// from 1. Otherwise Invalid is 0.
+	Invalid int64
 }
 
 // Writer writes batches exactly once and in order. It is not safe for concurrent use.
