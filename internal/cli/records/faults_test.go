@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -84,7 +85,7 @@ func TestAnInterruptedProduceNamesTheLineInDoubt(t *testing.T) {
 	p.enter("a")
 	kit.Until(t, "the answer is held back", func() bool { return held.Hits() > 0 })
 	p.interrupt()
-	p.exits(tool.Interrupted, "Wrote 0 records", "line 1 ", "may have 1 more record")
+	p.exits(tool.Interrupted, "Wrote 0 records", "line 1 ", "was interrupted", "may have 1 more record")
 }
 
 func TestLinesWithoutKeysAvoidAPartitionWithoutALeader(t *testing.T) {
@@ -121,4 +122,12 @@ func TestProduceNamesTheLineThatTheBrokerFindsInvalid(t *testing.T) {
 	good := strings.Repeat(`{"key":"k","value":"v"}`+"\n", 500)
 	c.run(ProduceCommand(), good+`{"value":"v"}`+"\n"+good, "t --input json", 1, "Line 501 is invalid")
 	c.run(ProduceCommand(), good+`{"key":"k","value":"v","timestamp":"2199-01-01"}`, "t --input json", 1, "Line 501 is invalid")
+}
+
+func TestAnInterruptionHidesNoOtherFailure(t *testing.T) {
+	for err, want := range map[error]string{errors.New("stored twice"): "stored twice.", context.Canceled: "the command was interrupted."} {
+		if got := explain(err); got != want {
+			t.Errorf("%v is explained as %q, want %q", err, got, want)
+		}
+	}
 }

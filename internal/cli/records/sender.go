@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -77,7 +78,7 @@ func (s *sender) sendAll(ctx context.Context, q *queue) error {
 func (s *sender) send(ctx context.Context, lines []*line) error {
 	leaders, err := s.writer.Leaders(ctx)
 	if err != nil {
-		return fmt.Errorf("line %d and the lines after it are not written: %s", lines[0].number, explain(ctx, err))
+		return fmt.Errorf("line %d and the lines after it are not written: %s", lines[0].number, explain(err))
 	}
 	byPartition := map[int32][]*line{}
 	for _, l := range lines {
@@ -102,15 +103,15 @@ func (s *sender) send(ctx context.Context, lines []*line) error {
 		left.note(lines[written:], count)
 	}
 	if err != nil {
-		return left.describe(explain(ctx, err))
+		return left.describe(explain(err))
 	}
 	return nil
 }
 
 // explain says why the topic has not taken records, and what to do.
-func explain(ctx context.Context, err error) string {
-	if ctx.Err() != nil {
-		return fmt.Sprintf("the brokers did not answer within %v after the interruption.", client.CloseTimeout)
+func explain(err error) string {
+	if errors.Is(err, context.Canceled) {
+		return "the command was interrupted."
 	}
 	return strings.TrimSuffix(tool.Explain(err), ".") + "." + advice(err)
 }
@@ -137,7 +138,7 @@ func (u *unwritten) describe(cause string) error {
 		cause += fmt.Sprintf(" Line %d is invalid.", u.invalidLine)
 	}
 	if u.inDoubt > 0 {
-		cause += fmt.Sprintf(" The topic may have %s for which no answer came.", words.Count(u.inDoubt, "more record"))
+		cause += fmt.Sprintf(" The topic may have %s that the brokers have not acknowledged.", words.Count(u.inDoubt, "more record"))
 	}
 	if u.firstLine == 0 {
 		return fmt.Errorf("the rest of the input is not written: %s", cause)
