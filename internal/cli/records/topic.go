@@ -31,7 +31,7 @@ type topicFacts struct {
 	name          string
 	partitions    int
 	maxBatchBytes int
-	// maxRecordBytes may be above maxBatchBytes, for records that only fit when they are compressed.
+	// maxRecordBytes may be above maxBatchBytes, for records that fit only when compressed.
 	maxRecordBytes int
 	limitedBy      string // limitedBy names the setting that maxRecordBytes comes from.
 	retentionMs    int64  // retentionMs is -1 if old timestamps do no harm, or if that is unknown.

@@ -23,9 +23,9 @@ import (
 // repeats the batch only if it is not there. Others may write to the partition meanwhile.
 //
 // The search cannot see a request that is still on its way. The broker usually still recognizes the
-// repetition then. If it has forgotten the producer just at that moment, the repetition gets a later
-// offset, and its acknowledgement has committed the first copy too. So a second search, up to that
-// offset, finds the first copy, and the writer fails with both offsets.
+// repetition then. If it has forgotten the producer just at that moment, the repetition gets a
+// later offset, and its acknowledgement has committed the first copy too. So a second search, up to
+// that offset, finds the first copy, and the writer fails with both offsets.
 
 const (
 	// freshAge is the age up to which a batch is as safe as that of any producer, because
