@@ -157,10 +157,11 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 }
 
 // logsForAServer reports whether a package writes to a server's log. That excludes the command-line
-// tools, and admin/records/dump, which only tools use. It also excludes auth/keystore, which
+// tools, and dump and write in admin/records, which only tools use. It excludes auth/keystore, which
 // returns its warnings for the caller to log.
 func logsForAServer(pkg string) bool {
-	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server" || strings.HasPrefix(pkg+"/", "admin/records/dump/")
+	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server" ||
+		strings.HasPrefix(pkg+"/", "admin/records/dump/") || pkg == "admin/records/write"
 	return !isTool && pkg != "auth/keystore"
 }
 
