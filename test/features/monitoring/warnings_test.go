@@ -157,8 +157,8 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 }
 
 // logsForAServer reports whether a package writes to a server's log. That excludes the command-line
-// tools, and dump and write in admin/records, which only tools use. It excludes auth/keystore, which
-// returns its warnings for the caller to log.
+// tools, and dump and write in admin/records, which only tools use. It excludes auth/keystore too,
+// which returns its warnings for the caller to log.
 func logsForAServer(pkg string) bool {
 	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server" ||
 		strings.HasPrefix(pkg+"/", "admin/records/dump/") || pkg == "admin/records/write"
