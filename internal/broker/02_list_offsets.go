@@ -90,11 +90,6 @@ func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffse
 // offsetAnswer is the entry for one partition in a ListOffsets response.
 type offsetAnswer = kmsg.ListOffsetsResponseTopicPartition
 
-// debuggingReplica is the replica id with which `gregor recover` asks a replica for its log end
-// offset. Unlike Apache Kafka, gregor answers even if the partition has no leader. If the partition
-// has a leader, only the leader answers.
-const debuggingReplica = -2
-
 func isLeaderless(p *replica.Partition) bool {
 	leader, _ := p.Leader()
 	return leader < 0
@@ -135,16 +130,16 @@ func (b *Broker) listOffset(
 	var found replica.OffsetInfo
 	switch {
 	case err != nil:
-	case req.ReplicaID == debuggingReplica && p.Timestamp == request.Latest && isLeaderless(part):
+	case req.ReplicaID == request.DebuggingReplica && p.Timestamp == request.Latest && isLeaderless(part):
 		found, err = part.LocalEnd()
-	case req.ReplicaID == debuggingReplica && p.Timestamp == request.LatestTiered && isLeaderless(part):
+	case req.ReplicaID == request.DebuggingReplica && p.Timestamp == request.LatestTiered && isLeaderless(part):
 		found, err = part.NewestCopy()
 	default:
 		found, err = part.ListOffset(p.Timestamp, isolation, p.CurrentLeaderEpoch)
 	}
 	if !errors.Is(err, replica.ErrNeedsTier) {
 		answer = b.offsetAnswerOf(req.Version, p.Partition, found, err)
-		if err == nil && req.ReplicaID == debuggingReplica {
+		if err == nil && req.ReplicaID == request.DebuggingReplica {
 			addRecoveryTags(&answer, part)
 		}
 		return answer, nil

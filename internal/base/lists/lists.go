@@ -16,6 +16,11 @@ func Distinct[T comparable](items []T) []T {
 	})
 }
 
+// Filter returns a new list of the items that keep accepts.
+func Filter[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
+}
+
 // ContainsFold is like slices.Contains, but ignores case.
 func ContainsFold(list []string, word string) bool {
 	return slices.ContainsFunc(list, func(item string) bool { return strings.EqualFold(item, word) })

@@ -11,6 +11,14 @@ func TestDistinctKeepsFirstOccurrencesInOrder(t *testing.T) {
 	}
 }
 
+func TestFilterLeavesItsInputAlone(t *testing.T) {
+	all := []int{1, 2, 3}
+	odd := Filter(all, func(n int) bool { return n%2 == 1 })
+	if !slices.Equal(odd, []int{1, 3}) || !slices.Equal(all, []int{1, 2, 3}) {
+		t.Errorf("got %v of %v, want [1 3] of [1 2 3]", odd, all)
+	}
+}
+
 func TestContainsFoldMatchesWholeWordsInAnyCase(t *testing.T) {
 	for word, want := range map[string]bool{"STABLE": true, "Stab": false} {
 		if got := ContainsFold([]string{"Empty", "Stable"}, word); got != want {

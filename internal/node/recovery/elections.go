@@ -236,7 +236,6 @@ func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponse
 func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless, timestamp int64,
 	take func(*leaderless, *replica, kmsg.ListOffsetsResponseTopicPartition),
 ) error {
-	const debuggingReplica = -2 // With this replica id, non-leaders respond too.
 	asked := map[ident.TopicPartition]*leaderless{}
 	for _, p := range partitions {
 		if p.replicaOn(b.NodeID) != nil {
@@ -247,7 +246,7 @@ func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataRespons
 		return nil
 	}
 	req := request.NewListOffsets(timestamp, ident.SortedPartitions(asked)...)
-	req.ReplicaID = debuggingReplica
+	req.ReplicaID = request.DebuggingReplica
 	listed, err := request.ListOffsets(ctx, o.Ask.to(net.JoinHostPort(b.Host, fmt.Sprint(b.Port))), req)
 	for _, name := range ident.SortedPartitions(listed) {
 		if p := asked[name]; p != nil {

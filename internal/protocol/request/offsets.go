@@ -27,6 +27,11 @@ const (
 	EarliestPendingUpload = -6
 )
 
+// DebuggingReplica is the replica id with which [Latest] selects the end of the log, including
+// the records that are not committed. Unlike Apache Kafka, gregor also answers for a partition
+// without a leader. If the partition has a leader, only the leader answers.
+const DebuggingReplica = -2
+
 // NewListOffsets builds the ListOffsets request of a consumer, with read_uncommitted and without
 // leader epochs. The partitions of each topic keep their order.
 func NewListOffsets(timestamp int64, partitions ...ident.TopicPartition) *kmsg.ListOffsetsRequest {

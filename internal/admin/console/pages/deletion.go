@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/protocol/request"
@@ -112,7 +113,7 @@ func (d deletion) unread(ctx context.Context, r *Request) view.Section {
 		}
 		lost[g.Name] = d.countFrom(committed)
 	}
-	behind := only(readers, func(g cluster.Listing) bool { return lost[g.Name] > 0 })
+	behind := lists.Filter(readers, func(g cluster.Listing) bool { return lost[g.Name] > 0 })
 	return view.Section{
 		Title: "Groups that have not read them", Note: "By the committed offsets of the groups that you may describe.",
 		Problem: incomplete("groups", cmp.Or(readingsErr, err)),

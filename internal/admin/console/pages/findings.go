@@ -13,6 +13,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/admin/doctor"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
 )
@@ -159,10 +160,10 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 		page.Add(groupList(ctx, r, func(g *cluster.Reading) bool { return meant[g.Name] }))
 	}
 	if meant := setOf(f.Targets.Topics); len(meant) > 0 {
-		page.Add(topicList(ctx, r, only(r.state.Topics, func(t *cluster.Topic) bool { return meant[t.Name] })))
+		page.Add(topicList(ctx, r, lists.Filter(r.state.Topics, func(t *cluster.Topic) bool { return meant[t.Name] })))
 	}
 	if meant := setOf(f.Targets.Partitions); len(meant)+len(f.Targets.Brokers) > 0 {
-		page.Add(partitionList(ctx, r, only(r.state.AllPartitions(), func(p *cluster.Partition) bool {
+		page.Add(partitionList(ctx, r, lists.Filter(r.state.AllPartitions(), func(p *cluster.Partition) bool {
 			return meant[ident.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition}] ||
 				slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(f.Targets.Brokers, id) })
 		})))

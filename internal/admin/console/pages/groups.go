@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 	"gregor/internal/protocol/lag"
 )
 
@@ -74,7 +75,7 @@ func waitCell(l lag.Lag) view.Cell {
 
 func groupList(ctx context.Context, r *Request, keep func(*cluster.Reading) bool) view.Section {
 	readings, err := r.Kafka.Readings(ctx, r.state)
-	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend, Time behind", only(readings.Groups, keep),
+	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend, Time behind", lists.Filter(readings.Groups, keep),
 		func(g *cluster.Reading) view.Row {
 			name := groupLink(g.Name)
 			return view.Row{

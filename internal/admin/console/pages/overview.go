@@ -8,10 +8,11 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 )
 
 func overview(ctx context.Context, r *Request, p *view.Page) error {
-	matching := only(view.Filtered(r.Query, r.state.Topics, topicName), func(t *cluster.Topic) bool { return !t.Internal })
+	matching := lists.Filter(view.Filtered(r.Query, r.state.Topics, topicName), func(t *cluster.Topic) bool { return !t.Internal })
 	d := drawing{Request: r}
 	d.choose(matching)
 	picture := &view.Picture{

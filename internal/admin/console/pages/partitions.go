@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 )
 
@@ -24,7 +25,7 @@ type selection struct {
 // empty.
 func (s *selection) narrow(value, words string, keep func(*cluster.Partition) bool) {
 	if value != "" {
-		s.partitions = only(s.partitions, keep)
+		s.partitions = lists.Filter(s.partitions, keep)
 		s.conditions = append(s.conditions, words+" "+value)
 	}
 }
@@ -73,7 +74,7 @@ func (s *selection) narrowToDisk(ctx context.Context, r *Request, broker int32) 
 		return nil
 	}
 	disks, err := r.Kafka.Disks(ctx, r.state)
-	sizes := r.state.SizesOn(only(disks, func(d cluster.Disk) bool { return d.Broker == broker && d.Dir == dir }))
+	sizes := r.state.SizesOn(lists.Filter(disks, func(d cluster.Disk) bool { return d.Broker == broker && d.Dir == dir }))
 	s.narrow(dir, "in the directory", func(p *cluster.Partition) bool { return sizes.Of(p) >= 0 })
 	return err
 }

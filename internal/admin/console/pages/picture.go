@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 )
 
 // These constants limit how many items the overview picture shows.
@@ -42,7 +43,7 @@ func busiest[T comparable](d *drawing, items []T, n int, load func(T) float64) [
 	ranked := slices.Clone(items)
 	slices.SortStableFunc(ranked, func(a, b T) int { return cmp.Compare(load(b), load(a)) })
 	ranked = fitting(d, ranked, n)
-	return only(items, func(item T) bool { return slices.Contains(ranked, item) })
+	return lists.Filter(items, func(item T) bool { return slices.Contains(ranked, item) })
 }
 
 // loadOf ranks partitions by their total record rate. If the rate is zero, it returns a tiny value
@@ -98,7 +99,7 @@ func chip(p *cluster.Partition, role string) view.Chip {
 func (d *drawing) lanes(role func(*cluster.Partition) (string, bool)) (lanes []view.Lane) {
 	for colour, t := range d.topics {
 		lane := view.Lane{Topic: view.Text(view.Line(t.Name, 30)).To("/topic", "name", t.Name), Colour: colour}
-		for _, p := range only(d.partitions, func(p *cluster.Partition) bool { return p.Topic == t }) {
+		for _, p := range lists.Filter(d.partitions, func(p *cluster.Partition) bool { return p.Topic == t }) {
 			if role, ok := role(p); ok {
 				lane.Chips = append(lane.Chips, chip(p, role))
 			}
@@ -155,13 +156,13 @@ func (d *drawing) client(name string, partitions []*cluster.Partition) view.Box 
 // producers returns the producer boxes, which together cover every active partition. Brokers
 // identify only idempotent producers with recent timestamps, so all other producers share one box.
 func (d *drawing) producers(ctx context.Context) (boxes []view.Box) {
-	active := only(d.partitions, func(p *cluster.Partition) bool { return p.Active })
+	active := lists.Filter(d.partitions, func(p *cluster.Partition) bool { return p.Active })
 	producers := d.Kafka.Producers(ctx, d.state, active, time.Now().Add(-cluster.ActiveWindow))
 	others := active
 	for _, id := range busiest(d, slices.Sorted(maps.Keys(producers)),
 		drawnProducers, func(id int64) float64 { return loadOf(producers[id]...) }) {
 		boxes = append(boxes, d.client(fmt.Sprint("Producer ", id), producers[id]))
-		others = only(others, func(p *cluster.Partition) bool { return !slices.Contains(producers[id], p) })
+		others = lists.Filter(others, func(p *cluster.Partition) bool { return !slices.Contains(producers[id], p) })
 	}
 	if len(others) > 0 {
 		boxes = append(boxes, d.client("Unnamed producers", others))
@@ -173,7 +174,7 @@ func (d *drawing) producers(ctx context.Context) (boxes []view.Box) {
 // ignored here, and shown on each group's own page.
 func (d *drawing) groups(ctx context.Context) (frames []view.Group) {
 	readings, _ := d.Kafka.Readings(ctx, d.state)
-	readers := only(readings.Groups, func(g *cluster.Reading) bool {
+	readers := lists.Filter(readings.Groups, func(g *cluster.Reading) bool {
 		return slices.ContainsFunc(g.Topics, func(topic string) bool { return slices.Contains(d.drawn, topic) })
 	})
 	for _, g := range busiest(d, readers, drawnGroups, func(g *cluster.Reading) float64 { return float64(g.Members) }) {

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/balance/report"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 )
 
 // maxPlannedPartitions bounds the broker's memory and CPU time spent on one plan.
@@ -84,7 +85,7 @@ func showPlan(r *Request, page *view.Page, c *plan.Cluster, p *plan.Plan, goal p
 		Table:      view.Paged(r.Query, "brokers", "Broker, State, Rack, Replicas, Leaders, Size, Disk in use", rows, planRow),
 	})
 	if r.Query.Get("moves") == "warned" {
-		warned := only(p.Moves, func(m plan.Move) bool { return run.Warnings(c, &plan.Plan{Moves: []plan.Move{m}}) != nil })
+		warned := lists.Filter(p.Moves, func(m plan.Move) bool { return run.Warnings(c, &plan.Plan{Moves: []plan.Move{m}}) != nil })
 		page.Add(view.Section{Title: "Moves that stop writes with acks=all", Table: moveTable(r, "such moves", warned)})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/admin/records/filter"
+	"gregor/internal/base/lists"
 )
 
 // These query parameters of the list of records are not in its form.
@@ -78,7 +79,7 @@ func (r *Request) needsFreshPartitions() bool {
 }
 
 func reachable(partitions []*cluster.Partition) []*cluster.Partition {
-	return only(partitions, func(p *cluster.Partition) bool { return p.End >= 0 })
+	return lists.Filter(partitions, func(p *cluster.Partition) bool { return p.End >= 0 })
 }
 
 // findSearch returns the search that the page has begun, or else a new search.

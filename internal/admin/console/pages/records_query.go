@@ -11,6 +11,7 @@ import (
 	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/admin/records/codec"
+	"gregor/internal/base/lists"
 )
 
 // These query parameters select the decoders for keys and values.
@@ -82,7 +83,7 @@ func (r *Request) searchedPartitions(t *cluster.Topic) ([]*cluster.Partition, er
 		return nil, err
 	}
 	lowest, _, err := r.resume()
-	partitions = only(partitions, func(p *cluster.Partition) bool { return p.Partition >= lowest })
+	partitions = lists.Filter(partitions, func(p *cluster.Partition) bool { return p.Partition >= lowest })
 	if len(partitions) == 0 {
 		err = invalid("%v", search.ErrStaleCursor)
 	}
@@ -100,7 +101,7 @@ func (r *Request) searchQuery(t *cluster.Topic, partitions []*cluster.Partition)
 	q.Where = r.queried("where")
 	if err := q.Check(); err != nil {
 		// Leave out the lines that draw the place of the mistake. The message has its column.
-		sentences := only(lines(err.Error()), func(line string) bool { return !strings.HasPrefix(line, " | ") })
+		sentences := lists.Filter(lines(err.Error()), func(line string) bool { return !strings.HasPrefix(line, " | ") })
 		return nil, invalid("%s", strings.Join(sentences, ". "))
 	}
 	if err := r.readStart(q, partitions); err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 	"gregor/internal/network/refusal"
 )
 
@@ -28,7 +29,7 @@ func topicRefusals(ctx context.Context, r *Request, p *view.Page) error {
 // refusalSections returns a table of the refusals that satisfy keep, and advice for their reasons.
 func refusalSections(ctx context.Context, r *Request, keep func(refusal.Row) bool) []view.Section {
 	answer, err := r.Kafka.Refusals(ctx, r.state)
-	rows := only(answer.Rows, keep)
+	rows := lists.Filter(answer.Rows, keep)
 	list := view.Section{Live: "refusals", Problem: problem(err), Note: "What the running brokers have refused in the last hour."}
 	if answer.OnlyOwn {
 		list.Note += " You see only your own user's refusals. Those of others need DescribeConfigs on the cluster."

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -111,11 +110,6 @@ func (r *Request) confirmed(name string) error {
 		return invalid("nothing is changed: type %s to confirm", want)
 	}
 	return nil
-}
-
-// only returns a new list of the items that keep accepts.
-func only[T any](items []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
 func first[T any](items []T, n int) []T { return items[:min(n, len(items))] }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 	"gregor/internal/registry/client"
 )
 
@@ -40,7 +41,7 @@ func subjectList(ctx context.Context, r *Request, keep func(string) bool) (view.
 	if err != nil {
 		return view.Section{}, err
 	}
-	names = only(names, keep)
+	names = lists.Filter(names, keep)
 	slices.SortStableFunc(names, view.CompareTexts)
 	needed := view.Needed(r.Query, "subjects", names, func(name string) string { return name })
 	latest, err := askEach(ctx, needed, r.Schemas.latest)

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
@@ -103,7 +104,7 @@ func isInternal(t *cluster.Topic) bool {
 // wantedTopics lists the topics. It includes the internal topics only if the user asks for them, or
 // filters the list.
 func wantedTopics(ctx context.Context, r *Request) view.Section {
-	listed := only(r.state.Topics, func(t *cluster.Topic) bool { return !isInternal(t) })
+	listed := lists.Filter(r.state.Topics, func(t *cluster.Topic) bool { return !isInternal(t) })
 	internal := len(r.state.Topics) - len(listed)
 	if internal == 0 || r.queried("filter") != "" {
 		return topicList(ctx, r, r.state.Topics)

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 )
 
 type transaction struct {
@@ -68,7 +69,7 @@ func readTransactions(ctx context.Context, r *Request, keep func(id string) bool
 		}
 	}
 	slices.SortFunc(all, func(a, b *transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
-	return all, cmp.Or(failed, describeTransactions(ctx, r, only(all, (*transaction).open)))
+	return all, cmp.Or(failed, describeTransactions(ctx, r, lists.Filter(all, (*transaction).open)))
 }
 
 func describeTransactions(ctx context.Context, r *Request, open []*transaction) error {

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/base/lists"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 
@@ -33,10 +33,6 @@ type delivery struct {
 
 func (d *delivery) records() int64 { return int64(d.batch.NumRecords()) }
 
-func those(all []*delivery, matches func(*delivery) bool) []*delivery {
-	return slices.DeleteFunc(slices.Clone(all), func(d *delivery) bool { return !matches(d) })
-}
-
 // leader is the broker that leads some partitions of the topic.
 type leader struct {
 	broker   kmsg.Requestor
@@ -52,11 +48,11 @@ func (l leader) deliver(ctx context.Context, all []*delivery) {
 			d.isOld = isOld(d.batch)
 		}
 	}
-	l.lookBefore(ctx, those(all, func(d *delivery) bool { return d.isOld }))
-	sent := those(all, func(d *delivery) bool { return !d.isWritten && d.err == nil })
-	repeated := those(sent, func(d *delivery) bool { return d.isOld && d.InDoubt > 0 })
+	l.lookBefore(ctx, lists.Filter(all, func(d *delivery) bool { return d.isOld }))
+	sent := lists.Filter(all, func(d *delivery) bool { return !d.isWritten && d.err == nil })
+	repeated := lists.Filter(sent, func(d *delivery) bool { return d.isOld && d.InDoubt > 0 })
 	l.produce(ctx, sent)
-	l.lookAfter(ctx, those(repeated, func(d *delivery) bool { return d.isWritten }))
+	l.lookAfter(ctx, lists.Filter(repeated, func(d *delivery) bool { return d.isWritten }))
 }
 
 func (l leader) produce(ctx context.Context, all []*delivery) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/base/lists"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -36,7 +37,7 @@ const (
 
 	// The replica id of a ListOffsets request chooses which end of the log is the latest offset.
 	highWatermark = -1
-	logEnd        = -2
+	logEnd        = request.DebuggingReplica
 )
 
 var errUncommitted = request.Transient(errors.New("the followers have not yet copied the leader's last records"))
@@ -45,9 +46,9 @@ func isOld(b record.Batch) bool { return b.MaxTimestamp() < time.Now().Add(-fres
 
 // lookBefore notes where a new batch will land at the earliest, and searches for a batch in doubt.
 func (l leader) lookBefore(ctx context.Context, all []*delivery) {
-	all = those(all, func(d *delivery) bool { return d.InDoubt > 0 || time.Since(d.endKnown) > maxEndAge })
-	logEnds := l.offsets(ctx, those(all, func(d *delivery) bool { return d.InDoubt > 0 }), logEnd)
-	ends := l.offsets(ctx, those(all, func(d *delivery) bool { return d.err == nil }), highWatermark)
+	all = lists.Filter(all, func(d *delivery) bool { return d.InDoubt > 0 || time.Since(d.endKnown) > maxEndAge })
+	logEnds := l.offsets(ctx, lists.Filter(all, func(d *delivery) bool { return d.InDoubt > 0 }), logEnd)
+	ends := l.offsets(ctx, lists.Filter(all, func(d *delivery) bool { return d.err == nil }), highWatermark)
 	doubted := map[*delivery]int64{}
 	for d, end := range ends {
 		if d.InDoubt == 0 {
