@@ -64,13 +64,8 @@ func EndWith(ctx context.Context, cl *kgo.Client) (stop func()) {
 }
 
 func abortAfter(ctx context.Context, cl *kgo.Client, delay time.Duration) (_ context.Context, stop func()) {
-	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	unwatch := context.AfterFunc(ctx, func() {
-		if clock.Sleep(later, delay) {
-			cancel()
-			abort(cl)
-		}
-	})
+	later, cancel := clock.WithGrace(ctx, delay)
+	unwatch := context.AfterFunc(later, func() { abort(cl) })
 	return later, func() {
 		unwatch()
 		cancel()
