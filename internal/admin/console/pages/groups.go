@@ -75,7 +75,8 @@ func waitCell(l lag.Lag) view.Cell {
 
 func groupList(ctx context.Context, r *Request, keep func(*cluster.Reading) bool) view.Section {
 	readings, err := r.Kafka.Readings(ctx, r.state)
-	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend, Time behind", lists.Filter(readings.Groups, keep),
+	kept := lists.Filter(readings.Groups, keep)
+	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend, Time behind", kept,
 		func(g *cluster.Reading) view.Row {
 			name := groupLink(g.Name)
 			return view.Row{
