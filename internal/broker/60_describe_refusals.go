@@ -33,11 +33,19 @@ func (b *Broker) topicHasAppeared(row refusal.Row) bool {
 }
 
 func seesResource(c caller, r refusal.Resource) bool {
-	return r == refusal.Resource{} || r.Type == kmsg.ACLResourceTypeCluster || c.Sees(toDescribe, r.Type, r.Name)
+	if r == (refusal.Resource{}) || r.Type == kmsg.ACLResourceTypeCluster {
+		return true
+	}
+	// An ACL may deny the real name, which is no longer known. That hides nothing from a user who
+	// may remove ACLs.
+	if !refusal.IsExact(r.Name) && !c.SeesCluster(toAlter) {
+		return false
+	}
+	return c.Sees(toDescribe, r.Type, r.Name)
 }
 
 // isOwnRefusal reports whether the row is known to be about the client's user. Anonymous clients
 // have nothing in common, and anybody can claim a user's name in a login.
 func isOwnRefusal(c caller, row refusal.Row) bool {
-	return row.User == c.Client.Principal && row.User != server.Anonymous && !row.Reason.NeedsNoLogin()
+	return row.User == c.Client.Principal && refusal.IsExact(row.User) && row.User != server.Anonymous && !row.Reason.NeedsNoLogin()
 }

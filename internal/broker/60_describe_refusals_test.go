@@ -67,32 +67,64 @@ func TestABusyCoordinatorIsNoLackOfReplicas(t *testing.T) {
 	}
 }
 
-func TestUsersSeeOnlyTheRefusalsThatTheACLsAllow(t *testing.T) {
-	tb := startBroker(t, map[string]string{
+// refusingBroker has an authorizer. The user admin is a super user, and the user operator may see
+// the refusals of others.
+type refusingBroker struct{ *testBroker }
+
+func startRefusingBroker(t *testing.T) refusingBroker {
+	tb := refusingBroker{startBroker(t, map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin",
+	})}
+	tb.addACL(kmsg.ACLPermissionTypeAllow, "User:operator", toDescribeConfigs, kmsg.ACLResourceTypeCluster, "kafka-cluster")
+	return tb
+}
+
+func (tb refusingBroker) addACL(p kmsg.ACLPermissionType, user string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) {
+	tb.publish(&metadata.AccessControlEntryRecord{
+		ID: topicID(name), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+		Principal: user, Host: "*", Operation: int8(op), PermissionType: int8(p),
 	})
-	allow := func(user string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) {
-		tb.publish(&metadata.AccessControlEntryRecord{
-			ID: topicID(name), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
-			Principal: user, Host: "*", Operation: int8(op), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
-		})
-	}
-	allow("User:*", toDescribe, topics, "open")
-	allow("User:operator", toDescribeConfigs, kmsg.ACLResourceTypeCluster, "kafka-cluster")
+}
+
+func (tb refusingBroker) note(key refusal.Key) {
+	tb.b.server.Refusals().Note(refusal.Event{Key: key}, time.Now())
+}
+
+func (tb refusingBroker) seenBy(user string) refusal.Answer {
+	return tb.b.refusalsFor(tb.b.callerAt(user, "/127.0.0.1", 0))
+}
+
+func TestUsersSeeOnlyTheRefusalsThatTheACLsAllow(t *testing.T) {
+	tb := startRefusingBroker(t)
+	tb.addACL(kmsg.ACLPermissionTypeAllow, "User:*", toDescribe, topics, "open")
 	tb.dial().produce(9, "open", 0, 1, batch("denied"))
 	for _, key := range []refusal.Key{
 		{Reason: refusal.TooLarge, User: "User:alice", Resource: refusal.Topic("open")},
 		{Reason: refusal.Denied, User: "User:alice", Resource: refusal.Topic("secret")},
 		{Reason: refusal.LoginFailed, User: "User:alice"},
 	} {
-		tb.b.server.Refusals().Note(refusal.Event{Key: key}, time.Now())
+		tb.note(key)
 	}
-	seenBy := func(user string) refusal.Answer { return tb.b.refusalsFor(tb.b.callerAt(user, "/127.0.0.1", 0)) }
-	expectRefusals(t, seenBy("User:admin"), "denied open", "denied secret", "login_failed", "too_large open")
-	expectRefusals(t, seenBy("User:operator"), "denied open", "login_failed", "too_large open")
-	expectRefusals(t, seenBy("User:alice"), "too_large open")
-	expectRefusals(t, seenBy("User:bob"))
-	expectRefusals(t, seenBy(server.Anonymous))
+	expectRefusals(t, tb.seenBy("User:admin"), "denied open", "denied secret", "login_failed", "too_large open")
+	expectRefusals(t, tb.seenBy("User:operator"), "denied open", "login_failed", "too_large open")
+	expectRefusals(t, tb.seenBy("User:alice"), "too_large open")
+	expectRefusals(t, tb.seenBy("User:bob"))
+	expectRefusals(t, tb.seenBy(server.Anonymous))
+}
+
+func TestANameThatTheTableHasChangedShowsItsRefusalToNobodyElse(t *testing.T) {
+	tb := startRefusingBroker(t)
+	const groups = kmsg.ACLResourceTypeGroup
+	tb.addACL(kmsg.ACLPermissionTypeAllow, "User:*", toDescribe, groups, "*")
+	long := strings.Repeat("g", 300)
+	for _, name := range []string{long, "with\ttab"} {
+		tb.addACL(kmsg.ACLPermissionTypeDeny, "User:operator", toDescribe, groups, name)
+		tb.note(refusal.Key{Reason: refusal.Denied, User: "User:alice", Resource: refusal.Resource{Type: groups, Name: name}})
+	}
+	tb.note(refusal.Key{Reason: refusal.TooLarge, User: "User:with\ttab"})
+	expectRefusals(t, tb.seenBy("User:admin"), "denied "+long[:255]+"...", "denied with\ufffdtab", "too_large")
+	expectRefusals(t, tb.seenBy("User:operator"), "too_large")
+	expectRefusals(t, tb.seenBy("User:with\ufffdtab"))
 }
 
 func TestADeniedIdempotentProducerIsToldToGetWriteOnATopic(t *testing.T) {

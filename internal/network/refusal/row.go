@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"gregor/internal/base/words"
 
@@ -48,6 +49,12 @@ func (r Resource) Noun() string {
 
 // PrintableID returns a client id as the table has it.
 func PrintableID(id string) string { return words.Printable(id, maxIDBytes) }
+
+// IsExact reports whether a row surely has the name of a user or resource as it really is. The
+// table cuts long names, and replaces the characters that are not printable.
+func IsExact(name string) bool {
+	return len(name) <= maxNameBytes && !strings.ContainsRune(name, unicode.ReplacementChar)
+}
 
 func (k Key) printable() Key {
 	k.ClientID = PrintableID(k.ClientID)
