@@ -72,12 +72,12 @@ func dialForLong(ctx context.Context, io tool.IO, bootstrap string, props map[st
 	changed := new(changeTracker)
 	warned := &warnings{to: io.Err}
 	io.Err = warned
-	opts := []kgo.Opt{kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes)}
-	limit, _ := apiTimeout(props) // if the value is invalid, the call to New below fails
+	opts := []kgo.Opt{kgo.WithHooks(changed, warnUnused(io.Err, props)), kgo.BrokerMaxReadBytes(maxResponseBytes)}
+	limit, _ := apiTimeout(props) // if the value is invalid, the call to newWith below fails
 	if 0 < limit && limit < defaultRetryTimeout {
 		opts = append(opts, kgo.RetryTimeout(limit))
 	}
-	client, err := New(io, bootstrap, LimitEachWait(props), opts...)
+	client, err := newWith(io, &dialer{option: bootstrapServer, withdraws: true}, bootstrap, LimitEachWait(props), opts...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -141,7 +141,7 @@ func Duration(props map[string]string, key string, fallback time.Duration) (time
 // when it sends its first request.
 func New(io tool.IO, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
 	warn := kgo.WithHooks(warnUnused(io.Err, props))
-	return newFor(io, bootstrapServer, bootstrap, props, append([]kgo.Opt{warn}, opts...)...)
+	return newWith(io, &dialer{option: bootstrapServer}, bootstrap, props, append([]kgo.Opt{warn}, opts...)...)
 }
 
 // NewProbe creates a client that tries only once to connect, and prints no warnings. It is for
@@ -156,10 +156,9 @@ const (
 	bootstrapController = "--bootstrap-controller"
 )
 
-// newFor is like New, but takes the name of the option that supplied the addresses, for use in
-// error messages.
-func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
-	seeds, err := parseSeeds(option, bootstrap)
+// newWith is like New, but does not warn of unused properties. It fills in the rest of the dialer.
+func newWith(io tool.IO, dial *dialer, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
+	seeds, err := parseSeeds(dial.option, bootstrap)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +181,11 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if err != nil {
 		return nil, err
 	}
-	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, timeout: timeout, setup: setup}
+	dial.warnings = io.Err
+	dial.seeds = seeds
+	dial.tls = tls
+	dial.timeout = timeout
+	dial.setup = setup
 	connect := observed(dial.DialContext, newWaitReporter(io.Err).observe)
 	if io.DryRun {
 		connect = readOnly(connect)

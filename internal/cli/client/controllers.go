@@ -60,7 +60,7 @@ func (c *Connection) DialCluster(ctx context.Context, io tool.IO) (context.Conte
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	seeds, err := newFor(io, bootstrapController, c.Controllers.Value(), props, kgo.WithHooks(warnUnused(io.Err, props)))
+	seeds, err := newWith(io, &dialer{option: bootstrapController}, c.Controllers.Value(), props, kgo.WithHooks(warnUnused(io.Err, props)))
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -106,7 +106,8 @@ func (c *Cluster) AskNode(ctx context.Context, node kgo.BrokerMetadata, req kmsg
 	if !direct {
 		return c.Seeds.Broker(int(node.NodeID)).RetriableRequest(ctx, req)
 	}
-	client, err := newFor(c.IO, bootstrapController, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))), active.props)
+	address := net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port)))
+	client, err := newWith(c.IO, &dialer{option: bootstrapController}, address, active.props)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +192,7 @@ func (a *activeController) once(ctx context.Context, req kmsg.Request) (kmsg.Res
 		for _, node := range cluster.Brokers {
 			if node.NodeID == cluster.ControllerID {
 				address := net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port)))
-				if a.client, err = newFor(a.io, bootstrapController, address, a.props); err != nil {
+				if a.client, err = newWith(a.io, &dialer{option: bootstrapController}, address, a.props); err != nil {
 					return nil, err
 				}
 			}

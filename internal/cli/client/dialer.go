@@ -68,6 +68,8 @@ type dialer struct {
 	// setup is the timeout for one TCP connection attempt. The TLS handshake gets the same time
 	// again. Zero means dialTimeout.
 	setup time.Duration
+	// withdraws makes each connection a withdrawingConn. Every request must then expect an answer.
+	withdraws bool
 
 	mu           sync.Mutex
 	hasConnected bool
@@ -151,8 +153,19 @@ func (d *dialer) once(ctx context.Context, network, address string) (net.Conn, e
 	timeout := cmp.Or(d.setup, dialTimeout)
 	plain := &net.Dialer{Timeout: timeout}
 	conn, err := plain.DialContext(ctx, network, address)
-	if err != nil || d.tls == nil {
-		return conn, err
+	if err != nil {
+		return nil, err
+	}
+	secured, err := d.secure(ctx, conn, address, timeout)
+	if tcp, isTCP := conn.(*net.TCPConn); err == nil && isTCP && d.withdraws {
+		return &withdrawingConn{Conn: secured, tcp: tcp}, nil
+	}
+	return secured, err
+}
+
+func (d *dialer) secure(ctx context.Context, conn net.Conn, address string, timeout time.Duration) (net.Conn, error) {
+	if d.tls == nil {
+		return conn, nil
 	}
 	host, _, _ := net.SplitHostPort(address)
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"gregor/internal/base/neterr"
 	"gregor/internal/cli/tooltest"
+	"gregor/test/kit"
 )
 
 func TestDialerGivesUpAndSaysWhatToChange(t *testing.T) {
@@ -91,3 +93,23 @@ func TestDialerStopsWithItsContext(t *testing.T) {
 type cancelOnWrite struct{ cancel context.CancelFunc }
 
 func (c cancelOnWrite) Write(p []byte) (int, error) { c.cancel(); return len(p), nil }
+
+func TestOnlyAConnectionWithAnUnansweredRequestIsReset(t *testing.T) {
+	listener := kit.MustGet(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	for _, isAnswered := range []bool{false, true} {
+		conn := kit.MustGet((&dialer{withdraws: true}).DialContext(t.Context(), "tcp", listener.Addr().String()))
+		broker := kit.MustGet(listener.Accept())
+		kit.MustGet(conn.Write([]byte("?")))
+		kit.MustGet(broker.Read(make([]byte, 1)))
+		if isAnswered {
+			kit.MustGet(broker.Write([]byte("!")))
+			kit.MustGet(conn.Read(make([]byte, 1)))
+		}
+		kit.Must(t, conn.Close())
+		if _, err := broker.Read(make([]byte, 1)); errors.Is(err, io.EOF) != isAnswered {
+			t.Errorf("the broker reads %v; it has answered: %v", err, isAnswered)
+		}
+		kit.Must(t, broker.Close())
+	}
+}
