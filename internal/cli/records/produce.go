@@ -106,7 +106,7 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 		fmt.Fprintln(io.Err, "Type one record on each line. Ctrl-D ends the input.")
 	}
 	err = sendInput(ctx, io, builder, sender)
-	fmt.Fprintf(io.Err, "Wrote %s to %s.\n", words.Count(sender.written, "record"), name)
+	fmt.Fprintf(io.Err, "Wrote %s to %s.\n", words.Count(sender.writer.Written(), "record"), name)
 	return err
 }
 

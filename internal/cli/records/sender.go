@@ -23,7 +23,6 @@ type sender struct {
 	packer      *write.Packer
 	codec       record.Codec
 	window      *write.Window // window gets the batches of the packer.
-	written     int64
 }
 
 func newSender(ctx context.Context, io tool.IO, cluster scan.Cluster, props map[string]string, topic topicFacts) (*sender, error) {
@@ -99,7 +98,6 @@ func (s *sender) send(ctx context.Context, lines []*line) error {
 	for partition, lines := range byPartition {
 		count := s.writer.Count(partition)
 		written := count.Written - before[partition]
-		s.written += written
 		left.note(lines[written:], count)
 	}
 	if err != nil {

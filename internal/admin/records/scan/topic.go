@@ -19,8 +19,6 @@ var (
 	ErrStop = errors.New("the scan is stopped")
 	// ErrDeleted means that retention or a user has deleted records before the scan reached them.
 	ErrDeleted = errors.New("were deleted before they could be read")
-	// ErrNoTopic means that the topic does not exist, or no longer exists.
-	ErrNoTopic = errors.New("does not exist")
 
 	errNoLeader = request.Transient(errors.New("no broker leads the partition; gregor doctor shows why"))
 )
@@ -75,11 +73,9 @@ type Options struct {
 
 // Topic is a topic that is open for scans.
 type Topic struct {
+	*Leaders
 	cluster Cluster
 	options Options
-	topic   request.Topic
-	leaders []int32         // leaders has the leader of each partition, or -1.
-	epochs  map[int32]int32 // epochs has the newest leader epoch of each partition.
 	opened  time.Time
 	quota   quota
 }
@@ -92,9 +88,9 @@ func Open(ctx context.Context, cluster Cluster, name string, o Options) (*Topic,
 	if o.Waiting == nil {
 		o.Waiting = func(error) {}
 	}
-	t := &Topic{cluster: cluster, options: o, topic: request.Topic{Name: name}, epochs: map[int32]int32{}, opened: time.Now()}
+	t := &Topic{Leaders: NewLeaders(name), cluster: cluster, options: o, opened: time.Now()}
 	t.quota = quota{mutedUntil: map[int32]time.Time{}, report: o.Waiting}
-	err := request.Retry(ctx, o.Patience, func() error { return t.lookUp(ctx, cluster) })
+	err := request.Retry(ctx, o.Patience, func() error { return t.LookUp(ctx, cluster) })
 	if err != nil {
 		return nil, err
 	}
@@ -104,55 +100,13 @@ func Open(ctx context.Context, cluster Cluster, name string, o Options) (*Topic,
 // Partitions returns the number of partitions.
 func (t *Topic) Partitions() int { return len(t.leaders) }
 
-func (t *Topic) lookUp(ctx context.Context, broker kmsg.Requestor) error {
-	resp, err := request.Metadata(ctx, broker, t.topic.Name)
-	if err != nil {
-		return err
-	}
-	if len(resp.Topics) != 1 {
-		return request.ErrIncomplete
-	}
-	found := resp.Topics[0]
-	switch {
-	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code && len(resp.Brokers) == 0 && t.leaders != nil:
-		return request.ErrIncomplete // Apache Kafka on ZooKeeper answers before it has any metadata.
-	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code:
-		return fmt.Errorf("topic %s %w", t.topic.Name, ErrNoTopic)
-	case found.ErrorCode != 0:
-		return fmt.Errorf("cannot look up topic %s: %w", t.topic.Name, request.Answer(found.ErrorCode, nil))
-	case t.leaders != nil && t.topic.ID != found.TopicID:
-		return fmt.Errorf("topic %s was deleted and created again, so the topic that was being read %w", t.topic.Name, ErrNoTopic)
-	}
-	t.topic.ID = found.TopicID
-	for len(t.leaders) < len(found.Partitions) {
-		t.leaders = append(t.leaders, -1)
-	}
-	for _, p := range found.Partitions {
-		// A broker that was cut off still acts as the leader, and tells an old end (KIP-320).
-		// Without topic ids, a lower epoch may be that of a new topic with the same name.
-		isStale := 0 <= p.LeaderEpoch && p.LeaderEpoch < t.epochs[p.Partition] && found.TopicID != [16]byte{}
-		if t.checkPartition(p.Partition) == nil && !isStale {
-			t.epochs[p.Partition] = p.LeaderEpoch
-			t.leaders[p.Partition] = p.Leader
-		}
-	}
-	return nil
-}
-
 // refresh looks the leaders up again. If no broker answers, the known leaders stay.
 func (t *Topic) refresh(ctx context.Context) error {
-	err := t.lookUp(ctx, request.WithTimeout(t.cluster, t.options.Patience))
+	err := t.LookUp(ctx, request.WithTimeout(t.cluster, t.options.Patience))
 	if request.IsTransient(err) {
 		return ctx.Err()
 	}
 	return err
-}
-
-func (t *Topic) checkPartition(partition int32) error {
-	if partition < 0 || int(partition) >= len(t.leaders) {
-		return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", t.topic.Name, partition, len(t.leaders)-1)
-	}
-	return nil
 }
 
 // leaderError means that a leader has not answered at all, which concerns all of its partitions.

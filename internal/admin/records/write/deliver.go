@@ -50,9 +50,10 @@ func (l leader) deliver(ctx context.Context, all []*delivery) {
 	}
 	l.lookBefore(ctx, lists.Filter(all, func(d *delivery) bool { return d.isOld }))
 	sent := lists.Filter(all, func(d *delivery) bool { return !d.isWritten && d.err == nil })
-	repeated := lists.Filter(sent, func(d *delivery) bool { return d.isOld && d.InDoubt > 0 })
+	for _, d := range sent {
+		d.isRepeated = d.isRepeated || d.isOld && d.InDoubt > 0
+	}
 	l.produce(ctx, sent)
-	l.lookAfter(ctx, lists.Filter(repeated, func(d *delivery) bool { return d.isWritten }))
 }
 
 func (l leader) produce(ctx context.Context, all []*delivery) {

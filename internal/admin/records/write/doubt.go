@@ -23,10 +23,7 @@ import (
 // committed. It then searches this part of the log for its producer id and sequence number, and
 // repeats the batch only if it is not there. Others may write to the partition meanwhile.
 //
-// The search cannot see a request that is still on its way. The broker usually still recognizes the
-// repetition then. If it has forgotten the producer just at that moment, the repetition gets a
-// later offset, and its acknowledgement has committed the first copy too. So a second search, up to
-// that offset, finds the first copy, and the writer fails with both offsets.
+// The search cannot see a request that is still on its way; doubles.go deals with that.
 
 const (
 	// freshAge is the age up to which a batch is as safe as that of any producer, because
@@ -65,49 +62,42 @@ func (l leader) lookBefore(ctx context.Context, all []*delivery) {
 			doubted[d] = end
 		}
 	}
-	copies, err := l.search(ctx, doubted)
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return // A user without Read has to repeat the batch, and lookAfter tells what that has done.
+	l.findCopies(ctx, doubted)
+}
+
+// findCopies marks each batch as written that the log has below the given end.
+func (l leader) findCopies(ctx context.Context, ends map[*delivery]int64) {
+	var ranges []scan.Range
+	byPartition := map[int32]*delivery{}
+	for d, end := range ends {
+		if end-d.end >= d.records() {
+			ranges = append(ranges, scan.Range{Partition: d.number, From: d.end, To: end})
+			byPartition[d.number] = d
+		}
 	}
-	for d, end := range doubted {
-		switch offsets := copies[d]; {
-		case len(offsets) > 0:
-			d.isWritten = true
-			d.offset = offsets[0]
-			if len(offsets) > 1 {
-				d.err = storedTwice(offsets[0], offsets[1])
+	if len(ranges) == 0 {
+		return
+	}
+	err := search(ctx, l.cluster, l.topic.Name, l.patience, func(topic *scan.Topic) error {
+		return topic.Batches(ctx, ranges, func(r scan.Range, b record.Batch) error {
+			d := byPartition[r.Partition]
+			if !d.isWritten && b.ProducerID() == d.batch.ProducerID() && b.BaseSequence() == d.batch.BaseSequence() {
+				d.isWritten = true
+				d.offset = b.BaseOffset()
 			}
-		case err != nil && d.fitsBelow(end):
+			return nil
+		})
+	})
+	// A user without Read has to repeat the batch, and findDoubles tells what that may have done.
+	if err == nil || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return
+	}
+	for _, d := range byPartition {
+		if !d.isWritten {
 			d.err = request.Transient(fmt.Errorf("cannot tell whether the last batch is stored: %w", err))
 		}
 	}
 }
-
-// lookAfter fails the repeated batches that the broker has stored again.
-func (l leader) lookAfter(ctx context.Context, all []*delivery) {
-	ends := map[*delivery]int64{}
-	for _, d := range all {
-		ends[d] = d.offset
-	}
-	copies, err := l.search(ctx, ends)
-	for _, d := range all {
-		switch {
-		case len(copies[d]) > 0:
-			d.err = storedTwice(copies[d][0], d.offset)
-		case err != nil && d.fitsBelow(d.offset):
-			// The cause is not wrapped, because no retry can undo this.
-			d.err = fmt.Errorf("the broker may have stored a repeated batch twice, at the offset %d and between %d and there; "+
-				"the log cannot be searched: %v", d.offset, d.end, scan.Denied(err, "Read", l.topic.Name))
-		}
-	}
-}
-
-func storedTwice(first, second int64) error {
-	return fmt.Errorf("the broker has stored a repeated batch twice, at the offsets %d and %d", first, second)
-}
-
-// fitsBelow reports whether the log has room for a copy of the batch below an offset.
-func (d *delivery) fitsBelow(offset int64) bool { return offset-d.end >= d.records() }
 
 // offsets returns the highWatermark or the logEnd of each partition, or else fails its delivery.
 func (l leader) offsets(ctx context.Context, all []*delivery, replicaID int32) map[*delivery]int64 {
@@ -132,36 +122,16 @@ func (l leader) offsets(ctx context.Context, all []*delivery, replicaID int32) m
 	return ends
 }
 
-// search returns the offsets at which the log has each batch, below the given ends. It returns what
-// it has found also after an error.
-func (l leader) search(ctx context.Context, ends map[*delivery]int64) (map[*delivery][]int64, error) {
-	var ranges []scan.Range
-	byPartition := map[int32]*delivery{}
-	for d, end := range ends {
-		if d.fitsBelow(end) {
-			ranges = append(ranges, scan.Range{Partition: d.number, From: d.end, To: end})
-			byPartition[d.number] = d
-		}
-	}
-	if len(ranges) == 0 {
-		return nil, nil
-	}
+// search lets read scan the topic, including open transactions. It fails if a part was unreadable.
+func search(ctx context.Context, cluster scan.Cluster, name string, patience time.Duration, read func(*scan.Topic) error) error {
 	var failure error
-	topic, err := scan.Open(ctx, l.cluster, l.topic.Name, scan.Options{Uncommitted: true, Patience: l.patience, Skip: func(err error) {
+	topic, err := scan.Open(ctx, cluster, name, scan.Options{Uncommitted: true, Patience: patience, Skip: func(err error) {
 		if !errors.Is(err, scan.ErrDeleted) { // Retention soon deletes old records, and any copy with them.
 			failure = err
 		}
 	}})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = read(topic)
 	}
-	copies := map[*delivery][]int64{}
-	err = topic.Batches(ctx, ranges, func(r scan.Range, b record.Batch) error {
-		d := byPartition[r.Partition]
-		if b.ProducerID() == d.batch.ProducerID() && b.BaseSequence() == d.batch.BaseSequence() {
-			copies[d] = append(copies[d], b.BaseOffset())
-		}
-		return nil
-	})
-	return copies, cmp.Or(err, failure)
+	return cmp.Or(err, failure)
 }

@@ -12,7 +12,6 @@ import (
 
 	"gregor/internal/admin/records/scan"
 	"gregor/internal/base/clock"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 
@@ -66,14 +65,14 @@ type Count struct {
 // one, so the topic always has a prefix of each partition, and at most one batch is in doubt.
 type Writer struct {
 	cluster    scan.Cluster
-	topic      request.Topic
+	topic      string
 	options    Options
 	producer   record.Producer
 	partitions map[int32]*partition
 	written    int64
 
-	leaders  []int32 // by partition; nil if they must be looked up
-	lookedUp time.Time
+	leaders  *scan.Leaders
+	lookedUp time.Time // zero if the leaders must be looked up
 
 	throttledUntil time.Time
 	hasNamedQuota  bool
@@ -89,11 +88,12 @@ type partition struct {
 	isOld    bool      // the broker may not recognize the batch if it is repeated
 	// A batch in doubt that has reached the leader is stored below the offset doubtEnd.
 	doubtEnd int64
+	repetitions
 }
 
 // Open gets a producer id for a topic, which need not exist yet.
 func Open(ctx context.Context, cluster scan.Cluster, topic string, o Options) (*Writer, error) {
-	w := &Writer{cluster: cluster, topic: request.Topic{Name: topic}, options: o, partitions: map[int32]*partition{}}
+	w := &Writer{cluster: cluster, topic: topic, leaders: scan.NewLeaders(topic), options: o, partitions: map[int32]*partition{}}
 	err := request.Retry(ctx, o.Patience, func() error {
 		resp, err := request.Send[*kmsg.InitProducerIDResponse](ctx, cluster, o.Patience, kmsg.NewPtrInitProducerIDRequest())
 		if err != nil {
@@ -116,6 +116,9 @@ func (w *Writer) NewPacker(f Format, emit func(partition int32, b record.Batch) 
 	return p
 }
 
+// Written returns the number of written records in all partitions.
+func (w *Writer) Written() int64 { return w.written }
+
 // Count returns how far a partition has come.
 func (w *Writer) Count(number int32) Count { return w.partition(number).Count }
 
@@ -129,7 +132,7 @@ func (w *Writer) partition(number int32) *partition {
 // Leaders returns the leader of each partition, or -1.
 func (w *Writer) Leaders(ctx context.Context) ([]int32, error) {
 	err := request.Retry(ctx, w.options.Patience, func() error { return w.findLeaders(ctx) })
-	return w.leaders, err
+	return slices.Clone(w.leaders.ByPartition()), err
 }
 
 // Send writes all batches of a window. After an error the writer can only tell its counts.
@@ -138,25 +141,38 @@ func (w *Writer) Send(ctx context.Context, window *Window) error {
 		if !w.awaitQuota(ctx) {
 			return ctx.Err()
 		}
-		start, hasWarned := time.Now(), false
-		err := request.Retry(ctx, w.options.Patience, func() error {
-			before := w.written
-			err := w.round(ctx, window)
-			switch {
-			case !request.IsTransient(err):
-			case w.written > before:
-				return nil // Patience counts from the last progress.
-			case !hasWarned && time.Since(start) > quietWait && ctx.Err() == nil:
-				hasWarned = true
-				w.options.Warn(fmt.Sprintf("The command keeps trying for up to %v, because %v", w.options.Patience, err))
+		err := w.advance(ctx, window)
+		switch {
+		case err == nil && (len(window.queues) == 0 || w.hasUnsearchedGap()):
+			err = w.findDoubles(ctx)
+		case errors.Is(err, errLost): // A late copy also makes the broker refuse the next sequence number.
+			if double := w.findDoubles(ctx); errors.Is(double, errStoredTwice) {
+				err = double
 			}
-			return err
-		})
+		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// advance repeats a round until some batch is written.
+func (w *Writer) advance(ctx context.Context, window *Window) error {
+	start, hasWarned := time.Now(), false
+	return request.Retry(ctx, w.options.Patience, func() error {
+		before := w.written
+		err := w.round(ctx, window)
+		switch {
+		case !request.IsTransient(err):
+		case w.written > before:
+			return nil // Patience counts from the last progress.
+		case !hasWarned && time.Since(start) > quietWait && ctx.Err() == nil:
+			hasWarned = true
+			w.options.Warn(fmt.Sprintf("The command keeps trying for up to %v, because %v", w.options.Patience, err))
+		}
+		return err
+	})
 }
 
 // awaitQuota waits as long as the leaders have demanded (KIP-219), so that this time does not count
@@ -175,11 +191,12 @@ func (w *Writer) round(ctx context.Context, window *Window) error {
 		return err
 	}
 	var all []*delivery
+	leaders := w.leaders.ByPartition()
 	byLeader := map[int32][]*delivery{}
 	for _, number := range slices.Sorted(maps.Keys(window.queues)) {
 		d := &delivery{partition: w.partition(number), batch: window.queues[number][0]}
-		if int(number) < len(w.leaders) && w.leaders[number] >= 0 {
-			byLeader[w.leaders[number]] = append(byLeader[w.leaders[number]], d)
+		if int(number) < len(leaders) && leaders[number] >= 0 {
+			byLeader[leaders[number]] = append(byLeader[leaders[number]], d)
 		} else {
 			d.err = request.Transient(kerr.LeaderNotAvailable)
 		}
@@ -189,7 +206,7 @@ func (w *Writer) round(ctx context.Context, window *Window) error {
 	defer cancel()
 	var requests sync.WaitGroup
 	for id, deliveries := range byLeader {
-		to := leader{request.WithTimeout(w.cluster.At(id), w.options.Patience), w.cluster, w.topic, w.options.Patience}
+		to := leader{request.WithTimeout(w.cluster.At(id), w.options.Patience), w.cluster, w.leaders.Topic(), w.options.Patience}
 		requests.Go(func() { to.deliver(ctx, deliveries) })
 	}
 	requests.Wait()
@@ -198,7 +215,7 @@ func (w *Writer) round(ctx context.Context, window *Window) error {
 		err := w.account(window, d)
 		if err != nil && (worst == nil || request.IsTransient(worst)) {
 			worst = fmt.Errorf("partition %d cannot be written: %w", d.number, err)
-			w.leaders = nil
+			w.lookedUp = time.Time{}
 		}
 	}
 	if w.options.Progress != nil {
@@ -216,6 +233,7 @@ func (w *Writer) account(window *Window, d *delivery) error {
 		return w.explain(d.err)
 	}
 	hasGoneBack := d.offset < d.end
+	d.noteAcknowledged()
 	window.removeFirst(d.number)
 	w.written += d.records()
 	d.Written += d.records()
@@ -228,7 +246,7 @@ func (w *Writer) account(window *Window, d *delivery) error {
 	case d.isRestamped && w.options.NeedsTimestamps:
 		return ErrRestamped
 	}
-	return d.err
+	return nil
 }
 
 func (w *Writer) explain(err error) error {
@@ -238,35 +256,22 @@ func (w *Writer) explain(err error) error {
 	case errors.Is(err, kerr.KafkaStorageError):
 		return fmt.Errorf("the disk of its leader is full or has failed: %w", err)
 	}
-	return scan.Denied(err, "Write", w.topic.Name)
+	return scan.Denied(err, "Write", w.topic)
 }
 
 func (w *Writer) findLeaders(ctx context.Context) error {
-	if w.leaders != nil && time.Since(w.lookedUp) < maxMetadataAge {
+	if time.Since(w.lookedUp) < maxMetadataAge {
 		return nil
 	}
-	resp, err := request.Metadata(ctx, request.WithTimeout(w.cluster, w.options.Patience), w.topic.Name)
-	if err != nil || len(resp.Topics) != 1 {
-		return cmp.Or(err, request.ErrIncomplete)
+	if w.written == 0 { // The last answer may have been about a deleted topic of the same name.
+		w.leaders = scan.NewLeaders(w.topic)
 	}
-	found := resp.Topics[0]
+	err := w.leaders.LookUp(ctx, request.WithTimeout(w.cluster, w.options.Patience))
 	switch {
-	case found.ErrorCode == kerr.UnknownTopicOrPartition.Code: // The broker's metadata may be stale.
-		return request.Transient(fmt.Errorf("topic %s %w", w.topic.Name, scan.ErrNoTopic))
-	case found.ErrorCode != 0:
-		return scan.Denied(request.Answer(found.ErrorCode, nil), "Write", w.topic.Name)
-	case len(found.Partitions) == 0:
-		return request.ErrIncomplete
-	case w.written > 0 && w.topic.ID != ident.UUID(found.TopicID):
-		return fmt.Errorf("topic %s was deleted and created again while it was being written", w.topic.Name)
+	case err == nil:
+		w.lookedUp = time.Now()
+	case errors.Is(err, scan.ErrNoTopic) && !errors.Is(err, scan.ErrRecreated):
+		return request.Transient(err) // The broker's metadata may be stale.
 	}
-	w.topic.ID = found.TopicID
-	w.lookedUp = time.Now()
-	w.leaders = slices.Repeat([]int32{-1}, len(found.Partitions))
-	for _, p := range found.Partitions {
-		if 0 <= p.Partition && int(p.Partition) < len(w.leaders) {
-			w.leaders[p.Partition] = p.Leader
-		}
-	}
-	return nil
+	return scan.Denied(err, "Write", w.topic)
 }

@@ -25,6 +25,8 @@ type forgetfulBroker struct {
 	//
 	//	o  another producer writes
 	//	w  the batch is written
+	//	l  the batch of the first request is written, late
+	//	s  the answer OUT_OF_ORDER_SEQUENCE_NUMBER is sent
 	//	c  the log is committed
 	//	d  retention deletes all that is committed
 	//	x  the topic is deleted
@@ -36,6 +38,7 @@ type forgetfulBroker struct {
 	deniesFetch bool
 	throttle    time.Duration
 
+	first            record.Batch
 	log              []record.Batch
 	start, committed int64
 	mutedUntil       time.Time
@@ -61,7 +64,7 @@ func (b *forgetfulBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.R
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: answers}}}, nil
 	}
 	topic := kmsg.MetadataResponseTopic{ErrorCode: b.topicError, Partitions: []kmsg.MetadataResponseTopicPartition{{}}}
-	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
+	return &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{}}, Topics: []kmsg.MetadataResponseTopic{topic}}, nil
 }
 
 func (b *forgetfulBroker) offset(req *kmsg.ListOffsetsRequest) int64 {
@@ -94,6 +97,9 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 	if !clock.Sleep(ctx, time.Until(b.mutedUntil)) {
 		return nil, ctx.Err()
 	}
+	if b.first == nil {
+		b.first = batch
+	}
 	events := "wca"
 	if len(b.events) > 0 {
 		events = b.events[0]
@@ -107,6 +113,11 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 			b.append(other.Build())
 		case 'w':
 			b.append(batch)
+		case 'l':
+			b.append(slices.Clone(b.first))
+		case 's':
+			answers := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.OutOfOrderSequenceNumber.Code}}
+			return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: answers}}}, nil
 		case 'c':
 			b.committed = int64(len(b.log))
 		case 'd':
@@ -169,8 +180,14 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		{name: "a copy that is not committed", events: "oow owca", want: "--a-bc"},
 		{name: "two copies that would be committed one by one", events: "w w", want: "abc"},
 		{name: "a request that arrives late", events: "c wowca", want: "a-a", failure: "a repeated batch twice, at the offsets 0 and 2"},
-		{name: "a late request and a lost answer", events: "c ww", want: "aa", failure: "a repeated batch twice, at the offsets 0 and 1"},
+		{name: "a late request and a lost answer", events: "c ww", want: "aab", failure: "a repeated batch twice, at the offsets 0 and 1"},
+		{name: "a request after its repetition", events: "c wca lwca", want: "aab", failure: "offsets 0 and 1 of partition 0"},
+		{name: "a request after the last batch", events: "c wca owca wlca", want: "a-bca", failure: "twice, at the offsets 0 and 4"},
+		{name: "a late request that breaks the sequence", events: "c wca wca lcs", want: "aba", failure: "twice, at the offsets 0 and 2"},
+		{name: "a late request that is found instead", events: "c wc lwca", want: "aab", failure: "twice, at the offsets 0 and 1"},
+		{name: "records that are really lost", events: "c wca s", want: "a", failure: "has lost records"},
 		{name: "a lost request without Read", events: "c", deniesFetch: true, want: "abc"},
+		{name: "a gap without Read", events: "c wca owca", deniesFetch: true, want: "a-b", failure: "one copy is at offset 0"},
 		{name: "a lost answer without Read", events: "wc", deniesFetch: true, want: "aa", failure: "needs the permission Read"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
