@@ -84,13 +84,16 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	}
 	defer decoder.Close()
 	decoder.SetPatience(patience)
+	if destination.IsDefault {
+		decoder.AllowAbsentRegistry()
+	}
 	kafka, closeClient, err := destination.Dial(ctx, io)
 	if err != nil {
 		return err
 	}
 	defer closeClient()
 	c := &consumer{query: q, decoder: decoder, printer: newPrinter(io.Out, o.output.Value(), decoder), uncommitted: o.uncommitted.Seen()}
-	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush, isRegistryGuessed: destination.IsDefault}
+	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush, filter: q.filter, hasGuessed: map[string]bool{}}
 	options := scan.Options{
 		Uncommitted: c.uncommitted, Patience: patience, MemoryBytes: scanMemoryBytes, ReadAhead: true, Skip: c.gaps.skipped,
 		Waiting: c.gaps.waiting, Pace: func(context.Context, int) error { return c.printer.flushIfDue() },
@@ -182,13 +185,8 @@ func (c *consumer) matches(r *scan.Record) (bool, error) {
 
 func (c *consumer) decode(r *scan.Record) {
 	c.decoder.DecodeInto(&r.Record, &c.key, &c.value)
-	if c.filter != nil && (c.key.IsUncertain && c.filter.Reads("key") || c.value.IsUncertain && c.filter.Reads("value")) {
-		c.gaps.uncertain(r)
-	}
-	if c.key.Err != nil || c.value.Err != nil {
-		c.gaps.undecoded(r, "key", c.key, c.filter != nil && c.filter.Reads("key"))
-		c.gaps.undecoded(r, "value", c.value, c.filter != nil && c.filter.Reads("value"))
-	}
+	c.gaps.check(r, "key", &c.key)
+	c.gaps.check(r, "value", &c.value)
 }
 
 func (c *consumer) print(r *scan.Record) error {

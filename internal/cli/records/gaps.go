@@ -6,10 +6,10 @@ import (
 	"io"
 
 	"gregor/internal/admin/records/codec"
+	"gregor/internal/admin/records/filter"
 	"gregor/internal/admin/records/scan"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	registry "gregor/internal/registry/client"
 )
 
 var errNoRegistry = errors.New("no schema registry is known; add --registry URL, or use a profile that has one")
@@ -17,12 +17,12 @@ var errNoRegistry = errors.New("no schema registry is known; add --registry URL,
 // gaps tells the user what the output of consume lacks.
 type gaps struct {
 	log           io.Writer
-	beforeWarning func() error // beforeWarning prints the buffered records.
-	// isRegistryGuessed means that nobody has named the registry, so it need not exist.
-	isRegistryGuessed bool
+	beforeWarning func() error   // beforeWarning prints the buffered records.
+	filter        *filter.Filter // filter may be nil.
 
 	hasUndecoded bool
 	hasUncertain bool
+	hasGuessed   map[string]bool // hasGuessed has "key" and "value".
 	isIncomplete bool
 }
 
@@ -40,24 +40,46 @@ func (g *gaps) skipped(err error) {
 
 func (g *gaps) waiting(err error) { g.warn("Still waiting for some records: %v", err) }
 
-// undecoded reports the first key or value that could not be decoded. A filter cannot see into such
-// data. That is a failure if the schema is lacking, and not if the data is bad.
-func (g *gaps) undecoded(r *scan.Record, name string, p codec.Part, isFiltered bool) {
-	err := p.Err
-	isAbsent := g.isRegistryGuessed && errors.Is(err, registry.ErrNotThere)
-	if err == nil || isAbsent && p.Format != "" {
+// check reports what the decoder does not know about a key or value. name is "key" or "value".
+func (g *gaps) check(r *scan.Record, name string, p *codec.Part) {
+	if p.IsUncertain && g.filter.Reads(name) {
+		g.uncertain(r)
+	}
+	if p.Err == nil && !p.MayHaveSchema {
 		return
 	}
-	if isAbsent || errors.Is(err, codec.ErrNoRegistry) {
+	// A filter cannot see into data that is not decoded. That is a failure if the schema is
+	// lacking, and not if the data is bad.
+	missing := p.MissingSchema(g.filter.ReadsMembers(name))
+	switch {
+	case missing != nil && g.filter.Reads(name):
+		if !g.hasUndecoded || !g.isIncomplete {
+			g.undecoded(r, name, missing)
+		}
+		g.isIncomplete = true
+	case p.MayHaveSchema:
+		g.guessed(r, name, p.Format)
+	case !g.hasUndecoded:
+		g.undecoded(r, name, p.Err)
+	}
+}
+
+func (g *gaps) undecoded(r *scan.Record, name string, err error) {
+	if errors.Is(err, codec.ErrNoRegistry) {
 		err = errNoRegistry
 	}
-	mayMissMatches := isFiltered && p.LacksSchema()
-	if !g.hasUndecoded || mayMissMatches && !g.isIncomplete {
-		g.warn("Some records are not decoded, so the output and --where see only their bytes; --%s-as text accepts that. "+
-			"The %[1]s at offset %d of partition %d: %s", name, r.Offset, r.Partition, client.ExplainRegistry(err))
-	}
+	g.warn("Some records are not decoded, so the output and --where see only their bytes. If you want the bytes, give --%s-as text. "+
+		"The %[1]s at offset %d of partition %d: %s", name, r.Offset, r.Partition, client.ExplainRegistry(err))
 	g.hasUndecoded = true
-	g.isIncomplete = g.isIncomplete || mayMissMatches
+}
+
+// guessed reports the first key, and the first value, that may be data with a schema.
+func (g *gaps) guessed(r *scan.Record, name, format string) {
+	if !g.hasGuessed[name] {
+		g.warn("Some %ss are read as %s, but may have a schema. The first is at offset %d of partition %d. "+
+			"Give --%[1]s-as %[2]s if they have no schema, or else --registry URL.", name, format, r.Offset, r.Partition)
+	}
+	g.hasGuessed[name] = true
 }
 
 // uncertain reports the first record whose Protobuf type is a guess. The record's own mark is not

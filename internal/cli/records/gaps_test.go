@@ -3,8 +3,10 @@ package records
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/admin/records/codec"
+	"gregor/internal/admin/records/filter"
 	"gregor/internal/admin/records/scan"
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/protocol/record"
@@ -13,18 +15,41 @@ import (
 	"gregor/test/kit"
 )
 
-func TestAGuessedRegistryThatIsAbsentCountsAsNone(t *testing.T) {
+func TestDataThatMayHaveASchemaIsNeverMissedSilently(t *testing.T) {
+	const (
+		long    = "\x00\x00\x00\x00\x01\x04ab" // Avro's {"s":"ab"} with the schema id 1
+		uuid    = "\x00\x00\x00\x00\x01\x14Ab\x80defghij"
+		neither = "\x00\x00\x00\x00\x01\x06abc"
+		small   = "\x00\x00\x00\x00\x00\x00\x00\x05"
+	)
 	absent := kit.MustGet(registry.New(registry.Options{URLs: []string{"http://" + tooltest.ClosedPort(t)}}))
-	decoder := kit.MustGet(codec.NewDecoder(t.Context(), serde.New(absent), "t", "", ""))
-	defer decoder.Close()
-	// The first value may be a long, and the second cannot.
-	for data, wantFailure := range map[string]bool{"\x00\x00\x00\x00\x01abc": false, "\x00\x00\x00\x00\x01abcd": true} {
-		var log strings.Builder
-		g := gaps{log: &log, beforeWarning: func() error { return nil }, isRegistryGuessed: true}
-		_, value := decoder.Decode(record.Record{Value: []byte(data)})
-		g.undecoded(&scan.Record{}, "value", value, true)
-		if g.result() != nil != wantFailure || strings.Contains(log.String(), "add --registry") != wantFailure {
-			t.Errorf("%q gives %v and the warning %q, want a failure with advice: %v", data, g.result(), &log, wantFailure)
+	for _, c := range []struct {
+		data, where, warning string
+		fails                bool
+	}{
+		{long, `value.s == "ab"`, "add --registry", true},
+		{long, `any(value, # == 1)`, "add --registry", true},
+		{uuid, `has(value.s)`, "add --registry", true},
+		{neither, `value == 5`, "add --registry", true},
+		{long, `value == 5`, "--value-as long", false},
+		{uuid, `key.id == 5`, "--value-as UUID", false},
+		{small, `value.s == "ab"`, "", false},
+	} {
+		for _, schemas := range []*serde.Serde{nil, serde.New(absent)} {
+			decoder := kit.MustGet(codec.NewDecoder(t.Context(), schemas, "t", "", ""))
+			decoder.AllowAbsentRegistry()
+			_, value := decoder.Decode(record.Record{Value: []byte(c.data)})
+			decoder.Close()
+			var log strings.Builder
+			g := gaps{log: &log, beforeWarning: func() error { return nil }, hasGuessed: map[string]bool{}}
+			g.filter = kit.MustGet(filter.Compile(c.where, time.Now()))
+			g.check(&scan.Record{}, "value", &value)
+			g.check(&scan.Record{}, "value", &value)
+			isWarned := strings.Contains(log.String(), c.warning) && strings.Count(log.String(), "WARN") == min(len(c.warning), 1)
+			if g.result() != nil != c.fails || !isWarned {
+				t.Errorf("%q with %s gives %v and the warnings %q, want a failure: %v, and %q once",
+					c.data, c.where, g.result(), &log, c.fails, c.warning)
+			}
 		}
 	}
 }

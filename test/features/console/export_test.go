@@ -123,6 +123,16 @@ func TestASearchThatLacksASchemaDoesNotLookComplete(t *testing.T) {
 	}
 }
 
+func TestASearchWithoutARegistryDoesNotSilentlyTakeShortRecordsForNumbers(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Value: []byte("\x00\x00\x00\x00\x01\x04ab")})
+	page := logRecords + "&from=oldest&where="
+	s.expect(http.StatusOK, page+"value.n>1", "The search is incomplete.", "has no schema registry")
+	s.expect(http.StatusBadRequest, page+"value.n>1&export=json", "without its schema")
+	s.expect(http.StatusOK, page+"value>1", "reached the end", "may have a schema")
+}
+
 func TestASearchWarnsOfUncertainTypes(t *testing.T) {
 	t.Parallel()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -45,25 +45,32 @@ func (m matcher) matches(d *Decoded) (bool, error) {
 // missingSchema returns an error if the query looks into a key or value whose schema the console
 // cannot get. The result of matches then says nothing about the record.
 func (m matcher) missingSchema(d *Decoded) error {
-	switch {
-	case d.KeyPart.LacksSchema() && m.readsKey():
-		return d.KeyPart.Err
-	case d.ValuePart.LacksSchema() && m.reads("value"):
-		return d.ValuePart.Err
+	if err := d.KeyPart.MissingSchema(m.where.ReadsMembers("key")); err != nil && m.readsKey() {
+		return err
+	}
+	if m.reads("value") {
+		return d.ValuePart.MissingSchema(m.where.ReadsMembers("value"))
 	}
 	return nil
 }
 
-// seesGuess reports whether the query looks into a key or value of an uncertain Protobuf type.
-func (m matcher) seesGuess(d *Decoded) bool {
-	return d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value")
+// Guesses says which guesses of the decoder a query has seen.
+type Guesses struct {
+	Type   bool // Type is set for an uncertain Protobuf type.
+	Number bool // Number is set for a number or UUID that may be data with a schema.
+}
+
+// guesses returns the guesses in the parts of a record that the query looks into.
+func (m matcher) guesses(d *Decoded) Guesses {
+	return Guesses{
+		Type:   d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value"),
+		Number: d.KeyPart.MayHaveSchema && m.readsKey() || d.ValuePart.MayHaveSchema && m.reads("value"),
+	}
 }
 
 func (m matcher) readsKey() bool { return len(m.Key) > 0 || m.reads("key") }
 
-func (m matcher) reads(part string) bool {
-	return len(m.Text) > 0 || m.where != nil && m.where.Reads(part)
-}
+func (m matcher) reads(part string) bool { return len(m.Text) > 0 || m.where.Reads(part) }
 
 // isKey reports whether key is the wanted key. A key that decodes to a JSON string also matches
 // without its quotes.

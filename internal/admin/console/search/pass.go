@@ -37,9 +37,7 @@ func (s *Search) readPass(ctx context.Context) (err error) {
 	}
 	rest, err := r.read(ctx, s.page.unread, s.query.Backward, func(d *Decoded) error {
 		s.noteNotDecoded(m, d, r.decoder.GaveUp())
-		if m.seesGuess(d) {
-			s.noteGuess()
-		}
+		s.noteGuesses(m.guesses(d))
 		return s.visit(m, d)
 	})
 	s.mu.Lock()
@@ -102,21 +100,26 @@ func (s *Search) noteSkipped(err error) {
 	}
 }
 
-func (s *Search) noteGuess() {
+func (s *Search) noteGuesses(seen Guesses) {
+	if seen == (Guesses{}) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.problems.HasGuessed = true
+	all := &s.problems.Guesses
+	all.Type = all.Type || seen.Type
+	all.Number = all.Number || seen.Number
 }
 
 func (s *Search) noteNotDecoded(m matcher, d *Decoded, isRegistryDown bool) {
-	if d.err() == nil {
+	missing := m.missingSchema(d)
+	if d.err() == nil && missing == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.problems.RegistryDown = s.problems.RegistryDown || isRegistryDown
 	// A missing schema hides matches, so it takes the place of an earlier record with bad data.
-	missing := m.missingSchema(d)
 	if s.problems.NotDecoded == "" || missing != nil && !s.problems.LacksSchema {
 		s.problems.NotDecoded = fmt.Sprintf("At offset %d of partition %d: %v", d.Offset, d.Partition, cmp.Or(missing, d.err()))
 		s.problems.LacksSchema = missing != nil

@@ -49,7 +49,7 @@ type Problems struct {
 	Skipped      []string // Skipped describes the first few batches and partitions that were unreadable.
 	NotDecoded   string   // NotDecoded describes one record that could not be decoded.
 	LacksSchema  bool     // LacksSchema is set if the query has needed a schema that it could not get.
-	HasGuessed   bool     // HasGuessed is set if the query has seen a guess of a Protobuf type.
+	Guesses      Guesses
 	RegistryDown bool
 }
 

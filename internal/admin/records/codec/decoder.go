@@ -167,7 +167,8 @@ func (d *Decoder) guess(in serde.Part) Part {
 	}
 	p := plain(choice, in.Data)
 	p.Used += ", guessed"
-	if d.schemas != nil && !client.IsNotFound(failed) {
+	p.MayHaveSchema = errors.Is(failed, ErrNoRegistry)
+	if !p.MayHaveSchema && !client.IsNotFound(failed) {
 		p.Err = failed
 	}
 	return p

@@ -20,6 +20,9 @@ type Part struct {
 	Format string // Format is the one of Choices that was used, or empty.
 	Used   string // Used is the display name of the decoder, or empty.
 	Err    error  // Err is set if the chosen or guessed decoder failed.
+	// MayHaveSchema is set if the data is shown as a number or UUID although it begins like data
+	// with a schema id, and there is no registry that could tell.
+	MayHaveSchema bool
 
 	// The other fields are only for the format "schema".
 	Schema  framing.Name
@@ -31,15 +34,24 @@ type Part struct {
 	Version int
 }
 
-// LacksSchema reports whether the data names a schema that cannot be had or cannot be used. A
-// filter that looks into such data may miss a match, so the result of a search is then incomplete.
+// MissingSchema returns the reason if the data names a schema that cannot be had or cannot be used.
+// A filter that looks into such data may miss a match, so the result of a search is incomplete.
 //
-// It is false for an id that the registry does not know, and for data that does not fit its schema.
-// Those are bad data, which no reader can decode.
-func (p *Part) LacksSchema() bool {
+// It returns nil for an id that the registry does not know, and for data that does not fit its
+// schema. Those are bad data, which no reader can decode.
+//
+// A number or UUID has no members. So if the reader wantsMembers, data that may have a schema
+// counts as data that has one.
+func (p *Part) MissingSchema(wantsMembers bool) error {
 	_, isOfSchema := errors.AsType[schemaError](p.Err)
 	isBadData := errors.Is(p.Err, serde.ErrUnfit) || errors.Is(p.Err, serde.ErrNoSchema) || client.Code(p.Err) == client.SchemaNotFound
-	return isOfSchema && !isBadData
+	switch {
+	case isOfSchema && !isBadData:
+		return p.Err
+	case p.MayHaveSchema && wantsMembers:
+		return ErrNoRegistry
+	}
+	return nil
 }
 
 // schemaError is a failure to decode data with a schema.

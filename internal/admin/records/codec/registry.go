@@ -23,6 +23,8 @@ type registry struct {
 	schemas  *serde.Serde // schemas is nil without a registry.
 	ctx      context.Context
 	patience time.Duration
+	// isGuessed means that nobody has named the registry, so it need not exist.
+	isGuessed bool
 
 	// fetching is the context for requests. Many records share one, because most need no request.
 	fetching    context.Context
@@ -33,6 +35,9 @@ type registry struct {
 
 // SetPatience sets how long the Decoder waits for a schema. The default suits a web page.
 func (r *registry) SetPatience(patience time.Duration) { r.patience = patience }
+
+// AllowAbsentRegistry makes an address at which no registry runs count as having no registry.
+func (r *registry) AllowAbsentRegistry() { r.isGuessed = true }
 
 // Close releases the Decoder's timer.
 func (r *registry) Close() {
@@ -64,6 +69,8 @@ func (r *registry) bySchema(in serde.Part) Part {
 			Schema: decoded.Name, Message: decoded.Message, Subject: decoded.Subject, Version: decoded.Version,
 			IsUncertain: len(decoded.MayAlsoBe) > 0,
 		}
+	case r.isGuessed && errors.Is(err, client.ErrNotThere):
+		err = ErrNoRegistry
 	case errors.Is(err, client.ErrUnavailable):
 	case errors.Is(err, r.fetching.Err()):
 		err = fmt.Errorf("schema %v: the schema registry is slow; try again", decoded.Name)

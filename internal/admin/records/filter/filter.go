@@ -37,8 +37,11 @@ var ErrTooCostly = errors.New("the filter needs too much work; use fewer nested 
 type Filter struct {
 	condition condition
 	subject   subject
-	reads     map[string]bool
+	reads     reads
 }
+
+// reads has the parts of a record that an expression names, and those whose members it names.
+type reads struct{ parts, members map[string]bool }
 
 // subject is the record that is being tested.
 type subject struct {
@@ -66,7 +69,7 @@ func Compile(text string, now time.Time) (*Filter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w\nWrite it like value.status == \"FAILED\" && value.amount > 100", err)
 	}
-	t := translator{source: tree.Source, now: now, reads: map[string]bool{}}
+	t := translator{source: tree.Source, now: now, reads: reads{parts: map[string]bool{}, members: map[string]bool{}}}
 	c := t.condition(tree.Node)
 	if t.err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w", t.err)
@@ -74,8 +77,12 @@ func Compile(text string, now time.Time) (*Filter, error) {
 	return &Filter{condition: c, reads: t.reads}, nil
 }
 
-// Reads reports whether the expression names a part of the record, such as "key".
-func (f *Filter) Reads(part string) bool { return f.reads[part] }
+// Reads reports whether the expression names a part of the record, such as "key". f may be nil.
+func (f *Filter) Reads(part string) bool { return f != nil && f.reads.parts[part] }
+
+// ReadsMembers reports whether the expression takes a part of the record for an object or a list.
+// f may be nil.
+func (f *Filter) ReadsMembers(part string) bool { return f != nil && f.reads.members[part] }
 
 // Match reports whether the expression is true for a record. The only error is [ErrTooCostly].
 func (f *Filter) Match(r *scan.Record, key, value codec.Part) (bool, error) {

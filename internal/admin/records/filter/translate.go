@@ -28,7 +28,7 @@ type translator struct {
 	now                time.Time
 	nodes, patternSize int
 	wideClasses        int
-	reads              map[string]bool
+	reads              reads
 	err                error
 }
 
@@ -189,6 +189,11 @@ func (t *translator) call(f *formula, n *ast.BuiltinNode) ast.Node {
 	if !ok {
 		return t.fail(n, "write a list and a condition, as in %s(value.items, .price > 10)", n.Name)
 	}
+	for _, part := range roots {
+		if isName(n.Arguments[0], part) {
+			t.reads.members[part] = true
+		}
+	}
 	return f.variable(quantify(result, t.formula(n.Arguments[0]).run, t.condition(predicate.Node)))
 }
 
@@ -211,10 +216,11 @@ func (t *translator) field(node ast.Node) field {
 			t.fail(n, "%s is unknown: a record has %s; write value.%[1]s for a field, or %[1]q for a text",
 				n.Value, strings.Join(roots, ", "))
 		}
-		t.reads[n.Value] = true
+		t.reads.parts[n.Value] = true
 		return field{root: n.Value}
 	case *ast.MemberNode:
 		parent := t.field(n.Node)
+		t.reads.members[parent.root] = true
 		switch name := n.Property.(type) {
 		case *ast.StringNode:
 			return field{parent.root, append(parent.path, name.Value)}
