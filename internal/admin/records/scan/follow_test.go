@@ -96,6 +96,25 @@ func TestFollowGetsTheNewRecordsOfAPartitionThatWasDownAtFirst(t *testing.T) {
 	})
 }
 
+func TestATopicThatIsMissingForAMomentIsNotDeleted(t *testing.T) {
+	for absence, want := range map[time.Duration]error{absenceTime / 2: nil, 2 * absenceTime: ErrNoTopic} {
+		kit.Bubble(t, func(t *testing.T) {
+			c := filled(1, 1, 1)
+			topic := kit.MustGet(Open(t.Context(), c, "t", Options{}))
+			start := time.Now()
+			c.spoilMetadata = func(r *kmsg.MetadataResponse) {
+				r.Brokers = []kmsg.MetadataResponseBroker{{}}
+				if time.Since(start) < absence {
+					r.Topics[0].ErrorCode = kerr.UnknownTopicOrPartition.Code
+				}
+			}
+			if err := topic.refresh(t.Context()); !errors.Is(err, want) {
+				t.Errorf("an absence of %v gives %v, want %v", absence, err, want)
+			}
+		})
+	}
+}
+
 func TestFollowIgnoresStaleMetadata(t *testing.T) {
 	for name, spoil := range map[string]func(*kmsg.MetadataResponse){
 		"a former leader":      func(r *kmsg.MetadataResponse) { r.Topics[0].Partitions[0].Leader = 2 },

@@ -18,6 +18,9 @@ var (
 	ErrRecreated = fmt.Errorf("was deleted and created again, so the original topic %w", ErrNoTopic)
 )
 
+// IsMissing reports whether a broker does not know the topic. Its metadata may just be stale.
+func IsMissing(err error) bool { return errors.Is(err, ErrNoTopic) && !errors.Is(err, ErrRecreated) }
+
 // Leaders is what a client knows about the leaders of one topic.
 type Leaders struct {
 	topic   request.Topic

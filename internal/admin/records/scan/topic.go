@@ -100,9 +100,20 @@ func Open(ctx context.Context, cluster Cluster, name string, o Options) (*Topic,
 // Partitions returns the number of partitions.
 func (t *Topic) Partitions() int { return len(t.leaders) }
 
+// absenceTime is how long a topic must be missing before it counts as deleted. Apache Kafka on
+// ZooKeeper learns of the brokers a moment before it learns of the topics.
+const absenceTime = 5 * time.Second
+
 // refresh looks the leaders up again. If no broker answers, the known leaders stay.
 func (t *Topic) refresh(ctx context.Context) error {
-	err := t.LookUp(ctx, request.WithTimeout(t.cluster, t.options.Patience))
+	var err error
+	_ = request.Retry(ctx, min(absenceTime, t.options.Patience), func() error {
+		err = t.LookUp(ctx, request.WithTimeout(t.cluster, t.options.Patience))
+		if IsMissing(err) {
+			return request.Transient(err)
+		}
+		return nil
+	})
 	if request.IsTransient(err) {
 		return ctx.Err()
 	}
