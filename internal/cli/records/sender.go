@@ -139,7 +139,7 @@ func (u *unwritten) describe(cause string) error {
 		cause += fmt.Sprintf(" The topic may have %s that the brokers have not acknowledged.", words.Count(u.inDoubt, "more record"))
 	}
 	if u.firstLine == 0 {
-		return fmt.Errorf("the rest of the input is not written: %s", cause)
+		return fmt.Errorf("the command has stopped, and writes no further line: %s", cause)
 	}
 	return fmt.Errorf("line %d has failed, and later lines may be written or not: %s", u.firstLine, cause)
 }

@@ -12,7 +12,7 @@ var dumps = []mutation{
 		"b.ProducerID() == d.batch.ProducerID() && ", "",
 		"internal/admin/records/write", "TestOldRecordsAreStoredOnceOrTheWriterFails"},
 	{"hide a batch that is stored twice", "admin/records/write/doubles.go",
-		"|| !isRepeated ||", "|| !isRepeated || true ||",
+		"|| !isWatched ||", "|| !isWatched || true ||",
 		"internal/admin/records/write", "TestOldRecordsAreStoredOnceOrTheWriterFails"},
 	{"miss a copy that arrives after the last batch", "admin/records/write/writer.go",
 		"len(window.queues) == 0 || w.has", "w.has",

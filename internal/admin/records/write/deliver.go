@@ -35,10 +35,9 @@ func (d *delivery) records() int64 { return int64(d.batch.NumRecords()) }
 
 // leader is the broker that leads some partitions of the topic.
 type leader struct {
-	broker   kmsg.Requestor
-	cluster  scan.Cluster
-	topic    request.Topic
-	patience time.Duration
+	broker kmsg.Requestor
+	topic  request.Topic
+	search func(ctx context.Context, read func(*scan.Topic) error) error // See Writer.search.
 }
 
 // deliver sends batches of different partitions, and fills in the results.
@@ -51,7 +50,8 @@ func (l leader) deliver(ctx context.Context, all []*delivery) {
 	l.lookBefore(ctx, lists.Filter(all, func(d *delivery) bool { return d.isOld }))
 	sent := lists.Filter(all, func(d *delivery) bool { return !d.isWritten && d.err == nil })
 	for _, d := range sent {
-		d.isRepeated = d.isRepeated || d.isOld && d.InDoubt > 0
+		d.isRepeated = d.InDoubt > 0
+		d.hasOld = d.hasOld || d.isOld
 	}
 	l.produce(ctx, sent)
 }
@@ -75,6 +75,7 @@ func (l leader) produce(ctx context.Context, all []*delivery) {
 	for _, d := range all {
 		answer, found := answers[d.number]
 		d.err = cmp.Or(err, request.ErrIncomplete)
+		d.isUnanswered = d.isUnanswered || !found
 		if found {
 			d.err = request.Answer(answer.ErrorCode, answer.ErrorMessage)
 			d.throttle = time.Duration(resp.ThrottleMillis) * time.Millisecond

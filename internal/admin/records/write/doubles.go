@@ -7,111 +7,152 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// This file finds a batch of old records that is stored twice in spite of the search in doubt.go.
+// This file finds a batch that is stored twice because a request has arrived late.
 //
-// A request that was not answered can reach the broker at any time, even after its repetition. The
-// broker refuses the second copy, unless it has forgotten the producer in between. No client can
-// prevent that. So once a writer has repeated an old batch, it reads everything in that partition
-// that is not one of its acknowledged batches, until its last window is written. If nobody else
-// writes, there is nothing to read.
+// A request that was not answered can reach the broker even after its repetition. The broker
+// refuses the second copy, unless old records have made it forget the producer meanwhile. No client
+// can prevent that. So after such a repetition, the writer watches the partition for a while: it
+// reads the gaps between its own batches, and the end of the log. If nobody else writes, there is
+// nothing to read.
+//
+// A late request is very rare. A search that fails is therefore a warning, and ends the watch.
 
-var errStoredTwice = errors.New("the broker has stored a repeated batch twice")
+const (
+	// watchTime is longer than the four minutes for which TCP reckons with a stray segment.
+	watchTime = 5 * time.Minute
+	// maxSearchTime limits how long a search for late copies holds up the writing.
+	maxSearchTime = 30 * time.Second
+)
 
-// repetitions is what a writer remembers of the old batches that it has sent more than once.
-type repetitions struct {
-	isRepeated    bool            // isRepeated is about the batch that is being written.
-	offsets       map[int32]int64 // offsets has one offset of each such batch, by sequence number.
-	fewestRecords int64           // A gap with fewer offsets has no room for any of these batches.
+// watch is what a writer remembers of the batches of a partition that may still arrive again.
+type watch struct {
+	offsets       map[int32]int64 // offsets has the known offset of each batch, by sequence number.
+	fewestRecords int64           // A gap with fewer offsets has no room for any of the batches.
 	searched      int64           // The log has no second copy below the offset searched.
+	until         time.Time
 }
 
-// noteAcknowledged must be called for each written batch, before the partition's end moves.
-func (d *delivery) noteAcknowledged() {
-	if d.isRepeated {
-		if d.offsets == nil {
-			d.repetitions = repetitions{offsets: map[int32]int64{}, fewestRecords: d.records(), searched: d.end}
+// updateWatch must be called for each written batch, before the partition's end moves.
+func (d *delivery) updateWatch() {
+	if d.isRepeated && d.isUnanswered {
+		from := d.offset // The broker recognizes a batch of the present until an old one follows.
+		if d.isOld {
+			from = d.end
 		}
-		d.isRepeated = false
-		d.offsets[d.batch.BaseSequence()] = d.offset
-		d.fewestRecords = min(d.fewestRecords, d.records())
-		d.searched = min(d.searched, d.end) // Earlier searches have not looked for this batch.
+		if d.watch == nil {
+			d.watch = &watch{offsets: map[int32]int64{}, fewestRecords: d.records(), searched: from}
+		}
+		d.watch.offsets[d.batch.BaseSequence()] = d.offset
+		d.watch.fewestRecords = min(d.watch.fewestRecords, d.records())
+		d.watch.searched = min(d.watch.searched, from) // Earlier searches have not looked for this batch.
+		d.watch.until = time.Now().Add(watchTime)
 	}
-	if d.offset-d.searched < d.fewestRecords {
-		d.searched = max(d.searched, d.offset+d.records())
+	if w := d.watch; w != nil && d.offset-w.searched < w.fewestRecords {
+		w.searched = max(w.searched, d.offset+d.records())
 	}
 }
+
+func (p *partition) needsSearch() bool { return p.watch != nil && p.hasOld }
 
 func (w *Writer) hasUnsearchedGap() bool {
 	for _, p := range w.partitions {
-		if p.offsets != nil && p.searched < p.end {
+		if p.needsSearch() && p.watch.searched < p.end {
 			return true
 		}
 	}
 	return false
 }
 
-// findDoubles fails if the log has, or may have, a repeated batch twice.
+// findDoubles returns an error only if the log has a batch twice.
 func (w *Writer) findDoubles(ctx context.Context) error {
+	all := slices.Collect(maps.Values(w.partitions))
 	var watched scan.Selection
-	for _, p := range w.partitions {
-		if p.offsets != nil {
-			watched.Partitions = append(watched.Partitions, p.number)
+	for _, p := range lists.Filter(all, (*partition).needsSearch) {
+		watched.Partitions = append(watched.Partitions, p.number)
+	}
+	var double, err error
+	if len(watched.Partitions) > 0 {
+		double, err = w.searchForDoubles(ctx, watched)
+	}
+	if double == nil && err != nil {
+		slices.Sort(watched.Partitions)
+		w.options.Warn(fmt.Sprintf("A batch was sent again in %s. The command cannot check that the first request has not arrived "+
+			"late, and stored the batch twice: %v", words.SomeNamed("partition", watched.Partitions, 5), scan.Denied(err, "Read", w.topic)))
+	}
+	for _, p := range all {
+		if p.watch != nil && (err != nil && p.needsSearch() || time.Now().After(p.watch.until)) {
+			p.watch = nil
 		}
 	}
-	if watched.Partitions == nil {
-		return nil
-	}
-	var double error
-	err := search(ctx, w.cluster, w.topic, w.options.Patience, func(topic *scan.Topic) error {
-		ranges, err := topic.Ranges(ctx, watched)
+	return double
+}
+
+func (w *Writer) searchForDoubles(ctx context.Context, watched scan.Selection) (double, err error) {
+	limited, cancel := context.WithTimeout(ctx, maxSearchTime)
+	defer cancel()
+	var gaps []scan.Range
+	read := func(topic *scan.Topic) error {
+		ranges, err := topic.Ranges(limited, watched)
 		if err != nil {
 			return err
 		}
-		var gaps []scan.Range
-		for _, r := range ranges {
-			p := w.partitions[r.Partition]
-			// The high watermark of a new leader may still be below an acknowledged batch.
-			gap := scan.Range{Partition: r.Partition, From: max(r.From, p.searched), To: max(r.To, p.end)}
-			if gap.Len() >= p.fewestRecords {
-				gaps = append(gaps, gap)
-			}
-			p.searched = max(p.searched, gap.To) // If the search fails, the writer is not used again.
-		}
-		return topic.Batches(ctx, gaps, func(r scan.Range, b record.Batch) error {
+		gaps = w.gapsIn(ranges)
+		return topic.Batches(limited, gaps, func(r scan.Range, b record.Batch) error {
 			double = cmp.Or(double, w.checkCopy(r.Partition, b))
 			return nil
 		})
-	})
-	if double != nil || err == nil {
-		return double
 	}
-	// The cause is not wrapped, so that an interruption does not hide this message.
-	return fmt.Errorf("a batch was sent again, and the broker may have stored it twice (%s). The log cannot be searched for the copy: %v",
-		w.describeRepeated(), scan.Denied(err, "Read", w.topic))
+	err = request.Retry(limited, maxSearchTime, func() error {
+		err := w.search(limited, read)
+		if err == nil || double != nil || errors.Is(err, kerr.TopicAuthorizationFailed) {
+			return err
+		}
+		return request.Transient(err) // A broker that starts may not even know the topic.
+	})
+	switch {
+	case err == nil:
+		for _, gap := range gaps {
+			w.partitions[gap.Partition].watch.searched = gap.To
+		}
+	case ctx.Err() != nil:
+		err = errors.New("the command was interrupted")
+	case limited.Err() != nil:
+		err = fmt.Errorf("the log could not be read within %v", maxSearchTime)
+	}
+	return double, err
+}
+
+// gapsIn returns the parts of the logs that are not yet searched, and have room for a copy.
+func (w *Writer) gapsIn(logs []scan.Range) (gaps []scan.Range) {
+	for _, log := range logs {
+		p := w.partitions[log.Partition]
+		// The high watermark of a new leader may still be below an acknowledged batch.
+		gap := scan.Range{Partition: log.Partition, From: max(log.From, p.watch.searched), To: max(log.To, p.end)}
+		if gap.Len() >= p.watch.fewestRecords {
+			gaps = append(gaps, gap)
+		} else {
+			p.watch.searched = max(p.watch.searched, gap.To)
+		}
+	}
+	return gaps
 }
 
 func (w *Writer) checkCopy(partition int32, b record.Batch) error {
-	known, isRepeated := w.partitions[partition].offsets[b.BaseSequence()]
-	if b.ProducerID() != w.producer.ID || !isRepeated || b.BaseOffset() == known {
+	known, isWatched := w.partitions[partition].watch.offsets[b.BaseSequence()]
+	if b.ProducerID() != w.producer.ID || !isWatched || b.BaseOffset() == known {
 		return nil
 	}
-	return fmt.Errorf("%w, at the offsets %d and %d of partition %d",
-		errStoredTwice, min(known, b.BaseOffset()), max(known, b.BaseOffset()), partition)
-}
-
-// describeRepeated names the places of the repeated batches.
-func (w *Writer) describeRepeated() string {
-	var places []string
-	for _, number := range slices.Sorted(maps.Keys(w.partitions)) {
-		for _, offset := range slices.Sorted(maps.Values(w.partitions[number].offsets)) {
-			places = append(places, fmt.Sprintf("offset %d of partition %d", offset, number))
-		}
-	}
-	return "one copy is at " + words.Some(places, 5)
+	return fmt.Errorf("the broker has stored a repeated batch of %s twice, from the offsets %d and %d of partition %d",
+		words.Count(b.NumRecords(), "record"), min(known, b.BaseOffset()), max(known, b.BaseOffset()), partition)
 }

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/records/scan"
 	"gregor/internal/base/lists"
+	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -78,7 +79,7 @@ func (l leader) findCopies(ctx context.Context, ends map[*delivery]int64) {
 	if len(ranges) == 0 {
 		return
 	}
-	err := search(ctx, l.cluster, l.topic.Name, l.patience, func(topic *scan.Topic) error {
+	err := l.search(ctx, func(topic *scan.Topic) error {
 		return topic.Batches(ctx, ranges, func(r scan.Range, b record.Batch) error {
 			d := byPartition[r.Partition]
 			if !d.isWritten && b.ProducerID() == d.batch.ProducerID() && b.BaseSequence() == d.batch.BaseSequence() {
@@ -88,15 +89,24 @@ func (l leader) findCopies(ctx context.Context, ends map[*delivery]int64) {
 			return nil
 		})
 	})
-	// A user without Read has to repeat the batch, and findDoubles tells what that may have done.
-	if err == nil || errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return
-	}
 	for _, d := range byPartition {
-		if !d.isWritten {
+		switch {
+		case err == nil || d.isWritten:
+		case errors.Is(err, kerr.TopicAuthorizationFailed):
+			d.isBlind = true // A user without Read has to repeat the batch.
+		default:
 			d.err = request.Transient(fmt.Errorf("cannot tell whether the last batch is stored: %w", err))
 		}
 	}
+}
+
+// doubtAfterBlindRepetition returns an error if the log has room for a copy below a written batch.
+func (d *delivery) doubtAfterBlindRepetition() error {
+	if !d.isBlind || d.offset-d.end < d.records() {
+		return nil
+	}
+	return fmt.Errorf("the broker may have stored a repeated batch of %s twice: from the offset %d, and also within the offsets %d to %d. "+
+		"To check that, the user needs the permission Read on the topic", words.Count(d.records(), "record"), d.offset, d.end, d.offset-1)
 }
 
 // offsets returns the highWatermark or the logEnd of each partition, or else fails its delivery.
@@ -123,13 +133,19 @@ func (l leader) offsets(ctx context.Context, all []*delivery, replicaID int32) m
 }
 
 // search lets read scan the topic, including open transactions. It fails if a part was unreadable.
-func search(ctx context.Context, cluster scan.Cluster, name string, patience time.Duration, read func(*scan.Topic) error) error {
+// Several searches may run at the same time.
+func (w *Writer) search(ctx context.Context, read func(*scan.Topic) error) error {
 	var failure error
-	topic, err := scan.Open(ctx, cluster, name, scan.Options{Uncommitted: true, Patience: patience, Skip: func(err error) {
+	o := scan.Options{Uncommitted: true, Patience: w.options.Patience}
+	o.Skip = func(err error) {
 		if !errors.Is(err, scan.ErrDeleted) { // Retention soon deletes old records, and any copy with them.
 			failure = err
 		}
-	}})
+	}
+	o.Waiting = func(err error) {
+		w.slowSearch.Do(func() { w.options.Warn(fmt.Sprintf("The command searches the log for a repeated batch, but %v", err)) })
+	}
+	topic, err := scan.Open(ctx, w.cluster, w.topic, o)
 	if err == nil {
 		err = read(topic)
 	}

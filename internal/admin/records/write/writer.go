@@ -43,7 +43,7 @@ type Options struct {
 	Patience time.Duration
 	// NeedsTimestamps ends the writing with [ErrRestamped] if the topic has LogAppendTime.
 	NeedsTimestamps bool
-	// Warn is told why the writing is slow.
+	// Warn is told why the writing is slow, and what the writer could not check.
 	Warn func(text string)
 	// Progress, if set, is told the number of all written records.
 	Progress func(written int64)
@@ -76,6 +76,7 @@ type Writer struct {
 
 	throttledUntil time.Time
 	hasNamedQuota  bool
+	slowSearch     sync.Once
 }
 
 // partition is what a writer remembers of a partition from one round to the next.
@@ -85,10 +86,19 @@ type partition struct {
 	// The batch that is being written, or else the next one, cannot be stored below the offset end.
 	end      int64
 	endKnown time.Time // when end was last the real end of the log
-	isOld    bool      // the broker may not recognize the batch if it is repeated
+	hasOld   bool      // hasOld is set once an old batch has been sent.
+	watch    *watch    // watch is nil unless a request may arrive late.
+	attempts
+}
+
+// attempts sums up the requests with the batch that is being written.
+type attempts struct {
+	isOld        bool // The broker may not recognize the batch if it is repeated.
+	isRepeated   bool
+	isUnanswered bool // One of the requests has got no answer.
+	isBlind      bool // The user may not read the log, in which the batch could already be.
 	// A batch in doubt that has reached the leader is stored below the offset doubtEnd.
 	doubtEnd int64
-	repetitions
 }
 
 // Open gets a producer id for a topic, which need not exist yet.
@@ -146,9 +156,7 @@ func (w *Writer) Send(ctx context.Context, window *Window) error {
 		case err == nil && (len(window.queues) == 0 || w.hasUnsearchedGap()):
 			err = w.findDoubles(ctx)
 		case errors.Is(err, errLost): // A late copy also makes the broker refuse the next sequence number.
-			if double := w.findDoubles(ctx); errors.Is(double, errStoredTwice) {
-				err = double
-			}
+			err = cmp.Or(w.findDoubles(ctx), err)
 		}
 		if err != nil {
 			return err
@@ -206,7 +214,7 @@ func (w *Writer) round(ctx context.Context, window *Window) error {
 	defer cancel()
 	var requests sync.WaitGroup
 	for id, deliveries := range byLeader {
-		to := leader{request.WithTimeout(w.cluster.At(id), w.options.Patience), w.cluster, w.leaders.Topic(), w.options.Patience}
+		to := leader{request.WithTimeout(w.cluster.At(id), w.options.Patience), w.leaders.Topic(), w.search}
 		requests.Go(func() { to.deliver(ctx, deliveries) })
 	}
 	requests.Wait()
@@ -233,7 +241,9 @@ func (w *Writer) account(window *Window, d *delivery) error {
 		return w.explain(d.err)
 	}
 	hasGoneBack := d.offset < d.end
-	d.noteAcknowledged()
+	doubt := d.doubtAfterBlindRepetition()
+	d.updateWatch()
+	d.attempts = attempts{}
 	window.removeFirst(d.number)
 	w.written += d.records()
 	d.Written += d.records()
@@ -246,7 +256,7 @@ func (w *Writer) account(window *Window, d *delivery) error {
 	case d.isRestamped && w.options.NeedsTimestamps:
 		return ErrRestamped
 	}
-	return nil
+	return doubt
 }
 
 func (w *Writer) explain(err error) error {
@@ -270,7 +280,7 @@ func (w *Writer) findLeaders(ctx context.Context) error {
 	switch {
 	case err == nil:
 		w.lookedUp = time.Now()
-	case errors.Is(err, scan.ErrNoTopic) && !errors.Is(err, scan.ErrRecreated):
+	case scan.IsMissing(err):
 		return request.Transient(err) // The broker's metadata may be stale.
 	}
 	return scan.Denied(err, "Write", w.topic)

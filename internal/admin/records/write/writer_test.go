@@ -30,6 +30,8 @@ type forgetfulBroker struct {
 	//	c  the log is committed
 	//	d  retention deletes all that is committed
 	//	x  the topic is deleted
+	//	u  the topic is unknown in the next answer to Metadata
+	//	f  the answer NOT_LEADER_OR_FOLLOWER is sent
 	//	n  the topic is deleted and created again
 	//	a  the answer is sent
 	//
@@ -43,6 +45,7 @@ type forgetfulBroker struct {
 	start, committed int64
 	mutedUntil       time.Time
 	topicError       int16
+	isStarting       bool
 	looks            int // looks counts the requests that read the partition.
 }
 
@@ -64,6 +67,10 @@ func (b *forgetfulBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.R
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: answers}}}, nil
 	}
 	topic := kmsg.MetadataResponseTopic{ErrorCode: b.topicError, Partitions: []kmsg.MetadataResponseTopicPartition{{}}}
+	if b.isStarting {
+		b.isStarting = false
+		topic.ErrorCode = kerr.UnknownTopicOrPartition.Code
+	}
 	return &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{}}, Topics: []kmsg.MetadataResponseTopic{topic}}, nil
 }
 
@@ -115,8 +122,11 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 			b.append(batch)
 		case 'l':
 			b.append(slices.Clone(b.first))
-		case 's':
-			answers := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.OutOfOrderSequenceNumber.Code}}
+		case 'u':
+			b.isStarting = true
+		case 's', 'f':
+			code := map[rune]*kerr.Error{'s': kerr.OutOfOrderSequenceNumber, 'f': kerr.NotLeaderForPartition}[event].Code
+			answers := []kmsg.ProduceResponseTopicPartition{{ErrorCode: code}}
 			return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: answers}}}, nil
 		case 'c':
 			b.committed = int64(len(b.log))
@@ -150,8 +160,10 @@ func (b *forgetfulBroker) values() (all string) {
 	return all
 }
 
-// writeABC writes three batches with records of some age.
-func writeABC(t *testing.T, to *forgetfulBroker, age time.Duration) (warnings []string, err error) {
+const old = 48 * time.Hour
+
+// writeABC writes three batches. The ages are those of a, b and c, and the last one is repeated.
+func writeABC(t *testing.T, to *forgetfulBroker, ages ...time.Duration) (warnings []string, err error) {
 	warn := func(text string) { warnings = append(warnings, text) }
 	w := kit.MustGet(Open(t.Context(), to, "t", Options{Patience: time.Minute, Warn: warn}))
 	window := NewWindow()
@@ -159,7 +171,8 @@ func writeABC(t *testing.T, to *forgetfulBroker, age time.Duration) (warnings []
 		window.Add(partition, b)
 		return nil
 	})
-	for _, value := range []string{"a", "b", "c"} {
+	for i, value := range []string{"a", "b", "c"} {
+		age := ages[min(i, len(ages)-1)]
 		kit.Must(t, packer.Add(0, record.None, &record.Record{Timestamp: time.Now().Add(-age).UnixMilli(), Value: []byte(value)}))
 	}
 	kit.Must(t, packer.Flush())
@@ -172,6 +185,7 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		name, events  string
 		deniesFetch   bool
 		want, failure string
+		warning       string
 	}{
 		{name: "a lost answer", events: "wc", want: "abc"},
 		{name: "a lost answer among other records", events: "owoca oowoc", want: "-a---b-c"},
@@ -179,25 +193,53 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		{name: "retention before the batch", events: "oocdwc", want: "--abc"},
 		{name: "a copy that is not committed", events: "oow owca", want: "--a-bc"},
 		{name: "two copies that would be committed one by one", events: "w w", want: "abc"},
-		{name: "a request that arrives late", events: "c wowca", want: "a-a", failure: "a repeated batch twice, at the offsets 0 and 2"},
-		{name: "a late request and a lost answer", events: "c ww", want: "aab", failure: "a repeated batch twice, at the offsets 0 and 1"},
+		{name: "a request that arrives late", events: "c wowca", want: "a-a", failure: "1 record twice, from the offsets 0 and 2"},
+		{name: "a late request and a lost answer", events: "c ww", want: "aab", failure: "1 record twice, from the offsets 0 and 1"},
 		{name: "a request after its repetition", events: "c wca lwca", want: "aab", failure: "offsets 0 and 1 of partition 0"},
-		{name: "a request after the last batch", events: "c wca owca wlca", want: "a-bca", failure: "twice, at the offsets 0 and 4"},
-		{name: "a late request that breaks the sequence", events: "c wca wca lcs", want: "aba", failure: "twice, at the offsets 0 and 2"},
-		{name: "a late request that is found instead", events: "c wc lwca", want: "aab", failure: "twice, at the offsets 0 and 1"},
+		{name: "a request after the last batch", events: "c wca owca wlca", want: "a-bca", failure: "offsets 0 and 4"},
+		{name: "a late request that breaks the sequence", events: "c wca wca lcs", want: "aba", failure: "offsets 0 and 2"},
+		{name: "a late request that is found instead", events: "c wc lwca", want: "aab", failure: "offsets 0 and 1"},
 		{name: "records that are really lost", events: "c wca s", want: "a", failure: "has lost records"},
 		{name: "a lost request without Read", events: "c", deniesFetch: true, want: "abc"},
-		{name: "a gap without Read", events: "c wca owca", deniesFetch: true, want: "a-b", failure: "one copy is at offset 0"},
+		{name: "a gap without Read", events: "c wca owca", deniesFetch: true, want: "a-bc", warning: "needs the permission Read"},
+		{name: "a new leader without Read", events: "f wca owca", deniesFetch: true, want: "a-bc"},
+		{name: "a broker that starts during the watch", events: "c wca wca wlcua", want: "abca", failure: "offsets 0 and 3"},
 		{name: "a lost answer without Read", events: "wc", deniesFetch: true, want: "aa", failure: "needs the permission Read"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			broker := &forgetfulBroker{events: strings.Fields(c.events), deniesFetch: c.deniesFetch}
-			_, err := writeABC(t, broker, 48*time.Hour)
+			warnings, err := writeABC(t, broker, old)
+			if len(warnings) != min(len(c.warning), 1) || !strings.Contains(fmt.Sprint(warnings), c.warning) {
+				t.Errorf("got the warnings %q, want %q", warnings, c.warning)
+			}
 			if broker.values() != c.want || (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) {
 				t.Errorf("the log has %s with the error %v, want %s with %q", broker.values(), err, c.want, c.failure)
 			}
 		})
 	}
+}
+
+func TestALateBatchOfThePresentIsFoundAfterAnOldOne(t *testing.T) {
+	broker := &forgetfulBroker{events: strings.Fields("oc wca wca lwca")}
+	_, err := writeABC(t, broker, 0, old)
+	if !strings.Contains(fmt.Sprint(err), "twice, from the offsets 1 and 3") {
+		t.Errorf("the log has %s with the error %v, want that a is stored twice", broker.values(), err)
+	}
+}
+
+func TestAWatchEndsAfterItsTimeOrWithAWarning(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		slow := &forgetfulBroker{events: strings.Fields("c owca owca lwca"), throttle: 2 * watchTime}
+		if _, err := writeABC(t, slow, old); err != nil {
+			t.Errorf("the watch has not ended: %v", err)
+		}
+		gone := &forgetfulBroker{events: strings.Fields("c wca wca wcxa")}
+		start := time.Now()
+		warnings, err := writeABC(t, gone, old)
+		if err != nil || !strings.Contains(fmt.Sprint(warnings), "cannot check") || time.Since(start) > maxSearchTime+time.Second {
+			t.Errorf("got %v and the warnings %q after %v, want only a warning within %v", err, warnings, time.Since(start), maxSearchTime)
+		}
+	})
 }
 
 func TestRecordsOfThePresentAreRepeatedWithoutALookAtTheLog(t *testing.T) {
