@@ -94,6 +94,7 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	defer closeClient()
 	c := &consumer{query: q, decoder: decoder, printer: newPrinter(io.Out, o.output.Value(), decoder), uncommitted: o.uncommitted.Seen()}
 	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush, filter: q.filter, hasGuessed: map[string]bool{}}
+	c.gaps.printsKeys = o.output.Value() != "text"
 	options := scan.Options{
 		Uncommitted: c.uncommitted, Patience: patience, MemoryBytes: scanMemoryBytes, ReadAhead: true, Skip: c.gaps.skipped,
 		Waiting: c.gaps.waiting, Pace: func(context.Context, int) error { return c.printer.flushIfDue() },

@@ -19,10 +19,11 @@ type gaps struct {
 	log           io.Writer
 	beforeWarning func() error   // beforeWarning prints the buffered records.
 	filter        *filter.Filter // filter may be nil.
+	printsKeys    bool
 
 	hasUndecoded bool
 	hasUncertain bool
-	hasGuessed   map[string]bool // hasGuessed has "key" and "value".
+	hasGuessed   map[string]bool // hasGuessed is indexed by "key" or "value".
 	isIncomplete bool
 }
 
@@ -51,17 +52,15 @@ func (g *gaps) check(r *scan.Record, name string, p *codec.Part) {
 	// A filter cannot see into data that is not decoded. That is a failure if the schema is
 	// lacking, and not if the data is bad.
 	missing := p.MissingSchema(g.filter.ReadsMembers(name))
+	mayMissMatches := missing != nil && g.filter.Reads(name)
+	isUsed := name == "value" || g.printsKeys || g.filter.Reads(name)
 	switch {
-	case missing != nil && g.filter.Reads(name):
-		if !g.hasUndecoded || !g.isIncomplete {
-			g.undecoded(r, name, missing)
-		}
-		g.isIncomplete = true
-	case p.MayHaveSchema:
+	case p.MayHaveSchema && isUsed:
 		g.guessed(r, name, p.Format)
-	case !g.hasUndecoded:
+	case p.Err != nil && (!g.hasUndecoded || mayMissMatches && !g.isIncomplete):
 		g.undecoded(r, name, p.Err)
 	}
+	g.isIncomplete = g.isIncomplete || mayMissMatches
 }
 
 func (g *gaps) undecoded(r *scan.Record, name string, err error) {

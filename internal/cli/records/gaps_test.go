@@ -1,13 +1,16 @@
 package records
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
 
+	"gregor"
 	"gregor/internal/admin/records/codec"
 	"gregor/internal/admin/records/filter"
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/cli/tool"
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/protocol/record"
 	registry "gregor/internal/registry/client"
@@ -27,9 +30,10 @@ func TestDataThatMayHaveASchemaIsNeverMissedSilently(t *testing.T) {
 		data, where, warning string
 		fails                bool
 	}{
-		{long, `value.s == "ab"`, "add --registry", true},
-		{long, `any(value, # == 1)`, "add --registry", true},
-		{uuid, `has(value.s)`, "add --registry", true},
+		{long, `value.s == "ab"`, "--registry URL", true},
+		{long, `any(value, # == 1)`, "--registry URL", true},
+		{long, `"s" in value`, "--registry URL", true},
+		{uuid, `has(value.s)`, "--registry URL", true},
 		{neither, `value == 5`, "add --registry", true},
 		{long, `value == 5`, "--value-as long", false},
 		{uuid, `key.id == 5`, "--value-as UUID", false},
@@ -50,6 +54,18 @@ func TestDataThatMayHaveASchemaIsNeverMissedSilently(t *testing.T) {
 				t.Errorf("%q with %s gives %v and the warnings %q, want a failure: %v, and %q once",
 					c.data, c.where, g.result(), &log, c.fails, c.warning)
 			}
+		}
+	}
+}
+
+func TestAKeyThatIsNotPrintedGetsNoWarningOfAGuess(t *testing.T) {
+	c := startWith(t, gregor.ClusterConfig{})
+	c.produce("1700000000000:v\n", "t --key-separator : --key-as long")
+	for options, want := range map[string]bool{"": false, " --output json": true, " --where key>5": true} {
+		var log strings.Builder
+		code := ConsumeCommand().Exec(t.Context(), c.args("t"+options), tool.IO{Out: io.Discard, Err: &log})
+		if code != 0 || strings.Contains(log.String(), "--key-as long") != want {
+			t.Errorf("consume%s exits with %d and says %q, want 0 and a warning: %v", options, code, &log, want)
 		}
 	}
 }

@@ -87,11 +87,11 @@ func (l *recordList) warn(section *view.Section, result search.Result) {
 	if result.NotDecoded != "" {
 		section.Problem += " Some records are not decoded, so a search sees only their bytes. " + result.NotDecoded
 	}
-	if result.Guesses.Type {
+	if result.Guesses.UncertainType {
 		section.Problem += ` Some records have an uncertain Protobuf type, so a search may miss them. ` +
 			`Their member "@mayAlsoBe" names the other types.`
 	}
-	if result.Guesses.Number && !result.LacksSchema {
+	if result.Guesses.MayHaveSchema && !result.LacksSchema {
 		section.Problem += " Some keys or values are taken for numbers or UUIDs, but may have a schema, and this console has no " +
 			"schema registry. If they have a schema, a search may miss them. Otherwise choose their decoder."
 	}

@@ -56,15 +56,15 @@ func (m matcher) missingSchema(d *Decoded) error {
 
 // Guesses says which guesses of the decoder a query has seen.
 type Guesses struct {
-	Type   bool // Type is set for an uncertain Protobuf type.
-	Number bool // Number is set for a number or UUID that may be data with a schema.
+	UncertainType bool // of Protobuf
+	MayHaveSchema bool // See codec.Part.
 }
 
 // guesses returns the guesses in the parts of a record that the query looks into.
 func (m matcher) guesses(d *Decoded) Guesses {
 	return Guesses{
-		Type:   d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value"),
-		Number: d.KeyPart.MayHaveSchema && m.readsKey() || d.ValuePart.MayHaveSchema && m.reads("value"),
+		UncertainType: d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value"),
+		MayHaveSchema: d.KeyPart.MayHaveSchema && m.readsKey() || d.ValuePart.MayHaveSchema && m.reads("value"),
 	}
 }
 

@@ -107,8 +107,8 @@ func (s *Search) noteGuesses(seen Guesses) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := &s.problems.Guesses
-	all.Type = all.Type || seen.Type
-	all.Number = all.Number || seen.Number
+	all.UncertainType = all.UncertainType || seen.UncertainType
+	all.MayHaveSchema = all.MayHaveSchema || seen.MayHaveSchema
 }
 
 func (s *Search) noteNotDecoded(m matcher, d *Decoded, isRegistryDown bool) {

@@ -158,6 +158,7 @@ func (t *translator) binary(f *formula, n *ast.BinaryNode) ast.Node {
 		return &ast.BinaryNode{Operator: n.Operator, Left: t.term(f, n.Left, n.Right), Right: t.sought(f, n)}
 	case "in":
 		partnerOfRight = nil
+		t.noteContainer(n.Right)
 	}
 	return &ast.BinaryNode{Operator: n.Operator, Left: t.term(f, n.Left, n.Right), Right: t.term(f, n.Right, partnerOfRight)}
 }
@@ -189,12 +190,15 @@ func (t *translator) call(f *formula, n *ast.BuiltinNode) ast.Node {
 	if !ok {
 		return t.fail(n, "write a list and a condition, as in %s(value.items, .price > 10)", n.Name)
 	}
-	for _, part := range roots {
-		if isName(n.Arguments[0], part) {
-			t.reads.members[part] = true
-		}
-	}
+	t.noteContainer(n.Arguments[0])
 	return f.variable(quantify(result, t.formula(n.Arguments[0]).run, t.condition(predicate.Node)))
+}
+
+// noteContainer notes that a node must be a list or an object, if the node is a whole part.
+func (t *translator) noteContainer(node ast.Node) {
+	if part, isWhole := node.(*ast.IdentifierNode); isWhole {
+		t.reads.members[part.Value] = true
+	}
 }
 
 func (t *translator) unknownFunction(n ast.Node) ast.Node {
