@@ -87,8 +87,8 @@ func (w *Writer) findDoubles(ctx context.Context) error {
 	}
 	if double == nil && err != nil {
 		slices.Sort(watched.Partitions)
-		w.options.Warn(fmt.Sprintf("A batch was sent again in %s. The command cannot check that the first request has not arrived "+
-			"late, and stored the batch twice: %v", words.SomeNamed("partition", watched.Partitions, 5), scan.Denied(err, "Read", w.topic)))
+		w.options.Warn(fmt.Sprintf("A request for %s got no answer, and was sent again. In rare cases a broker stores both. "+
+			"The command cannot check that: %v", words.SomeNamed("partition", watched.Partitions, 5), scan.Denied(err, "Read", w.topic)))
 	}
 	for _, p := range all {
 		if p.watch != nil && (err != nil && p.needsSearch() || time.Now().After(p.watch.until)) {
