@@ -58,9 +58,10 @@ func (c *Connection) address() string {
 	return c.Bootstrap.Value()
 }
 
-// Dial creates a client of the cluster, as [Connection.DialForLong] does.
-func (d *Destination) Dial(ctx context.Context, io tool.IO) (*kgo.Client, func(), error) {
-	return dialForLong(ctx, io, d.Bootstrap, d.Props)
+// Dial creates a client of the cluster, as [Connection.DialForLong] does. The client id names the
+// command, unless the user has set one, so that quotas and the table of refusals can tell it.
+func (d *Destination) Dial(ctx context.Context, io tool.IO, command string) (*kgo.Client, func(), error) {
+	return dialForLong(ctx, io, d.Bootstrap, tool.Merge(map[string]string{"client.id": "gregor-" + command}, d.Props))
 }
 
 // Registry creates a client of the cluster's schema registry. It returns nil if no registry is

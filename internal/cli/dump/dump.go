@@ -26,7 +26,8 @@ func commandOn(disk vfs.FS) tool.Command {
 		f.About = "Saves the committed records of a topic to a file, with the topic's settings and schemas. gregor load reads the file."
 		f.Examples = []string{"gregor dump orders --file orders.dump", "gregor dump orders --file today.dump --from 24h"}
 		c := dumpCommand{
-			options:   newOptions(f, "The file to write. Only its owner may read it.", "Save no schemas, and do not ask the registry."),
+			options: newOptions(f, "dump", "The file to write. Only its owner may read it.",
+				"Save no schemas, and do not ask the registry."),
 			disk:      disk,
 			from:      f.String("from", "time", "Only records of this time or later: "+when.Forms+"."),
 			to:        f.String("to", "time", "Only records before this time."),

@@ -19,7 +19,7 @@ import (
 // loadUntilFirstAnswer starts a load, and returns when a broker has written the first batches. The
 // answers are held back until the injection is removed.
 func (s *site) loadUntilFirstAnswer(ctx context.Context, file string, node int32) (*gregor.Injection, <-chan outcome) {
-	held := kit.MustGet(s.Inject(gregor.Fault{API: "Produce", Node: node, Response: true, Delay: time.Hour}))
+	held := kit.MustGet(s.Inject(gregor.Fault{API: "Produce", ClientID: "gregor-load", Node: node, Response: true, Delay: time.Hour}))
 	done := make(chan outcome, 1)
 	go func() { done <- s.run(ctx, LoadCommand(), "copy", file) }()
 	kit.Until(s.t, "an answer is held back", func() bool { return held.Hits() > 0 })

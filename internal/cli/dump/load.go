@@ -23,7 +23,8 @@ func LoadCommand() tool.Command {
 		f.About = "Checks a file of gregor dump, and writes its records to a topic. A missing topic is created like the original."
 		f.Examples = []string{"gregor load orders-copy --file orders.dump", "gregor load orders --file old.dump --config retention.ms=-1"}
 		c := loadCommand{
-			options:   newOptions(f, "The file that gregor dump has written.", "Register no schemas, and keep the schema ids as they are."),
+			options: newOptions(f, "load", "The file that gregor dump has written.",
+				"Register no schemas, and keep the schema ids as they are."),
 			append:    f.Switch("append", "Load into a topic that already has records."),
 			allowLoss: f.Switch("allow-loss", "Load although the topic's settings remove records or replace their timestamps."),
 			config:    f.String("config", "name=value", "A setting of the new topic, in place of the original's.").Repeatable(),

@@ -18,15 +18,16 @@ const defaultPatience = 2 * time.Minute
 
 // options contains the options that both commands have.
 type options struct {
+	command         string
 	flags           *tool.Flags
 	target          *client.Target
 	file, noSchemas *tool.Flag
 }
 
-func newOptions(f *tool.Flags, fileHelp, noSchemasHelp string) options {
+func newOptions(f *tool.Flags, command, fileHelp, noSchemasHelp string) options {
 	f.TakesTopic()
 	return options{
-		flags: f, file: f.String("file", "file", fileHelp).Required(), target: client.NewTarget(f),
+		command: command, flags: f, file: f.String("file", "file", fileHelp).Required(), target: client.NewTarget(f),
 		noSchemas: f.Switch("no-schemas", noSchemasHelp),
 	}
 }
@@ -56,7 +57,7 @@ func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destina
 	if d.IsDefault {
 		t.ForgetAbsentRegistry(ctx)
 	}
-	kafka, hangUp, err := d.Dial(ctx, streams)
+	kafka, hangUp, err := d.Dial(ctx, streams, o.command)
 	if err != nil {
 		return t, nil, err
 	}

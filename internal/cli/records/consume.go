@@ -87,7 +87,7 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	if destination.IsDefault {
 		decoder.AllowAbsentRegistry()
 	}
-	kafka, closeClient, err := destination.Dial(ctx, io)
+	kafka, closeClient, err := destination.Dial(ctx, io, "consume")
 	if err != nil {
 		return err
 	}

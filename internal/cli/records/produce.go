@@ -81,8 +81,7 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 	if err != nil {
 		return err
 	}
-	destination.Props = tool.Merge(map[string]string{"client.id": "gregor-produce"}, destination.Props)
-	kafka, closeClient, err := destination.Dial(ctx, io)
+	kafka, closeClient, err := destination.Dial(ctx, io, "produce")
 	if err != nil {
 		return quietIfCancelled(ctx, err)
 	}
