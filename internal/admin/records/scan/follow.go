@@ -161,9 +161,7 @@ func (f *follower) findStart(ctx context.Context, partition int32, end int64) er
 func (f *follower) duePartitions(ctx context.Context) ([]int32, error) {
 	age := time.Since(f.lookedUp)
 	if age >= lookUpPause || len(f.outages) > 0 && age >= lookUpPause/10 {
-		limited, cancel := context.WithTimeout(ctx, followPatience)
-		defer cancel()
-		if err := f.refresh(limited); err != nil && limited.Err() == nil {
+		if err := f.refreshWith(ctx, followPatience); err != nil {
 			return nil, err
 		}
 		f.lookedUp = time.Now()

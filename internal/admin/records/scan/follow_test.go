@@ -96,22 +96,31 @@ func TestFollowGetsTheNewRecordsOfAPartitionThatWasDownAtFirst(t *testing.T) {
 	})
 }
 
-func TestATopicThatIsMissingForAMomentIsNotDeleted(t *testing.T) {
-	for absence, want := range map[time.Duration]error{absenceTime / 2: nil, 2 * absenceTime: ErrNoTopic} {
-		kit.Bubble(t, func(t *testing.T) {
-			c := filled(1, 1, 1)
-			topic := kit.MustGet(Open(t.Context(), c, "t", Options{}))
-			start := time.Now()
-			c.spoilMetadata = func(r *kmsg.MetadataResponse) {
-				r.Brokers = []kmsg.MetadataResponseBroker{{}}
-				if time.Since(start) < absence {
-					r.Topics[0].ErrorCode = kerr.UnknownTopicOrPartition.Code
+func TestFollowEndsOnlyIfTheTopicStaysMissing(t *testing.T) {
+	enough := errors.New("a minute has passed")
+	// The absence begins at each second of the pause between two look-ups.
+	for begin := time.Second; begin <= lookUpPause; begin += time.Second {
+		for absence, want := range map[time.Duration]error{absenceTime - time.Second: enough, time.Hour: ErrNoTopic} {
+			kit.Bubble(t, func(t *testing.T) {
+				w := newWatch(t, filled(1, 1, 1))
+				start := time.Now()
+				w.cluster.spoilMetadata = func(r *kmsg.MetadataResponse) {
+					r.Brokers = []kmsg.MetadataResponseBroker{{}}
+					if passed := time.Since(start); begin <= passed && passed < begin+absence {
+						r.Topics[0].ErrorCode = kerr.UnknownTopicOrPartition.Code
+					}
 				}
-			}
-			if err := topic.refresh(t.Context()); !errors.Is(err, want) {
-				t.Errorf("an absence of %v gives %v, want %v", absence, err, want)
-			}
-		})
+				err := w.topic.Follow(t.Context(), Selection{}, w.ranges, into(&w.got), func() error {
+					if time.Since(start) > time.Minute {
+						return enough
+					}
+					return nil
+				})
+				if !errors.Is(err, want) {
+					t.Errorf("an absence of %v after %v gives %v, want %v", absence, begin, err, want)
+				}
+			})
+		}
 	}
 }
 

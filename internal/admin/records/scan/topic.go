@@ -105,16 +105,20 @@ func (t *Topic) Partitions() int { return len(t.leaders) }
 const absenceTime = 5 * time.Second
 
 // refresh looks the leaders up again. If no broker answers, the known leaders stay.
-func (t *Topic) refresh(ctx context.Context) error {
+func (t *Topic) refresh(ctx context.Context) error { return t.refreshWith(ctx, t.options.Patience) }
+
+// refreshWith is like refresh, but with another timeout for each request. A deadline of ctx cannot
+// serve for that, because a deleted topic is only recognized after the whole absenceTime.
+func (t *Topic) refreshWith(ctx context.Context, timeout time.Duration) error {
 	var err error
-	_ = request.Retry(ctx, min(absenceTime, t.options.Patience), func() error {
-		err = t.LookUp(ctx, request.WithTimeout(t.cluster, t.options.Patience))
+	_ = request.Retry(ctx, absenceTime, func() error {
+		err = t.LookUp(ctx, request.WithTimeout(t.cluster, timeout))
 		if IsMissing(err) {
 			return request.Transient(err)
 		}
 		return nil
 	})
-	if request.IsTransient(err) {
+	if request.IsTransient(err) || ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return err
