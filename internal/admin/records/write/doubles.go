@@ -1,12 +1,12 @@
 package write
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/admin/records/scan"
@@ -26,7 +26,11 @@ import (
 // reads the gaps between its own batches, and the end of the log. If nobody else writes, there is
 // nothing to read.
 //
-// A late request is very rare. A search that fails is therefore a warning, and ends the watch.
+// A user without Read cannot look into a gap, so a gap with room for a copy is a failure. That also
+// covers a batch that such a user had to repeat without a look at the log.
+//
+// A late request is very rare. A search that fails otherwise is therefore a warning, and ends the
+// watch.
 
 const (
 	// watchTime is longer than the four minutes for which TCP reckons with a stray segment.
@@ -45,7 +49,7 @@ type watch struct {
 
 // updateWatch must be called for each written batch, before the partition's end moves.
 func (d *delivery) updateWatch() {
-	if d.isRepeated && d.isUnanswered {
+	if d.isRepeated && (d.isUnanswered || d.isBlind) {
 		from := d.offset // The broker recognizes a batch of the present until an old one follows.
 		if d.isOld {
 			from = d.end
@@ -74,19 +78,24 @@ func (w *Writer) hasUnsearchedGap() bool {
 	return false
 }
 
-// findDoubles returns an error only if the log has a batch twice.
+// findDoubles returns an error if the log has a batch twice, or may have and the user cannot read
+// it. The error names all places, because one request has batches for many partitions.
 func (w *Writer) findDoubles(ctx context.Context) error {
 	all := slices.Collect(maps.Values(w.partitions))
 	var watched scan.Selection
 	for _, p := range lists.Filter(all, (*partition).needsSearch) {
 		watched.Partitions = append(watched.Partitions, p.number)
 	}
-	var double, err error
+	slices.Sort(watched.Partitions)
+	var found findings
+	var err error
 	if len(watched.Partitions) > 0 {
-		double, err = w.searchForDoubles(ctx, watched)
+		found, err = w.searchForDoubles(ctx, watched)
 	}
-	if double == nil && err != nil {
-		slices.Sort(watched.Partitions)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) && len(found.gaps) > 0 {
+		return unreadableGaps(found.gaps, w.topic)
+	}
+	if err != nil {
 		w.options.Warn(fmt.Sprintf("A request for %s got no answer, and was sent again. In rare cases a broker stores both. "+
 			"The command cannot check that: %v", words.SomeNamed("partition", watched.Partitions, 5), scan.Denied(err, "Read", w.topic)))
 	}
@@ -95,34 +104,55 @@ func (w *Writer) findDoubles(ctx context.Context) error {
 			p.watch = nil
 		}
 	}
-	return double
+	if len(found.doubles) > 0 {
+		return fmt.Errorf("the broker has stored %s", strings.Join(found.doubles, "; "))
+	}
+	return nil
 }
 
-func (w *Writer) searchForDoubles(ctx context.Context, watched scan.Selection) (double, err error) {
+func unreadableGaps(gaps []scan.Range, topic string) error {
+	var places []string
+	for _, gap := range gaps {
+		places = append(places, fmt.Sprintf("the offsets %d to %d of partition %d", gap.From, gap.To-1, gap.Partition))
+	}
+	return fmt.Errorf("the broker may have stored a second copy of a repeated batch within %s. "+
+		"To check that, the user needs the permission Read on topic %s", strings.Join(places, ", "), topic)
+}
+
+// findings is what a search has found, also if it has failed later.
+type findings struct {
+	gaps    []scan.Range
+	doubles []string // doubles describes each batch that is stored twice.
+}
+
+func (w *Writer) searchForDoubles(ctx context.Context, watched scan.Selection) (findings, error) {
 	limited, cancel := context.WithTimeout(ctx, maxSearchTime)
 	defer cancel()
-	var gaps []scan.Range
+	var found findings
 	read := func(topic *scan.Topic) error {
 		ranges, err := topic.Ranges(limited, watched)
 		if err != nil {
 			return err
 		}
-		gaps = w.gapsIn(ranges)
-		return topic.Batches(limited, gaps, func(r scan.Range, b record.Batch) error {
-			double = cmp.Or(double, w.checkCopy(r.Partition, b))
+		found.gaps = w.gapsIn(ranges)
+		return topic.Batches(limited, found.gaps, func(r scan.Range, b record.Batch) error {
+			double, isDouble := w.describeDouble(r.Partition, b)
+			if isDouble && !slices.Contains(found.doubles, double) { // A search may be repeated.
+				found.doubles = append(found.doubles, double)
+			}
 			return nil
 		})
 	}
-	err = request.Retry(limited, maxSearchTime, func() error {
+	err := request.Retry(limited, maxSearchTime, func() error {
 		err := w.search(limited, read)
-		if err == nil || double != nil || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		if err == nil || errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return err
 		}
 		return request.Transient(err) // A broker that starts may not even know the topic.
 	})
 	switch {
 	case err == nil:
-		for _, gap := range gaps {
+		for _, gap := range found.gaps {
 			w.partitions[gap.Partition].watch.searched = gap.To
 		}
 	case ctx.Err() != nil:
@@ -130,7 +160,7 @@ func (w *Writer) searchForDoubles(ctx context.Context, watched scan.Selection) (
 	case limited.Err() != nil:
 		err = fmt.Errorf("the log could not be read within %v", maxSearchTime)
 	}
-	return double, err
+	return found, err
 }
 
 // gapsIn returns the parts of the logs that are not yet searched, and have room for a copy.
@@ -148,11 +178,12 @@ func (w *Writer) gapsIn(logs []scan.Range) (gaps []scan.Range) {
 	return gaps
 }
 
-func (w *Writer) checkCopy(partition int32, b record.Batch) error {
+// describeDouble returns false unless b is the second copy of a watched batch.
+func (w *Writer) describeDouble(partition int32, b record.Batch) (string, bool) {
 	known, isWatched := w.partitions[partition].watch.offsets[b.BaseSequence()]
 	if b.ProducerID() != w.producer.ID || !isWatched || b.BaseOffset() == known {
-		return nil
+		return "", false
 	}
-	return fmt.Errorf("the broker has stored a repeated batch of %s twice, from the offsets %d and %d of partition %d",
-		words.Count(b.NumRecords(), "record"), min(known, b.BaseOffset()), max(known, b.BaseOffset()), partition)
+	return fmt.Sprintf("%s twice, from the offsets %d and %d of partition %d",
+		words.Count(b.NumRecords(), "record"), min(known, b.BaseOffset()), max(known, b.BaseOffset()), partition), true
 }

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/admin/records/scan"
 	"gregor/internal/base/lists"
-	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -93,20 +92,11 @@ func (l leader) findCopies(ctx context.Context, ends map[*delivery]int64) {
 		switch {
 		case err == nil || d.isWritten:
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
-			d.isBlind = true // A user without Read has to repeat the batch.
+			d.isBlind = true // A user without Read has to repeat the batch. See doubles.go.
 		default:
 			d.err = request.Transient(fmt.Errorf("cannot tell whether the last batch is stored: %w", err))
 		}
 	}
-}
-
-// doubtAfterBlindRepetition returns an error if the log has room for a copy below a written batch.
-func (d *delivery) doubtAfterBlindRepetition() error {
-	if !d.isBlind || d.offset-d.end < d.records() {
-		return nil
-	}
-	return fmt.Errorf("the broker may have stored a repeated batch of %s twice: from the offset %d, and also within the offsets %d to %d. "+
-		"To check that, the user needs the permission Read on the topic", words.Count(d.records(), "record"), d.offset, d.end, d.offset-1)
 }
 
 // offsets returns the highWatermark or the logEnd of each partition, or else fails its delivery.

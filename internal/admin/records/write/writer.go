@@ -241,7 +241,6 @@ func (w *Writer) account(window *Window, d *delivery) error {
 		return w.explain(d.err)
 	}
 	hasGoneBack := d.offset < d.end
-	doubt := d.doubtAfterBlindRepetition()
 	d.updateWatch()
 	d.attempts = attempts{}
 	window.removeFirst(d.number)
@@ -256,7 +255,7 @@ func (w *Writer) account(window *Window, d *delivery) error {
 	case d.isRestamped && w.options.NeedsTimestamps:
 		return ErrRestamped
 	}
-	return doubt
+	return nil
 }
 
 func (w *Writer) explain(err error) error {

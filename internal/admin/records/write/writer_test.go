@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/admin/records/scan"
 	"gregor/internal/base/clock"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -39,6 +40,7 @@ type forgetfulBroker struct {
 	events      []string
 	deniesFetch bool
 	throttle    time.Duration
+	partition   int32
 
 	first            record.Batch
 	log              []record.Batch
@@ -63,7 +65,7 @@ func (b *forgetfulBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.R
 		return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: answers}}}, nil
 	case *kmsg.ListOffsetsRequest:
 		b.looks++
-		answers := []kmsg.ListOffsetsResponseTopicPartition{{Offset: b.offset(req)}}
+		answers := []kmsg.ListOffsetsResponseTopicPartition{{Partition: b.partition, Offset: b.offset(req)}}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: answers}}}, nil
 	}
 	topic := kmsg.MetadataResponseTopic{ErrorCode: b.topicError, Partitions: []kmsg.MetadataResponseTopicPartition{{}}}
@@ -89,6 +91,7 @@ func (b *forgetfulBroker) offset(req *kmsg.ListOffsetsRequest) int64 {
 
 func (b *forgetfulBroker) fetch(offset int64) kmsg.FetchResponseTopicPartition {
 	answer := kmsg.FetchResponseTopicPartition{PreferredReadReplica: -1, HighWatermark: b.committed, LastStableOffset: b.committed}
+	answer.Partition = b.partition
 	switch {
 	case b.deniesFetch:
 		answer.ErrorCode = kerr.TopicAuthorizationFailed.Code
@@ -126,7 +129,7 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 			b.isStarting = true
 		case 's', 'f':
 			code := map[rune]*kerr.Error{'s': kerr.OutOfOrderSequenceNumber, 'f': kerr.NotLeaderForPartition}[event].Code
-			answers := []kmsg.ProduceResponseTopicPartition{{ErrorCode: code}}
+			answers := []kmsg.ProduceResponseTopicPartition{{Partition: b.partition, ErrorCode: code}}
 			return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: answers}}}, nil
 		case 'c':
 			b.committed = int64(len(b.log))
@@ -138,7 +141,7 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 			b.log = nil
 		case 'a':
 			b.mutedUntil = time.Now().Add(b.throttle)
-			answers := []kmsg.ProduceResponseTopicPartition{{BaseOffset: batch.BaseOffset(), LogAppendTime: record.NoTimestamp}}
+			answers := []kmsg.ProduceResponseTopicPartition{{Partition: b.partition, BaseOffset: batch.BaseOffset(), LogAppendTime: record.NoTimestamp}}
 			topics := []kmsg.ProduceResponseTopic{{Partitions: answers}}
 			return &kmsg.ProduceResponse{Topics: topics, ThrottleMillis: int32(b.throttle.Milliseconds())}, nil
 		}
@@ -160,10 +163,23 @@ func (b *forgetfulBroker) values() (all string) {
 	return all
 }
 
+// twoBrokers is a cluster in which broker n leads partition n.
+type twoBrokers [2]*forgetfulBroker
+
+func (c twoBrokers) At(broker int32) kmsg.Requestor { return c[broker] }
+
+func (c twoBrokers) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if req.Key() != kmsg.Metadata.Int16() {
+		return c[0].Request(ctx, req)
+	}
+	partitions := []kmsg.MetadataResponseTopicPartition{{}, {Partition: 1, Leader: 1}}
+	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Partitions: partitions}}}, nil
+}
+
 const old = 48 * time.Hour
 
-// writeABC writes three batches. The ages are those of a, b and c, and the last one is repeated.
-func writeABC(t *testing.T, to *forgetfulBroker, ages ...time.Duration) (warnings []string, err error) {
+// writeABC writes three batches to each partition. The ages are those of a, b and c, and the last one is repeated.
+func writeABC(t *testing.T, to scan.Cluster, ages ...time.Duration) (warnings []string, err error) {
 	warn := func(text string) { warnings = append(warnings, text) }
 	w := kit.MustGet(Open(t.Context(), to, "t", Options{Patience: time.Minute, Warn: warn}))
 	window := NewWindow()
@@ -173,7 +189,10 @@ func writeABC(t *testing.T, to *forgetfulBroker, ages ...time.Duration) (warning
 	})
 	for i, value := range []string{"a", "b", "c"} {
 		age := ages[min(i, len(ages)-1)]
-		kit.Must(t, packer.Add(0, record.None, &record.Record{Timestamp: time.Now().Add(-age).UnixMilli(), Value: []byte(value)}))
+		r := record.Record{Timestamp: time.Now().Add(-age).UnixMilli(), Value: []byte(value)}
+		for partition := range kit.MustGet(w.Leaders(t.Context())) {
+			kit.Must(t, packer.Add(int32(partition), record.None, &r))
+		}
 	}
 	kit.Must(t, packer.Flush())
 	err = w.Send(t.Context(), window)
@@ -185,7 +204,6 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		name, events  string
 		deniesFetch   bool
 		want, failure string
-		warning       string
 	}{
 		{name: "a lost answer", events: "wc", want: "abc"},
 		{name: "a lost answer among other records", events: "owoca oowoc", want: "-a---b-c"},
@@ -201,7 +219,9 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		{name: "a late request that is found instead", events: "c wc lwca", want: "aab", failure: "offsets 0 and 1"},
 		{name: "records that are really lost", events: "c wca s", want: "a", failure: "has lost records"},
 		{name: "a lost request without Read", events: "c", deniesFetch: true, want: "abc"},
-		{name: "a gap without Read", events: "c wca owca", deniesFetch: true, want: "a-bc", warning: "needs the permission Read"},
+		{name: "a gap without Read", events: "c wca owca", deniesFetch: true, want: "a-b", failure: "needs the permission Read"},
+		{name: "a late request without Read", events: "c wca lwca", deniesFetch: true, want: "aab", failure: "offsets 1 to 2 of partition 0"},
+		{name: "a former leader that wrote, without Read", events: "wcf", deniesFetch: true, want: "aa", failure: "offsets 0 to 1"},
 		{name: "a new leader without Read", events: "f wca owca", deniesFetch: true, want: "a-bc"},
 		{name: "a broker that starts during the watch", events: "c wca wca wlcua", want: "abca", failure: "offsets 0 and 3"},
 		{name: "a lost answer without Read", events: "wc", deniesFetch: true, want: "aa", failure: "needs the permission Read"},
@@ -209,13 +229,28 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			broker := &forgetfulBroker{events: strings.Fields(c.events), deniesFetch: c.deniesFetch}
 			warnings, err := writeABC(t, broker, old)
-			if len(warnings) != min(len(c.warning), 1) || !strings.Contains(fmt.Sprint(warnings), c.warning) {
-				t.Errorf("got the warnings %q, want %q", warnings, c.warning)
+			if len(warnings) > 0 {
+				t.Errorf("got the warnings %q, want none", warnings)
 			}
 			if broker.values() != c.want || (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) {
 				t.Errorf("the log has %s with the error %v, want %s with %q", broker.values(), err, c.want, c.failure)
 			}
 		})
+	}
+}
+
+func TestAFailureNamesEachPartitionWithADouble(t *testing.T) {
+	for deniesFetch, cases := range map[bool][]string{false: {"c wca lwca", "c wwca"}, true: {"c wca lwca", "c wwca", "wc"}} {
+		for _, events := range cases {
+			var cluster twoBrokers
+			for i := range cluster {
+				cluster[i] = &forgetfulBroker{events: strings.Fields(events), deniesFetch: deniesFetch, partition: int32(i)}
+			}
+			_, err := writeABC(t, cluster, old)
+			if text := fmt.Sprint(err); strings.Count(text, "of partition 0") != 1 || strings.Count(text, "of partition 1") != 1 {
+				t.Errorf("the events %q give the error %v, want both partitions once (without Read: %v)", events, err, deniesFetch)
+			}
+		}
 	}
 }
 
