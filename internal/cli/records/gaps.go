@@ -49,13 +49,15 @@ func (g *gaps) check(r *scan.Record, name string, p *codec.Part) {
 	if p.Err == nil && !p.MayHaveSchema {
 		return
 	}
+	if name == "key" && !g.printsKeys && !g.filter.Reads(name) {
+		return
+	}
 	// A filter cannot see into data that is not decoded. That is a failure if the schema is
 	// lacking, and not if the data is bad.
 	missing := p.MissingSchema(g.filter.ReadsMembers(name))
 	mayMissMatches := missing != nil && g.filter.Reads(name)
-	isUsed := name == "value" || g.printsKeys || g.filter.Reads(name)
 	switch {
-	case p.MayHaveSchema && isUsed:
+	case p.MayHaveSchema:
 		g.guessed(r, name, p.Format)
 	case p.Err != nil && (!g.hasUndecoded || mayMissMatches && !g.isIncomplete):
 		g.undecoded(r, name, p.Err)

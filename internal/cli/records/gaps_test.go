@@ -58,14 +58,20 @@ func TestDataThatMayHaveASchemaIsNeverMissedSilently(t *testing.T) {
 	}
 }
 
-func TestAKeyThatIsNotPrintedGetsNoWarningOfAGuess(t *testing.T) {
+func TestAKeyThatIsNotUsedGetsNoWarning(t *testing.T) {
 	c := startWith(t, gregor.ClusterConfig{})
 	c.produce("1700000000000:v\n", "t --key-separator : --key-as long")
-	for options, want := range map[string]bool{"": false, " --output json": true, " --where key>5": true} {
+	c.produce("\x00\x00\x00\x00\x01\x06abc:v\n", "t --key-separator : --key-as text")
+	for options, want := range map[string]bool{"": false, " --where value>5": false, " --output json": true} {
 		var log strings.Builder
 		code := ConsumeCommand().Exec(t.Context(), c.args("t"+options), tool.IO{Out: io.Discard, Err: &log})
-		if code != 0 || strings.Contains(log.String(), "--key-as long") != want {
-			t.Errorf("consume%s exits with %d and says %q, want 0 and a warning: %v", options, code, &log, want)
+		if code != 0 || strings.Contains(log.String(), "--key-as long") != want || strings.Contains(log.String(), "--key-as text") != want {
+			t.Errorf("consume%s exits with %d and says %q, want 0 and two warnings: %v", options, code, &log, want)
 		}
+	}
+	var log strings.Builder
+	ConsumeCommand().Exec(t.Context(), c.args("t --where key>5"), tool.IO{Out: io.Discard, Err: &log})
+	if !strings.Contains(log.String(), "--key-as long") {
+		t.Errorf("a filter on the key says %q, want a warning of the guess", &log)
 	}
 }
