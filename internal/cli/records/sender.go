@@ -101,7 +101,7 @@ func (s *sender) send(ctx context.Context, lines []*line) error {
 		left.note(lines[written:], count)
 	}
 	if err != nil {
-		return left.describe(explain(err))
+		return left.describe(explain(err), lines[len(lines)-1].number)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (u *unwritten) note(lines []*line, count write.Count) {
 	u.inDoubt += count.InDoubt
 }
 
-func (u *unwritten) describe(cause string) error {
+func (u *unwritten) describe(cause string, lastLine int) error {
 	if u.invalidLine > 0 {
 		cause += fmt.Sprintf(" Line %d is invalid.", u.invalidLine)
 	}
@@ -139,7 +139,7 @@ func (u *unwritten) describe(cause string) error {
 		cause += fmt.Sprintf(" The topic may have %s that the brokers have not acknowledged.", words.Count(u.inDoubt, "more record"))
 	}
 	if u.firstLine == 0 {
-		return fmt.Errorf("the command has stopped, and writes no further line: %s", cause)
+		return fmt.Errorf("the command has stopped after line %d: %s", lastLine, cause)
 	}
 	return fmt.Errorf("line %d has failed, and later lines may be written or not: %s", u.firstLine, cause)
 }
