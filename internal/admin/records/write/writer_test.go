@@ -141,8 +141,9 @@ func (b *forgetfulBroker) produce(ctx context.Context, batch record.Batch) (kmsg
 			b.log = nil
 		case 'a':
 			b.mutedUntil = time.Now().Add(b.throttle)
-			answers := []kmsg.ProduceResponseTopicPartition{{Partition: b.partition, BaseOffset: batch.BaseOffset(), LogAppendTime: record.NoTimestamp}}
-			topics := []kmsg.ProduceResponseTopic{{Partitions: answers}}
+			answer := kmsg.ProduceResponseTopicPartition{Partition: b.partition, LogAppendTime: record.NoTimestamp}
+			answer.BaseOffset = batch.BaseOffset()
+			topics := []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{answer}}}
 			return &kmsg.ProduceResponse{Topics: topics, ThrottleMillis: int32(b.throttle.Milliseconds())}, nil
 		}
 	}
@@ -178,7 +179,8 @@ func (c twoBrokers) Request(ctx context.Context, req kmsg.Request) (kmsg.Respons
 
 const old = 48 * time.Hour
 
-// writeABC writes three batches to each partition. The ages are those of a, b and c, and the last one is repeated.
+// writeABC writes three batches to each partition. The ages are those of a, b and c, and the last
+// age is repeated.
 func writeABC(t *testing.T, to scan.Cluster, ages ...time.Duration) (warnings []string, err error) {
 	warn := func(text string) { warnings = append(warnings, text) }
 	w := kit.MustGet(Open(t.Context(), to, "t", Options{Patience: time.Minute, Warn: warn}))
@@ -220,7 +222,10 @@ func TestOldRecordsAreStoredOnceOrTheWriterFails(t *testing.T) {
 		{name: "records that are really lost", events: "c wca s", want: "a", failure: "has lost records"},
 		{name: "a lost request without Read", events: "c", deniesFetch: true, want: "abc"},
 		{name: "a gap without Read", events: "c wca owca", deniesFetch: true, want: "a-b", failure: "needs the permission Read"},
-		{name: "a late request without Read", events: "c wca lwca", deniesFetch: true, want: "aab", failure: "offsets 1 to 2 of partition 0"},
+		{
+			name: "a late request without Read", events: "c wca lwca", deniesFetch: true,
+			want: "aab", failure: "offsets 1 to 2 of partition 0",
+		},
 		{name: "a former leader that wrote, without Read", events: "wcf", deniesFetch: true, want: "aa", failure: "offsets 0 to 1"},
 		{name: "a new leader without Read", events: "f wca owca", deniesFetch: true, want: "a-bc"},
 		{name: "a broker that starts during the watch", events: "c wca wca wlcua", want: "abca", failure: "offsets 0 and 3"},
