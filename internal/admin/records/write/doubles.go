@@ -45,6 +45,7 @@ type watch struct {
 	fewestRecords int64           // A gap with fewer offsets has no room for any of the batches.
 	searched      int64           // The log has no second copy below the offset searched.
 	until         time.Time
+	isBlind       bool // One of the batches was repeated without a look at the log.
 }
 
 // updateWatch must be called for each written batch, before the partition's end moves.
@@ -61,6 +62,7 @@ func (d *delivery) updateWatch() {
 		d.watch.fewestRecords = min(d.watch.fewestRecords, d.records())
 		d.watch.searched = min(d.watch.searched, from) // Earlier searches have not looked for this batch.
 		d.watch.until = time.Now().Add(watchTime)
+		d.watch.isBlind = d.watch.isBlind || d.isBlind
 	}
 	if w := d.watch; w != nil && d.offset-w.searched < w.fewestRecords {
 		w.searched = max(w.searched, d.offset+d.records())
@@ -96,6 +98,9 @@ func (w *Writer) findDoubles(ctx context.Context) error {
 		return unreadableGaps(found.gaps, w.topic)
 	}
 	if err != nil {
+		if gaps := w.blindGaps(watched.Partitions); len(gaps) > 0 {
+			return unreadableGaps(gaps, w.topic)
+		}
 		w.options.Warn(fmt.Sprintf("A request for %s got no answer, and was sent again. In rare cases a broker stores both. "+
 			"The command cannot check that: %v", words.SomeNamed("partition", watched.Partitions, 5), scan.Denied(err, "Read", w.topic)))
 	}
@@ -108,6 +113,18 @@ func (w *Writer) findDoubles(ctx context.Context) error {
 		return fmt.Errorf("the broker has stored %s", strings.Join(found.doubles, "; "))
 	}
 	return nil
+}
+
+// blindGaps returns the gaps that the writer knows without a search, in the partitions where it has
+// repeated a batch without a look at the log. A copy is likely there, so a warning is not enough.
+func (w *Writer) blindGaps(watched []int32) (gaps []scan.Range) {
+	for _, number := range watched {
+		p := w.partitions[number]
+		if p.watch.isBlind && p.watch.searched < p.end {
+			gaps = append(gaps, scan.Range{Partition: number, From: p.watch.searched, To: p.end})
+		}
+	}
+	return gaps
 }
 
 func unreadableGaps(gaps []scan.Range, topic string) error {

@@ -282,6 +282,16 @@ func TestAWatchEndsAfterItsTimeOrWithAWarning(t *testing.T) {
 	})
 }
 
+func TestARepetitionWithoutReadFailsAlsoIfTheSearchGetsNoAnswer(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		broker := &forgetfulBroker{events: strings.Fields("wc wcxa"), deniesFetch: true}
+		_, err := writeABC(t, broker, old)
+		if broker.values() != "aa" || !strings.Contains(fmt.Sprint(err), "offsets 0 to 1 of partition 0") {
+			t.Errorf("the log has %s with the error %v, want aa and an error with its offsets", broker.values(), err)
+		}
+	})
+}
+
 func TestRecordsOfThePresentAreRepeatedWithoutALookAtTheLog(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		broker := &forgetfulBroker{events: []string{"oc"}}
