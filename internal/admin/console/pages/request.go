@@ -169,7 +169,7 @@ func Explain(err error) (int, string) {
 		return http.StatusConflict, err.Error()
 	case record.IsBadBatch(err), errors.Is(err, record.ErrTooLarge):
 		return http.StatusBadGateway, err.Error()
-	case errors.Is(err, filter.ErrTooCostly), errors.Is(err, codec.ErrNoRegistry):
+	case errors.Is(err, filter.ErrTooCostly), errors.Is(err, codec.ErrNoRegistry), errors.Is(err, search.ErrMayMatch):
 		return http.StatusBadRequest, err.Error()
 	case errors.Is(err, scan.ErrNoTopic):
 		return http.StatusNotFound, err.Error()

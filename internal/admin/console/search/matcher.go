@@ -60,6 +60,19 @@ type Guesses struct {
 	MayHaveSchema bool // See codec.Part.
 }
 
+// doubt says why a record that seems not to match may match after all, and what the user can do. It
+// is empty if nothing was guessed.
+func (g Guesses) doubt() string {
+	switch {
+	case g.MayHaveSchema:
+		return "its key or value looks like a number or UUID, but may have a schema; " +
+			"choose the decoder, or give the console a schema registry"
+	case g.UncertainType:
+		return "its Protobuf type is uncertain; export without a search, or use gregor consume, which warns and goes on"
+	}
+	return ""
+}
+
 // guesses returns the guesses in the parts of a record that the query looks into.
 func (m matcher) guesses(d *Decoded) Guesses {
 	return Guesses{
