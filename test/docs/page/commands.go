@@ -13,6 +13,8 @@ type Command struct {
 	// Fragment is set if a sentence only names a tool or some of its options, as in `gregor balance
 	// --cancel`.
 	Fragment bool
+	// Shown is the output that the page shows below a command with a prompt.
+	Shown string
 
 	inline bool
 }
@@ -99,11 +101,15 @@ func hasPrompt(line string) bool { return strings.HasPrefix(line, "$ ") }
 func (c code) blockCommands() (all []Command) {
 	prompts := slices.ContainsFunc(c.lines, hasPrompt)
 	for first, end := 0, 0; first < len(c.lines); first = end {
-		end = c.endOfCommand(first, prompts)
-		text := strings.Join(c.lines[first:end], "\n")
-		if prompts && !hasPrompt(text) {
+		if prompts && !hasPrompt(c.lines[first]) {
+			end = first + 1
+			if len(all) > 0 {
+				all[len(all)-1].Shown += c.lines[first] + "\n"
+			}
 			continue
 		}
+		end = c.endOfCommand(first, prompts)
+		text := strings.Join(c.lines[first:end], "\n")
 		text = continuation.ReplaceAllString(strings.TrimPrefix(text, "$ "), " ")
 		text = comment.ReplaceAllString(text, "")
 		if !isBlank(text) {

@@ -76,7 +76,16 @@ func (p *Page) startNext() *Job {
 	p.t.Helper()
 	c := p.left[0]
 	p.left = p.left[1:]
-	return p.start(fmt.Sprintf("%s:%d", p.name, c.Line), c.Text)
+	j := p.start(fmt.Sprintf("%s:%d", p.name, c.Line), c.Text)
+	if c.Shown != "" {
+		j.shown = &shownOutput{lines: p.Localize(c.Shown), runs: []*Job{j}}
+		p.t.Cleanup(func() {
+			if err := j.shown.check(); err != nil && !p.t.Failed() {
+				p.t.Error(err)
+			}
+		})
+	}
+	return j
 }
 
 // Start starts a command without waiting for it. Use it for servers, consumers, interactive

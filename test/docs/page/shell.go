@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os/exec"
@@ -19,6 +20,7 @@ type Job struct {
 	text    string
 	process *kit.Process
 	input   io.WriteCloser
+	shown   *shownOutput // nil unless the page shows the command's output
 }
 
 // Sh runs a command that is not on the page. The command must succeed and print each of the texts.
@@ -144,6 +146,13 @@ func (j *Job) checkOutput(texts []string) error {
 	return nil
 }
 
+// PrintsAsShown waits until a command that keeps running has printed the output that the page shows.
+func (j *Job) PrintsAsShown() *Job {
+	j.site.t.Helper()
+	kit.Eventually(j.site.t, j.shown.check)
+	return j
+}
+
 // Serves waits until a broker or controller has logged that it has started.
 func (j *Job) Serves() *Job {
 	j.site.t.Helper()
@@ -163,21 +172,30 @@ func (j *Job) Find(pattern string) string {
 // Again starts the same command once more, and does not wait for it.
 func (j *Job) Again() *Job {
 	j.site.t.Helper()
-	return j.site.start(j.origin, j.text)
+	return j.repeatedAs(j.site.start(j.origin, j.text))
 }
 
-// Until repeats the command until it succeeds and prints each of the texts. It returns that run.
+func (j *Job) repeatedAs(run *Job) *Job {
+	run.shown = j.shown
+	if j.shown != nil {
+		j.shown.runs = append(j.shown.runs, run)
+	}
+	return run
+}
+
+// Until repeats the command until it succeeds and prints each of the texts, and until it has
+// printed the output that the page shows. It returns that run.
 func (j *Job) Until(texts ...string) *Job {
 	j.site.t.Helper()
 	run := j
 	kit.Eventually(j.site.t, func() error {
 		code := run.Wait()
-		err := run.checkOutput(texts)
+		err := cmp.Or(run.checkOutput(texts), j.shown.check())
 		if code != 0 {
 			err = fmt.Errorf("got exit code %d, want 0: %v", code, run)
 		}
 		if err != nil {
-			run = j.site.launch(j.origin, j.text)
+			run = j.repeatedAs(j.site.launch(j.origin, j.text))
 		}
 		return err
 	})
