@@ -1,4 +1,4 @@
-# Alerts for clusters that Prometheus scrapes as one job each, whose name begins with "gregor". See docs/monitoring.md.
+# Alerts for clusters that Prometheus scrapes as one job each, whose name begins with "gregor". See docs/operate/monitoring.md.
 groups:
   - name: gregor
     rules:

@@ -1,5 +1,5 @@
 # Lets a Prometheus inside Kubernetes scrape all clusters of the Helm chart and the plain manifests. Its service account must be allowed
-# to get, list and watch pods. Each cluster becomes a job of its own: gregor/NAMESPACE/STATEFULSET. See docs/monitoring.md.
+# to get, list and watch pods. Each cluster becomes a job of its own: gregor/NAMESPACE/STATEFULSET. See docs/operate/monitoring.md.
 # Debian's build of Prometheus cannot discover pods; use that of the Prometheus project.
 global:
   scrape_interval: 15s

@@ -2,7 +2,7 @@
 #
 #   prometheus --config.file=config/prometheus.yml
 #
-# For another cluster, copy the job and give it another name that begins with "gregor". See docs/monitoring.md.
+# For another cluster, copy the job and give it another name that begins with "gregor". See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

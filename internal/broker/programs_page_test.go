@@ -1,15 +1,15 @@
 package broker
 
-// testedPrograms is the section of docs/compatibility.md about the programs that tests run.
+// testedPrograms is the section of docs/reference/compatibility.md about the programs that tests run.
 const testedPrograms = `## Tested programs
 
-The gate runs for each change, and the soak for each larger one ([testing](testing.md)).
+The gate runs for each change, and the soak for each larger one ([testing](../testing.md)).
 
 | program | version | what the tests do | where |
 |---|---|---|---|
 | Apache Kafka's Java clients and tools | 4.4.0 | produce, consume, administer, log in | gate |
 | Kafka Streams | 4.4.0 | count words | gate |
-| Kafka Connect | 4.3.0 | the commands of [its page](connect.md) | gate |
+| Kafka Connect | 4.3.0 | the commands of [its page](../applications/kafka-connect.md) | gate |
 | confluent-kafka for Python | 2.12.2, 2.16.2 | the consumer protocol of KIP-848; serializers with the schema registry | gate |
 | KafkaJS | 2.2.4 | write and read with the schema registry | gate |
 | franz-go | 1.22 | the client of most tests | gate |

@@ -7,7 +7,7 @@ import (
 	"gregor/internal/config"
 )
 
-// settingsSection returns the part of docs/compatibility.md that is generated from
+// settingsSection returns the part of docs/reference/compatibility.md that is generated from
 // internal/config/facts. It lists the settings of Apache Kafka that do not work as they do there.
 func settingsSection() string {
 	var keys []*config.Key

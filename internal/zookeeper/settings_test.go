@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the table of settings in docs/zookeeper.md")
+var update = flag.Bool("update", false, "write the table of settings in docs/operate/zookeeper.md")
 
 const (
-	settingsPage  = "../../docs/zookeeper.md"
+	settingsPage  = "../../docs/operate/zookeeper.md"
 	settingsBegin = "<!-- settings: generated from internal/zookeeper/settings.go -->\n"
 	settingsEnd   = "<!-- end of settings -->\n"
 )

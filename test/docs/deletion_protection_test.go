@@ -9,7 +9,7 @@ import (
 
 func TestDeletionProtectionPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/deletion-protection.md")
+	p := page.Open(t, "docs/operate/deletion-protection.md")
 	p.Broker("log.retention.hours=8760")
 	p.Run("--create")
 	const at = " --bootstrap-server localhost:9092 "

@@ -8,7 +8,7 @@ import (
 
 func TestDumpPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/dump.md")
+	p := page.Open(t, "docs/applications/dump.md")
 	p.Broker(registryListener)
 	p.Topic("orders", 2)
 	p.Write("order.avsc", orderSchema)

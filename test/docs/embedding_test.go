@@ -15,7 +15,7 @@ func TestEmbeddingPage(t *testing.T) {
 		t.Skip("the page needs a git clone, and go mod tidy may download modules; set GREGOR_MANUAL=1, as the gate does")
 	}
 	t.Parallel()
-	p := page.Open(t, "docs/embedding.md", "git", "go")
+	p := page.Open(t, "docs/applications/embedding.md", "git", "go")
 	p.Timeout = 5 * kit.Patience // The commands clone this repository, and may download modules.
 	p.Env = append(p.Env, goEnvironment(t)...)
 	p.Env = append(p.Env, "GREGOR_URL="+kit.Root())

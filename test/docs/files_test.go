@@ -32,16 +32,16 @@ var notFiles = []string{
 func TestFilesPageListsExactlyTheFilesInTheCode(t *testing.T) {
 	inCode := fileNamesInCode(t)
 	var onPage []string
-	for _, m := range fileRow.FindAllStringSubmatch(page.Read(t, "docs/files.md"), -1) {
+	for _, m := range fileRow.FindAllStringSubmatch(page.Read(t, "docs/reference/files.md"), -1) {
 		name := strings.TrimSuffix(m[1], vfs.TmpSuffix)
 		onPage = append(onPage, name)
 		if inCode[name] == "" {
-			t.Errorf("docs/files.md lists %s, but no string literal in internal/ has that name", name)
+			t.Errorf("docs/reference/files.md lists %s, but no string literal in internal/ has that name", name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(inCode)) {
 		if !slices.Contains(onPage, name) {
-			t.Errorf("%s names %s: add it to docs/files.md, or to notFiles if it is not a file", inCode[name], name)
+			t.Errorf("%s names %s: add it to docs/reference/files.md, or to notFiles if it is not a file", inCode[name], name)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 func TestGroupsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/groups.md")
+	p := page.Open(t, "docs/applications/groups.md")
 	p.Broker()
 	p.Topic("orders", 1, "first order", "second order")
 	p.Run("console-consumer", "first order")
@@ -19,7 +19,7 @@ func TestGroupsPage(t *testing.T) {
 
 func TestShareGroupsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/share-groups.md")
+	p := page.Open(t, "docs/applications/share-groups.md")
 	p.Broker()
 	p.Topic("orders", 1, "first order")
 	p.Run("console-share-consumer", "first order")

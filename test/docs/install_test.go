@@ -8,7 +8,7 @@ import (
 
 func TestInstallPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/install.md")
+	p := page.Open(t, "docs/start/install.md")
 	p.Broker()
 	p.Run("--create", "Created topic orders")
 	p.Sh("kafka-server-stop.sh --wait") // the next broker needs its port

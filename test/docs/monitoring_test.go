@@ -8,7 +8,7 @@ import (
 
 func TestMonitoringPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/monitoring.md", "curl", "prometheus")
+	p := page.Open(t, "docs/operate/monitoring.md", "curl", "prometheus")
 	p.Broker(p.Block("web.listener="))
 	p.Await("/ready")
 	p.Run("/metrics", "kafka_brokers 1")
@@ -27,18 +27,9 @@ func TestMonitoringPage(t *testing.T) {
 
 func TestProblemsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/problems.md")
+	p := page.Open(t, "docs/reference/problems.md")
 	p.Broker("web.listener=http://localhost:8092", "web.console=insecure")
 	doctor := p.Start("doctor")
 	doctor.Wait() // the exit code depends on the free space of this machine
 	doctor.Prints("web.console", "Correct the setting, unless it is intended.")
-}
-
-func TestConsolePage(t *testing.T) {
-	t.Parallel()
-	p := page.Open(t, "docs/console.md", "curl")
-	p.Start("gregor up").Prints("Ctrl-C", "http://localhost:8092").Interrupt()
-	p.Broker(p.Block("web.console=open"))
-	p.Topic("orders", 1)
-	p.Background("curl -fsS localhost:8092/topics").Until("orders")
 }

@@ -6,11 +6,11 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestOperationsPage runs the commands in docs/operations.md. They start and stop a broker, restart
+// TestOperationsPage runs the commands in docs/operate/cluster.md. They start and stop a broker, restart
 // a node of a cluster, move replicas, and change the controller quorum twice.
 func TestOperationsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/operations.md", "curl")
+	p := page.Open(t, "docs/operate/cluster.md", "curl")
 	p.Run("-daemon config/server.properties")
 	p.Run("server-stop", "config/server.properties")
 	p.Sh("cat logs/kafkaServer-1.out", "[node] stopped")
@@ -44,13 +44,13 @@ func TestOperationsPage(t *testing.T) {
 	p.Run("kraft.version=1", "kraft.version was upgraded to 1")
 }
 
-// docs/operations.md has a shell loop for rolling restarts. The loop must end only when the
+// docs/operate/cluster.md has a shell loop for rolling restarts. The loop must end only when the
 // restarted broker is in sync. The test replaces sleep with a function that waits for input, so
 // that each iteration sees a known cluster state.
 func TestRollingRestartWaits(t *testing.T) {
 	t.Parallel()
 	s := page.NewSite(t)
-	loop := page.Block(t, "docs/operations.md", "--under-replicated-partitions")
+	loop := page.Block(t, "docs/operate/cluster.md", "--under-replicated-partitions")
 	s.Write("client.properties", "default.api.timeout.ms=500", "request.timeout.ms=500")
 	s.Replace("--under-replicated-partitions", "--under-replicated-partitions --command-config client.properties")
 	nodes := s.Cluster("replica.fetch.max.bytes=10000")

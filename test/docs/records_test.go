@@ -8,7 +8,7 @@ import (
 
 func TestRecordsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/records.md")
+	p := page.Open(t, "docs/applications/records.md")
 	p.Broker()
 	p.Env = append(p.Env, "GREGOR_BOOTSTRAP_SERVER="+p.Addr(9092))
 	p.Run("--last 20", "PARTITION", "a1", "125.94")

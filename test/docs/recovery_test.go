@@ -6,11 +6,11 @@ import (
 	"gregor/test/docs/page"
 )
 
-// The test takes one cluster through each data-loss scenario in docs/recovery.md. Node 2 has the
+// The test takes one cluster through each data-loss scenario in docs/operate/recovery.md. Node 2 has the
 // topic's only replica.
 func TestRecoveryPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/recovery.md")
+	p := page.Open(t, "docs/operate/recovery.md")
 	const (
 		topic   = " --bootstrap-server localhost:9093 --command-config tls.properties --topic orders"
 		consume = "kafka-console-consumer.sh --partition 0 --offset 0 --max-messages 1" + topic

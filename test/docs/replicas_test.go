@@ -8,7 +8,7 @@ import (
 
 func TestReplicationPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/replication.md")
+	p := page.Open(t, "docs/reference/replication.md")
 	p.Cluster("default.replication.factor=1", "min.insync.replicas=1")
 	p.Run("--create", "Created topic orders")
 	p.Sh("kafka-topics.sh --bootstrap-server localhost:9092 --describe --topic orders", "ReplicationFactor: 3", "min.insync.replicas=2")
@@ -16,7 +16,7 @@ func TestReplicationPage(t *testing.T) {
 
 func TestBalancingPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/balancing.md")
+	p := page.Open(t, "docs/operate/balancing.md")
 	p.Append("config/kraft/server2.properties", "log.dirs=/tmp/disk1,/tmp/disk2")
 	p.Cluster("default.replication.factor=2")
 	p.Topic("orders", 4, "first order")

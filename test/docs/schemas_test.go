@@ -14,7 +14,7 @@ const (
 
 func TestSchemaRegistryPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/schema-registry.md", "curl")
+	p := page.Open(t, "docs/applications/schema-registry.md", "curl")
 	p.Start("gregor up").Prints("Ctrl-C", "http://localhost:8081")
 	p.Run("console-consumer", `{"item":"tea"}`)
 	p.Run("versions/latest", `"subject":"orders-value"`, `"version":1`)
@@ -25,7 +25,7 @@ func TestSchemaRegistryPage(t *testing.T) {
 
 func TestSchemaToolsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/schema-tools.md")
+	p := page.Open(t, "docs/applications/schema-tools.md")
 	broker := p.Broker(registryListener)
 	p.Write("order.avsc", orderSchema)
 	p.Run("schemas config", "FULL")
@@ -43,7 +43,7 @@ func TestSchemaToolsPage(t *testing.T) {
 
 func TestSchemaValidationPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/schema-validation.md")
+	p := page.Open(t, "docs/applications/schema-validation.md")
 	p.Broker(registryListener)
 	p.Topic("orders", 1)
 	p.Write("order.avsc", orderSchema)

@@ -23,7 +23,7 @@ func securedNode(p *page.Page, id int, settings ...string) *page.Job {
 
 func TestSecurityPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security.md")
+	p := page.Open(t, "docs/operate/security.md")
 	p.Start("up --secure").Prints("Ctrl-C", "admin.properties").Interrupt()
 	nodes := []*page.Job{p.Start("server-start"), securedNode(p, 2), securedNode(p, 3)}
 	for _, node := range nodes {
@@ -44,19 +44,19 @@ func TestSecurityPage(t *testing.T) {
 
 func TestAuditPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security/audit.md", "jq")
+	p := page.Open(t, "docs/operate/security/audit.md", "jq")
 	p.Sh("mkdir -p /var/log/kafka && gregor secure --dir " + secureDir)
 	securedNode(p, 1, p.Block("audit.log.file=")).Serves()
 	p.Sh("kafka-topics.sh --create --topic payments" + asAdmin)
 	p.Await("jq", `"User:admin","CreateTopics","success","payments"]`)
 }
 
-// TestJavaPage follows docs/security/java.md. A broker refuses to start with a Java security option
+// TestJavaPage follows docs/operate/security/java.md. A broker refuses to start with a Java security option
 // that it does not support. It starts after the documented command has added the option to
 // gregor.java.ignore.
 func TestJavaPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security/java.md")
+	p := page.Open(t, "docs/operate/security/java.md")
 	p.Sh("gregor secure --dir " + secureDir)
 	securedNode(p, 1, "com.redhat.fips=true").Exits(1).Prints("com.redhat.fips", "not validated for FIPS 140")
 	p.Run("gregor.java.ignore")
@@ -65,7 +65,7 @@ func TestJavaPage(t *testing.T) {
 
 func TestLoginsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security/logins.md")
+	p := page.Open(t, "docs/operate/security/logins.md")
 	p.Broker(p.Block("listeners="), "delegation.token.secret.key=token-secret")
 	p.Write("admin.properties", p.Block(`username="admin"`))
 	p.Write("ann.properties", p.Block(`username="ann"`))
@@ -74,7 +74,7 @@ func TestLoginsPage(t *testing.T) {
 
 func TestRevocationPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security/revocation.md", "openssl")
+	p := page.Open(t, "docs/operate/security/revocation.md", "openssl")
 	p.Sh("gregor secure --dir " + secureDir + " && cp " + secureDir + "/ca.* .")
 	p.Sh(
 		"openssl req -new -newkey rsa -nodes -subj /CN=ann -keyout ann.key | openssl x509 -req -CA ca.pem -CAkey ca.key -set_serial 7 -out ann.pem")
@@ -94,7 +94,7 @@ func TestRevocationPage(t *testing.T) {
 
 func TestSecuredRegistryPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security/schema-registry.md", "curl")
+	p := page.Open(t, "docs/operate/security/schema-registry.md", "curl")
 	p.Sh("gregor secure --dir " + secureDir + " && cp " + secureDir + "/clients/admin.properties .")
 	securedNode(p, 1, p.Block("schema.registry.listener=")).Serves()
 	p.Sh("kafka-configs.sh --alter --user ann --add-config 'SCRAM-SHA-512=[password=ann-secret]'" + asAdmin)
@@ -108,7 +108,7 @@ func TestSecuredRegistryPage(t *testing.T) {
 
 func TestSecretsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/security/secrets.md", "openssl")
+	p := page.Open(t, "docs/operate/security/secrets.md", "openssl")
 	p.Sh("gregor secure --dir " + secureDir + " && cp " + secureDir + "/clients/admin.properties .")
 	p.Sh("openssl pkcs12 -export -in " + secureDir + "/node-1.pem -out node.p12 -passout pass:store-secret")
 	p.Write("/run/secrets/kafka.properties", "keystore=store-secret")

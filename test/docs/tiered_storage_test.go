@@ -10,7 +10,7 @@ import (
 
 func TestTieredStoragePage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/tiered-storage.md", "openssl")
+	p := page.Open(t, "docs/operate/tiered-storage.md", "openssl")
 	old := p.Start("up --tiered").Prints("Ctrl-C")
 	offsets := p.Run("earliest-local")
 	kit.Until(t, "the local part begins above offset 7,000", func() bool {

@@ -9,7 +9,7 @@ import (
 
 func TestToControllersPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/to-controllers.md")
+	p := page.Open(t, "docs/operate/to-controllers.md")
 	p.Background("bin/zookeeper-server-start.sh config/zookeeper.properties")
 	var brokers [3]*page.Job
 	start := func(run func(string) *page.Job, file string) {

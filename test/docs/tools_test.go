@@ -8,7 +8,7 @@ import (
 
 func TestToolsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/tools.md")
+	p := page.Open(t, "docs/start/tools.md")
 	p.Start("gregor up").Prints("The topic orders has 3 partitions", "Ctrl-C ends").Interrupt()
 	p.Run("completion fish")
 	p.Broker("log.dirs=/var/lib/gregor")
@@ -18,7 +18,7 @@ func TestToolsPage(t *testing.T) {
 	p.Run("metadata-shell", "billing-totals-changelog\norders\n")
 	p.Run("GetOffsetShell", "orders:0:2")
 
-	// According to docs/tools.md, kafka-run-class.sh runs the tool that corresponds to a Java class
+	// According to docs/start/tools.md, kafka-run-class.sh runs the tool that corresponds to a Java class
 	// name. Check that this also works with --dry-run and with -daemon.
 	p.Sh("kafka-run-class.sh kafka.tools.StreamsResetter --bootstrap-servers localhost:9092 --application-id billing --dry-run", "Dry run")
 	p.Sh("kafka-run-class.sh -daemon -name list -loggc kafka.admin.TopicCommand --bootstrap-server localhost:9092 --list")
@@ -27,7 +27,7 @@ func TestToolsPage(t *testing.T) {
 
 func TestProfilesPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/profiles.md")
+	p := page.Open(t, "docs/start/profiles.md")
 	p.Background("gregor up --data plain").Prints("Ctrl-C ends", "registry is at http://localhost:8081")
 	p.Run("--create", "Using the profile dev (localhost:9092)", "Created topic orders")
 

@@ -12,7 +12,7 @@ import (
 
 func TestTransactionsPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/transactions.md")
+	p := page.Open(t, "docs/applications/transactions.md")
 	p.Sh(
 		"kafka-storage.sh format --config config/server.properties --cluster-id $(kafka-storage.sh random-uuid) --feature transaction.version=1")
 	p.Broker()

@@ -8,7 +8,7 @@ import (
 
 func TestTrashPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/trash.md")
+	p := page.Open(t, "docs/operate/trash.md")
 	p.Broker()
 	p.Topic("orders", 2)
 	p.Before("trash list")

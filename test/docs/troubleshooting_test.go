@@ -8,7 +8,7 @@ import (
 
 func TestTroubleshootingPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/troubleshooting.md")
+	p := page.Open(t, "docs/operate/troubleshooting.md")
 	broker := p.Broker()
 	p.Topic("orders", 1, "first order")
 	if got := p.Run("--under-replicated-partitions").Output(); got != "" {
@@ -25,7 +25,7 @@ func TestTroubleshootingPage(t *testing.T) {
 
 func TestDoctorPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/doctor.md")
+	p := page.Open(t, "docs/operate/doctor.md")
 	p.Broker("web.listener=http://localhost:8080")
 	p.Topic("orders", 1, "first order")
 

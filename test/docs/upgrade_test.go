@@ -6,12 +6,12 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestUpgradePage follows docs/upgrade.md. It raises a cluster's feature levels, makes a backup,
+// TestUpgradePage follows docs/operate/upgrade.md. It raises a cluster's feature levels, makes a backup,
 // and restores it to undo the deletion of a topic. test/release/upgrade takes the same steps with
 // released versions.
 func TestUpgradePage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/upgrade.md")
+	p := page.Open(t, "docs/operate/upgrade.md")
 	p.Sh(`for id in 1 2 3; do
 		kafka-storage.sh format --config config/kraft/server$id.properties --cluster-id MkU3OEVBNTcwNTJENDM2Qg --release-version 4.3
 	done`)
@@ -20,7 +20,7 @@ func TestUpgradePage(t *testing.T) {
 	features := p.Run("describe", "FinalizedVersionLevel: 4.3-IV0")
 	p.Run("server-stop", "server1.properties")
 	p.Run("-daemon")
-	p.Sh(page.Block(t, "docs/operations.md", "--under-replicated-partitions"))
+	p.Sh(page.Block(t, "docs/operate/cluster.md", "--under-replicated-partitions"))
 	p.Run("upgrade --feature")
 	features.Again().Until("FinalizedVersionLevel: 4.4-IV2")
 

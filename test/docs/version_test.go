@@ -22,8 +22,8 @@ func TestChangelogAndUpgradePageNameThisRelease(t *testing.T) {
 	if newest := heading.FindAllStringSubmatch(page.Read(t, "CHANGELOG.md"), 2)[1][1]; newest != number {
 		t.Errorf("the first section of the changelog is %q, want %q", newest, number)
 	}
-	if !strings.Contains(page.Read(t, "docs/upgrade.md"), "\n| "+number+" |") {
-		t.Errorf("the table of releases in docs/upgrade.md has no row for %s", number)
+	if !strings.Contains(page.Read(t, "docs/operate/upgrade.md"), "\n| "+number+" |") {
+		t.Errorf("the table of releases in docs/operate/upgrade.md has no row for %s", number)
 	}
 }
 
@@ -34,7 +34,7 @@ func TestEachKindOfServerShowsItsVersion(t *testing.T) {
 	version, commit := printed.Find(`gregor  (\S+)`), printed.Find(`commit  (\S+)`)
 
 	const voters = "controller.quorum.voters=1@localhost:19092"
-	s.Append("config/zookeeper.properties", page.Block(t, "docs/monitoring.md", "metricsProvider"))
+	s.Append("config/zookeeper.properties", page.Block(t, "docs/operate/monitoring.md", "metricsProvider"))
 	servers := map[int]*page.Job{
 		8090: s.Background("zookeeper-server-start.sh config/zookeeper.properties"),
 		8092: s.Node("config/kraft/broker4.properties", voters, "web.listener=http://localhost:8092", "web.console=open"),

@@ -11,7 +11,7 @@ import (
 
 func TestZooKeeperPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/zookeeper.md")
+	p := page.Open(t, "docs/operate/zookeeper.md")
 	p.Append("config/zookeeper.properties", "clientPortAddress=localhost")
 	p.Await("ls /brokers/ids", "[0]")
 	p.Run("zookeeper-server-stop.sh")

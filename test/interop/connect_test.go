@@ -10,11 +10,11 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestConnectPage runs the Kafka Connect and MirrorMaker 2 examples in docs/connect.md, with the
+// TestConnectPage runs the Kafka Connect and MirrorMaker 2 examples in docs/applications/kafka-connect.md, with the
 // properties files shown there.
 func TestConnectPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/connect.md")
+	p := page.Open(t, "docs/applications/kafka-connect.md")
 	installConnect(t, p)
 	p.Broker()
 	p.Write("worker.properties", p.Block("key.converter="))

@@ -9,11 +9,11 @@ import (
 
 const readFirstOrder = "kafka-console-consumer.sh --topic orders --partition 0 --offset 0 --max-messages 1 --bootstrap-server "
 
-// The test runs the commands in docs/migration.md. They migrate one node from Apache Kafka to
+// The test runs the commands in docs/operate/migration.md. They migrate one node from Apache Kafka to
 // gregor and back, and then move its partition to a new broker.
 func TestMigrationPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/migration.md")
+	p := page.Open(t, "docs/operate/migration.md")
 	startApache := func() *reference.Node {
 		node, err := kafka(t).StartNode(t.Context(), reference.NodeOptions{
 			Dir: p.Dir, DataDir: p.Path("node-1"), Port: p.Port(9092), NodeID: 1,
@@ -52,11 +52,11 @@ func TestMigrationPage(t *testing.T) {
 	p.Sh(readFirstOrder+"localhost:9095", "first order")
 }
 
-// The test runs the commands in docs/migration-zookeeper.md. They start to migrate one broker, roll
+// The test runs the commands in docs/operate/migration-zookeeper.md. They start to migrate one broker, roll
 // back, and then complete the migration.
 func TestMigrationFromZooKeeperPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/migration-zookeeper.md")
+	p := page.Open(t, "docs/operate/migration-zookeeper.md")
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 	if err != nil {
 		t.Fatal(err)

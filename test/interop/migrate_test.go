@@ -12,7 +12,7 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMigration follows docs/migration.md. Under load, it switches three nodes from Apache Kafka to
+// TestMigration follows docs/operate/migration.md. Under load, it switches three nodes from Apache Kafka to
 // gregor, and then back.
 func TestMigration(t *testing.T) {
 	kit.SoakOnly(t)

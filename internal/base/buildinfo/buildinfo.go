@@ -2,7 +2,7 @@
 //
 // The file VERSION in this directory is the only source of the release number. It is embedded, so
 // every build knows the number, including a build without git and a program that imports gregor.
-// docs/install.md lists the suffixes that identify a build between two releases.
+// docs/start/install.md lists the suffixes that identify a build between two releases.
 package buildinfo
 
 import (

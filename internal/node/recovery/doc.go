@@ -17,5 +17,5 @@
 //   - The replacement is one atomic step, so an interrupted recovery can be repeated.
 //
 // All files are accessed through a vfs.FS and all nodes through a dialer, so a simulation can run a
-// recovery. See docs/recovery.md and docs/decisions/0027-recovery.md.
+// recovery. See docs/operate/recovery.md and docs/decisions/0027-recovery.md.
 package recovery

@@ -234,7 +234,7 @@ func (b *browser) screenshot(name, scheme string) {
 	png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	kit.Must(b.t, err)
 	if *screenshots {
-		kit.Must(b.t, os.WriteFile(filepath.Join(kit.Root(), "docs", "console", name+".png"), png, 0o644))
+		kit.Must(b.t, os.WriteFile(filepath.Join(kit.Root(), "docs", "operate", "console", name+".png"), png, 0o644))
 	}
 	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }

@@ -21,7 +21,7 @@ var updateProblems = flag.Bool("update-problems", false, "write the alerts and t
 const (
 	problemAlertsFile  = "../../../config/prometheus-alerts.yml"
 	problemAlertsBegin = "  # One alert for each kind of problem. go test ./test/features/monitoring -run Problems -update-problems writes the rest of this file.\n"
-	problemsPage       = "../../../docs/problems.md"
+	problemsPage       = "../../../docs/reference/problems.md"
 	problemsTableBegin = "| kind | severity | after | what is wrong | what to do |\n"
 )
 

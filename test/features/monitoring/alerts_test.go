@@ -18,13 +18,13 @@ func writtenAlerts(t *testing.T) string {
 
 func TestEachAlertHasACaseAndARowInTheManual(t *testing.T) {
 	cases := readFile(t, alertCases)
-	manual := readFile(t, "../../../docs/monitoring.md")
+	manual := readFile(t, "../../../docs/operate/monitoring.md")
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(writtenAlerts(t), -1) {
 		if !strings.Contains(cases, `alertname="`+m[1]+`"`) {
 			t.Errorf("%s has no case in which %s fires", alertCases, m[1])
 		}
 		if !strings.Contains(manual, "| `"+m[1]+"` |") {
-			t.Errorf("docs/monitoring.md has no row for %s", m[1])
+			t.Errorf("docs/operate/monitoring.md has no row for %s", m[1])
 		}
 	}
 }

@@ -21,7 +21,7 @@ const (
 
 // A record survives `down` and `up`, and a group on the host reads it through the published port.
 func composeFileOfManual(t *testing.T, e *docker.Engine) {
-	p := e.Compose(t, "manual", example(t, "containers.md", "KAFKA_WEB_LISTENER"))
+	p := e.Compose(t, "manual", example(t, "start/containers.md", "KAFKA_WEB_LISTENER"))
 	// Up would wait half a minute for the engine's first health check, so the test runs that check.
 	p.Do("up", "--detach")
 	kafka := p.Service("kafka").AwaitLog(started)

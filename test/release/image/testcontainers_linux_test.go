@@ -15,7 +15,7 @@ import (
 	"gregor/test/kit/docker"
 )
 
-// language says how to run the examples of docs/testcontainers.md in one language.
+// language says how to run the examples of docs/applications/testcontainers.md in one language.
 type language struct {
 	// manifest is the file in testdata that lists the libraries.
 	manifest string
@@ -130,9 +130,9 @@ func runOnHost(t *testing.T, dir, script string, args ...string) {
 	}
 }
 
-// fencedExamples returns the blocks of docs/testcontainers.md that are in this language.
+// fencedExamples returns the blocks of docs/applications/testcontainers.md that are in this language.
 func fencedExamples(t *testing.T, tag string) (blocks []string) {
-	page := read(t, filepath.Join(kit.Root(), "docs", "testcontainers.md"))
+	page := read(t, filepath.Join(kit.Root(), "docs", "applications", "testcontainers.md"))
 	for _, match := range regexp.MustCompile("(?s)```"+tag+"\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		blocks = append(blocks, match[1])
 	}

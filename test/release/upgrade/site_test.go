@@ -144,7 +144,7 @@ func (s *site) backUp() (restore func()) {
 	}
 }
 
-// allFeatures is the kafka-features command that docs/upgrade.md gives for upgrading the feature
+// allFeatures is the kafka-features command that docs/operate/upgrade.md gives for upgrading the feature
 // levels.
 const allFeatures = "upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1"
 
