@@ -11,13 +11,15 @@ func TestDeletionProtectionPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/deletion-protection.md")
 	p.Broker("log.retention.hours=8760")
-	p.Run("--create")
+	p.Topic("ledger", 1)
+	p.Run("deletion.protection=true")
+	deletion := p.Start("--delete").Exits(1)
+	p.Start("retention.ms=60000").Exits(1)
 	const at = " --bootstrap-server localhost:9092 "
 	p.Background("gregor configs" + at + "--alter --broker-defaults --add-config log.retention.ms=2592000000").Exits(1).
 		Prints("instead of 31536000000")
 	p.Write("offsets.json", `{"version":1,"partitions":[{"topic":"ledger","partition":0,"offset":-1}]}`)
 	trim := p.Sh("gregor delete-records"+at+"--offset-json-file offsets.json", "To lift the protection")
-	deletion := p.Background("gregor topics" + at + "--delete --topic ledger").Exits(1)
 
 	p.Sh(strings.Replace(deletion.Find(`run: (.*=false)`), "HOST:PORT", "localhost:9092", 1))
 	trim.Again().Exits(0).Prints("low_watermark")
