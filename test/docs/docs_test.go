@@ -4,6 +4,7 @@
 package docs
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,15 +17,16 @@ import (
 const root = "../.."
 
 var (
-	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	link    = regexp.MustCompile(`(?:\]\(|<img src=")([^)"\s]+)[)"]`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.+)$`)
-	mention = regexp.MustCompile(`docs/[\w./-]+\.md`)
+	mention = regexp.MustCompile(`docs/[\w./-]+\.md(?:#[\w-]+)?`)
+	fenced  = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	source  = regexp.MustCompile(`[\w/]+\.go\b`)
 )
 
 // TestLinks: each link of a page names a file that exists and, after #, one of its headings.
 func TestLinks(t *testing.T) {
-	links := 0
+	links, targets := 0, linkTargets{}
 	each(t, []string{".md"}, func(path, text string) {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if strings.Contains(m[1], "://") {
@@ -36,14 +38,8 @@ func TestLinks(t *testing.T) {
 			if name != "" {
 				target = filepath.Join(filepath.Dir(path), name)
 			}
-			linked, err := os.ReadFile(target)
-			if info, serr := os.Stat(target); serr == nil && info.IsDir() {
-				err = nil
-			}
-			if err != nil {
-				t.Errorf("%s: %s does not exist", path, m[1])
-			} else if anchor != "" && !anchors(string(linked))[anchor] {
-				t.Errorf("%s: %s has no heading #%s", path, target, anchor)
+			if err := targets.check(target, anchor); err != nil {
+				t.Errorf("%s: %v", path, err)
 			}
 		}
 	})
@@ -52,15 +48,41 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// Every documentation page that is mentioned in code, scripts or configuration files must exist.
+// Each page and heading that code, scripts, alerts or other configuration files mention must exist.
 func TestMentions(t *testing.T) {
-	each(t, []string{".go", ".sh", ".properties", "Makefile", "run"}, func(path, text string) {
+	targets := linkTargets{}
+	suffixes := []string{".go", ".sh", ".properties", "Makefile", "run", ".mk", ".yml", ".yaml", ".service", ".txt", ".tsv", ".html", ".py",
+		".java", ".js"}
+	each(t, suffixes, func(path, text string) {
 		for _, page := range mention.FindAllString(text, -1) {
-			if _, err := os.Stat(filepath.Join(root, page)); err != nil {
-				t.Errorf("%s mentions %s, which does not exist", path, page)
+			name, anchor, _ := strings.Cut(page, "#")
+			if err := targets.check(filepath.Join(root, name), anchor); err != nil {
+				t.Errorf("%s: %v", path, err)
 			}
 		}
 	})
+}
+
+// linkTargets remembers the anchors of each page that it has read.
+type linkTargets map[string]map[string]bool
+
+// check returns an error unless the file exists, and has the heading if an anchor is given.
+func (l linkTargets) check(file, anchor string) error {
+	if anchor == "" {
+		_, err := os.Stat(file)
+		return err
+	}
+	if l[file] == nil {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		l[file] = anchors(string(text))
+	}
+	if !l[file][anchor] {
+		return fmt.Errorf("%s has no heading #%s", file, anchor)
+	}
+	return nil
 }
 
 // TestSources checks that every Go file named in the documentation exists. A Markdown page may give
@@ -139,7 +161,7 @@ func each(t *testing.T, suffixes []string, do func(path, text string)) {
 			return err
 		}
 		if d.IsDir() {
-			if name := d.Name(); name == ".git" || name == "build" || name == "data" || name == "logs" {
+			if name := d.Name(); name == ".git" || name == "build" || name == "data" || name == "logs" || name == "node_modules" {
 				return filepath.SkipDir
 			}
 			return nil
@@ -164,7 +186,7 @@ func each(t *testing.T, suffixes []string, do func(path, text string)) {
 // anchors returns the URL fragments that GitHub generates for the headings of a Markdown page.
 func anchors(page string) map[string]bool {
 	all := map[string]bool{}
-	for _, m := range heading.FindAllStringSubmatch(page, -1) {
+	for _, m := range heading.FindAllStringSubmatch(fenced.ReplaceAllString(page, ""), -1) {
 		anchor := strings.Map(func(r rune) rune {
 			switch {
 			case r == ' ':
@@ -174,7 +196,12 @@ func anchors(page string) map[string]bool {
 			}
 			return -1
 		}, strings.ToLower(strings.TrimSpace(m[1])))
-		all[anchor] = true
+		// A heading that repeats an earlier one gets a number.
+		unique := anchor
+		for n := 1; all[unique]; n++ {
+			unique = fmt.Sprint(anchor, "-", n)
+		}
+		all[unique] = true
 	}
 	return all
 }

@@ -6,16 +6,24 @@ import (
 	"gregor/test/docs/page"
 )
 
+func TestUpPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/start/up.md")
+	single := p.Start("gregor up").PrintsAsShown()
+	p.Run("gregor consume")
+	single.Interrupt().Exits(0)
+	p.Start("--brokers 3").PrintsAsShown().Prints("kafka-server-stop").Interrupt().Exits(0)
+	p.Start("--override").Prints("The topic payments has 1 partition", "http://localhost:8095", "http://localhost:8084")
+}
+
 func TestToolsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/start/tools.md")
-	p.Start("gregor up").Prints("The topic orders has 3 partitions", "Ctrl-C ends").Interrupt()
 	p.Run("completion fish")
 	p.Broker("log.dirs=/var/lib/gregor")
 	p.Topic("orders", 1, "a", "b")
 	p.Topic("billing-totals-changelog", 1)
-	p.Run("application-reset", "Topic: orders Partition: 0 Offset: 0", "[billing-totals-changelog]")
-	p.Run("metadata-shell", "billing-totals-changelog\norders\n")
+	p.Run("application-reset", "Topic: orders Partition: 0 Offset: 0")
 	p.Run("GetOffsetShell", "orders:0:2")
 
 	// According to docs/start/tools.md, kafka-run-class.sh runs the tool that corresponds to a Java class

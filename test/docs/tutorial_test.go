@@ -53,6 +53,8 @@ func TestTutorialPage(t *testing.T) {
 
 	p.KillAll()
 	p.Run("rm -rf")
+	p.Sh("rm config/*.properties") // the page's last section writes them again
+	p.Rest()
 	zooKeeper.Again().Prints("ZooKeeper server started")
 	for _, broker := range brokers {
 		broker.Again().Serves()
