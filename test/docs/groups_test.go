@@ -10,11 +10,20 @@ func TestGroupsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/applications/groups.md")
 	p.Broker()
-	p.Topic("orders", 1, "first order", "second order")
-	p.Run("console-consumer", "first order")
-	p.Run("--describe").Find(`billing +orders +0 +1 +2 +(1) `)
-	p.Run("--alter", "Completed updating config for group billing")
-	p.Sh("kafka-groups.sh --bootstrap-server localhost:9092 --list").Find(`billing +(Consumer)`)
+	p.Topic("orders", 2)
+	p.Sh(`printf 'first order\nsecond order\n' | gregor produce orders --partition 0`)
+	p.Replace("--from-beginning", "--from-beginning --command-property auto.commit.interval.ms=50")
+	classic := p.Start("console-consumer").PrintsAsShown()
+	p.Run("--members")
+	p.Await("--describe")
+	classic.Interrupt()
+
+	converted := p.Start("group.protocol=consumer")
+	p.Await("kafka-groups.sh")
+	p.Sh("echo third order | gregor produce orders --partition 0")
+	converted.Prints("third order").Interrupt().Prints("a total of 1 messages")
+	p.Rest()
+	p.Sh("kafka-consumer-groups.sh --bootstrap-server localhost:9092 --describe --group billing", "not found")
 }
 
 func TestShareGroupsPage(t *testing.T) {
@@ -22,14 +31,18 @@ func TestShareGroupsPage(t *testing.T) {
 	p := page.Open(t, "docs/applications/share-groups.md")
 	p.Broker()
 	p.Topic("orders", 1, "first order")
-	p.Run("console-share-consumer", "first order")
-	p.Await("--describe", "workers", "orders")
+	p.Await("--describe").Find(`workers +orders +0 +(1) +0`)
 	p.Run("--reset-offsets").Find(`workers +orders +0 +(0)`)
-	p.Rest()
+	p.Await("consume dlq.orders")
+}
 
-	// The offset reset has made the record available again. Rejecting it must send it to the
-	// dead-letter topic.
-	const one = " --bootstrap-server localhost:9092 --max-messages 1"
-	p.Sh("kafka-console-share-consumer.sh --topic orders --group workers --reject"+one, "first order")
-	p.Sh("kafka-console-consumer.sh --topic dlq.orders --from-beginning --formatter-property print.headers=true"+one, "__dlq.errors.")
+func TestLagPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/applications/lag.md", "curl")
+	p.Background("gregor up").Prints("Ctrl-C")
+	p.Topic("orders", 1, "first order", "second order", "third order")
+	p.Sh(resetBilling + "--topic orders --to-offset 1 --execute")
+	p.Run("--describe").Find(`billing +orders +0 +1 +3 +(2) `)
+	p.Await("/metrics", `kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 2`)
+	p.Rest()
 }

@@ -1,6 +1,8 @@
 package docs
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
 	"gregor/test/docs/page"
@@ -10,12 +12,31 @@ func TestRecordsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/applications/records.md")
 	p.Broker()
-	p.Env = append(p.Env, "GREGOR_BOOTSTRAP_SERVER="+p.Addr(9092))
-	p.Run("--last 20", "PARTITION", "a1", "125.94")
-	p.Run("--from 2h", `"key":"a1","value":{"status":"FAILED","amount":125.94}`)
-	follower := p.Start("--follow")
-	follower.Prints("FAILED")
-	follower.Interrupt()
-	p.Run("--reset-offsets", "billing")
-	p.Run("produce retries", "Wrote 1 record to retries")
+	for _, search := range []struct{ command, want string }{
+		{"--last 2", "PAID FAILED"},
+		{"key ==", "NEW FAILED"},
+		{"value.status", "FAILED"},
+		{"contains", "PAID"},
+		{"--from 2h", "NEW"},
+		{"--offset", "PAID"},
+	} {
+		found := regexp.MustCompile(`NEW|PAID|FAILED`).FindAllString(p.Run(search.command).Output(), -1)
+		if got := strings.Join(found, " "); got != search.want {
+			t.Errorf("the search with %q has found %q, want %q", search.command, got, search.want)
+		}
+	}
+	follower := p.Start("--follow").PrintsAsShown()
+	p.Sh("echo later | gregor produce orders --key 5")
+	follower.Prints("later").Interrupt()
+	p.Sh(`gregor consume orders --last 1 --where 'key == 5 && key == "5"'`, "later")
+}
+
+func TestProducePage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/applications/produce.md")
+	p.Broker()
+	p.Rest()
+	p.Sh(`gregor consume orders --where 'key == "b2"' --output json`, `"value":{"status":"PAID"}`, `"value":null`)
+	p.Sh("gregor consume orders --from 25h --to 23h", "old order")
+	p.Sh("gregor consume retries --output table", "a1", "FAILED", "source=shell")
 }
