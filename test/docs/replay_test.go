@@ -17,11 +17,12 @@ const resetBilling = "kafka-consumer-groups.sh --bootstrap-server localhost:9092
 func TestReplayPage(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
+	// "yesterday" must mean the same day during the whole test, so let a near midnight pass.
+	if left := time.Until(time.Now().Truncate(day).Add(day)); left < 3*time.Minute {
+		time.Sleep(left)
+	}
 	now := time.Now()
 	today := now.Truncate(day)
-	if today.Add(day).Sub(now) < 5*time.Minute {
-		t.Skip(`"yesterday" is about to mean another day`)
-	}
 	yesterday := today.Add(-day)
 	p := page.Open(t, "docs/applications/replay.md")
 	p.Env = append(p.Env, "TZ=Pacific/Kiritimati") // the page says that the machine's zone does not matter
