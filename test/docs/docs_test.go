@@ -115,43 +115,6 @@ func TestSources(t *testing.T) {
 	})
 }
 
-// TestMessages checks that each log message or error quoted in the documentation occurs in the
-// source code. It reads the table columns titled "message" or "what the node says". In a cell, "…"
-// stands for variable text, and "*or*" separates two messages.
-func TestMessages(t *testing.T) {
-	var program strings.Builder
-	each(t, []string{".go"}, func(path, text string) {
-		if !strings.HasSuffix(path, "_test.go") {
-			program.WriteString(text)
-		}
-	})
-	messages := 0
-	each(t, []string{".md"}, func(path, text string) {
-		column := -1
-		for line := range strings.Lines(text) {
-			cells := strings.Split(line, "|")
-			heading := slices.IndexFunc(cells, func(cell string) bool { return cell == " message " || cell == " what the node says " })
-			switch {
-			case !strings.HasPrefix(line, "|"):
-				column = -1
-			case heading >= 0:
-				column = heading
-			case column >= 0 && !strings.HasPrefix(line, "|---"):
-				messages++
-				message := strings.TrimSpace(cells[column])
-				for part := range strings.SplitSeq(strings.ReplaceAll(message, "*or*", "…"), "…") {
-					if !strings.Contains(program.String(), strings.TrimSpace(part)) {
-						t.Errorf("%s explains %q, which the program does not say", path, message)
-					}
-				}
-			}
-		}
-	})
-	if messages < 40 {
-		t.Errorf("only %d messages found: the test does not read the tables", messages)
-	}
-}
-
 // each calls do for every file in the repository whose name ends with one of the suffixes. It skips
 // build output and data directories.
 func each(t *testing.T, suffixes []string, do func(path, text string)) {

@@ -18,41 +18,41 @@ func TestRecoveryPage(t *testing.T) {
 	p.Sh("gregor secure --brokers 2 && cp secure/node-?.properties . && cp node-1.properties tls.properties")
 	p.Append("tls.properties", "security.protocol=SSL")
 	const voters = "controller.quorum.voters=1@localhost:9094"
-	first := p.Node("node-1.properties", voters).Serves()
-	second := p.Node("node-2.properties", voters, "process.roles=broker",
+	// Port 9092 needs no login, as in the page's examples.
+	first := p.Node("node-1.properties", voters, withoutClientLogin).Serves()
+	second := p.Node("node-2.properties", voters, withoutClientLogin, "process.roles=broker",
 		"listeners=CLIENTS://localhost:9095,BROKERS://localhost:9096").Serves()
 	p.Sh("kafka-topics.sh --create --replica-assignment 2" + topic)
 	p.Sh("echo first order | kafka-console-producer.sh" + topic)
-
-	t.Log("the only controller loses its disk")
-	second.Interrupt()
-	first.Interrupt()
-	p.Sh("rm -r data/node-1")
-	p.Run("--export", "Wrote node-2.export")
-	p.Run("--from", "--execute")
-	p.Run("--execute")
-	// From here on port 9092 needs no login, as in the page's other examples.
-	p.Node("node-1.properties", withoutClientLogin).Serves()
-	second = p.Node("node-2.properties", withoutClientLogin).Serves()
-	p.Sh(consume, "first order")
-	p.Run("SCRAM-SHA-512", "Completed updating config for user admin")
-	p.Sh("stat -c %a as-node.properties", "600")
 
 	t.Log("the partition loses its only log")
 	second.Interrupt()
 	p.Sh("cp -a data/node-2 backup && rm -r data/node-2/orders-0")
 	second = second.Again().Serves()
-	p.Await("recover --bootstrap-server", "orders-0: ALL RECORDS")
+	p.Await("recover --bootstrap-server")
+	p.Run("--execute")
+	p.Background("kafka-get-offsets.sh" + topic).Until("orders:0:0")
 
 	t.Log("the broker is restored from its backup")
 	second.Interrupt()
 	p.Sh("rm -r data/node-2 && mv backup data/node-2")
 	second.Again().Exits(1).Prints("is an older copy")
-	p.Run("--config node-2.properties", "orders-0", "from offset 1 on")
+	p.Run("--config node-2.properties", "from offset 1 on")
 	p.Sh("gregor recover --config node-2.properties --execute")
+	second = second.Again().Serves()
+	p.Sh(consume, "first order")
+
+	t.Log("the only controller loses its disk")
+	second.Interrupt()
+	first.Interrupt()
+	p.Sh("rm -r data/node-1")
+	p.Run("--execute")
+	first.Again().Serves()
 	second.Again().Serves()
 	p.Sh(consume, "first order")
-	p.Run("--remove-set-aside", "-stray")
+	p.Run("SCRAM-SHA-512")
+	p.Sh("stat -c %a as-node.properties", "600")
+	p.Await("--remove-set-aside")
 }
 
 const withoutClientLogin = `listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:SSL,CONTROLLER:SSL

@@ -1,0 +1,108 @@
+package docs
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// messageJoint matches the places where a quoted message is not one string of the program: variable
+// text, the separator of two messages, and the joints between an error, its cause and its advice.
+var messageJoint = regexp.MustCompile(`…|\*or\*|[;:] | action="`)
+
+// TestMessages checks that each log message or error quoted in the documentation occurs in the
+// source code. It reads the table columns titled "message" or "what the node says". In a cell, "…"
+// stands for variable text, and "*or*" separates two messages.
+func TestMessages(t *testing.T) {
+	program := programText(t)
+	messages := 0
+	each(t, []string{".md"}, func(path, text string) {
+		for _, message := range quotedMessages(text) {
+			messages++
+			for _, part := range messageJoint.Split(message, -1) {
+				part = strings.Trim(part, ` "`)
+				if !strings.Contains(program, part) && !isComposedMessage(program, part) {
+					t.Errorf("%s explains a message with %q, which the program does not say: %s", path, part, message)
+				}
+			}
+		}
+	})
+	if messages < 150 {
+		t.Errorf("only %d messages found: the test does not read the tables", messages)
+	}
+}
+
+// isComposedMessage reports whether a text consists of the whole text of an error value and the
+// words that another string of the program puts after that error.
+func isComposedMessage(program, text string) bool {
+	for i, r := range text {
+		if r == ' ' && strings.Contains(program, `errors.New("`+text[:i]+`")`) && strings.Contains(program, "%w"+text[i:]) {
+			return true
+		}
+	}
+	return false
+}
+
+// quotedMessages returns the cells of a page's table columns that quote messages.
+func quotedMessages(markdown string) (messages []string) {
+	column := -1
+	for line := range strings.Lines(markdown) {
+		cells := strings.Split(line, "|")
+		heading := slices.IndexFunc(cells, func(cell string) bool { return cell == " message " || cell == " what the node says " })
+		switch {
+		case !strings.HasPrefix(line, "|"):
+			column = -1
+		case heading >= 0:
+			column = heading
+		case column >= 0 && !strings.HasPrefix(line, "|---"):
+			messages = append(messages, strings.TrimSpace(cells[column]))
+		}
+	}
+	return messages
+}
+
+// programText returns the source code without its tests. After each file come the values of the
+// strings that the file writes with escaped quotes, or joins with "+".
+func programText(t *testing.T) string {
+	var program strings.Builder
+	each(t, []string{".go"}, func(path, text string) {
+		if strings.HasSuffix(path, "_test.go") {
+			return
+		}
+		program.WriteString(text)
+		file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(file, func(node ast.Node) bool {
+			literal, isLiteral := node.(*ast.BasicLit)
+			_, isSum := node.(*ast.BinaryExpr)
+			if isSum || isLiteral && strings.Contains(literal.Value, `\"`) {
+				program.WriteString(literalText(node))
+			}
+			return true
+		})
+	})
+	return program.String()
+}
+
+// literalText returns the value of a string literal, or of a sum of literals. A line break stands
+// for any other node.
+func literalText(node ast.Node) string {
+	switch node := node.(type) {
+	case *ast.BasicLit:
+		if value, err := strconv.Unquote(node.Value); err == nil {
+			return value
+		}
+	case *ast.BinaryExpr:
+		if node.Op == token.ADD {
+			return literalText(node.X) + literalText(node.Y)
+		}
+	}
+	return "\n"
+}
