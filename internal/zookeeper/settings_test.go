@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the table of settings in docs/operate/zookeeper.md")
+var update = flag.Bool("update", false, "write the table of settings in docs/reference/zookeeper.md")
 
 const (
-	settingsPage  = "../../docs/operate/zookeeper.md"
-	settingsBegin = "<!-- settings: generated from internal/zookeeper/settings.go -->\n"
+	settingsPage  = "../../docs/reference/zookeeper.md"
+	settingsBegin = "<!-- settings: generated, do not edit -->\n"
 	settingsEnd   = "<!-- end of settings -->\n"
 )
 
