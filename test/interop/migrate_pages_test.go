@@ -75,7 +75,7 @@ func TestMigrationFromZooKeeperPage(t *testing.T) {
 	p.Run("migrate zookeeper", "The cluster can be migrated")
 
 	migration := p.Start("--execute").Prints("Step 2 of 5")
-	gregor := p.Start("server-start")
+	gregor := p.Start("server-start").PrintsAsShown()
 	migration.Prints("Step 3 of 5").Interrupt()
 	p.Run("--rollback", "nothing of gregor is in ZooKeeper")
 	gregor.Exits(1).Prints("rolled back")

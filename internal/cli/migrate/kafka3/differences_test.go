@@ -16,11 +16,11 @@ func TestManualHasTheWholeList(t *testing.T) {
 		}
 		table += fmt.Sprintf("| %s | %s. | %s. |\n", concerns, d.what, d.advice)
 	}
-	page, err := os.ReadFile("../../../../docs/operate/migration.md")
+	page, err := os.ReadFile("../../../../docs/reference/migration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(page), table+"\n") {
-		t.Errorf("docs/operate/migration.md must have this table:\n%s", table)
+		t.Errorf("docs/reference/migration.md must have this table:\n%s", table)
 	}
 }
