@@ -48,7 +48,7 @@ GOTEST = -vet=off -p $(AT_ONCE) -count=1 -timeout 20m $(TESTFLAGS)
 # GNU make 3.81, which macOS has, refuses this option.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 
-SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
+SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd examples internal packaging test .ci 2>/dev/null)
 
 # The text after ## is the line of a target in `make help`, and ##@ starts a group there. No such target is a file.
 DESCRIBED := ^[a-z0-9-]+:.* \#\#
@@ -74,10 +74,10 @@ clean: ## removes build/
 
 ##@ Install and release
 
-# PREFIX/lib/gregor gets the program, the samples and the manual, and PREFIX/bin links to the program. DESTDIR is for packagers.
+# PREFIX/lib/gregor gets the program and the files in SHIPPED, and PREFIX/bin links to the program. DESTDIR is for packagers.
 # bin/gregor builds only if it must, so that `sudo make install` after `make` needs no Go.
 PREFIX ?= /usr/local
-SHIPPED = config docs LICENSE README.md CHANGELOG.md SECURITY.md
+SHIPPED = config docs examples LICENSE README.md CHANGELOG.md SECURITY.md
 prefix  = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 home    = $(prefix)/lib/gregor
 
@@ -285,6 +285,7 @@ vet: ## runs go vet for Linux, macOS and Windows
 	GOOS=darwin $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 	$(GO) -C packaging vet ./...
+	$(GO) -C examples/go vet ./...
 
 # `go run` would ask the network at each call. The path has the versions, because a linter cannot read packages of a newer Go.
 LINTERS := build/linters/$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))-$(notdir $(STATICCHECK))-$(notdir $(ERRCHECK))
@@ -295,10 +296,11 @@ $(LINTERS)/errcheck:
 	GOBIN='$(CURDIR)/$(LINTERS)' $(GO) install $(STATICCHECK)
 	GOBIN='$(CURDIR)/$(LINTERS)' $(GO) install $(ERRCHECK)
 
-# packaging is a module of its own.
+# packaging and examples/go are modules of their own.
 staticcheck: linters ## runs staticcheck
 	$(LINTERS)/staticcheck ./...
 	cd packaging && ../$(LINTERS)/staticcheck ./...
+	cd examples/go && ../../$(LINTERS)/staticcheck ./...
 
 # In these folders an ignored error can lose data. Code that ignores an error on purpose assigns it to _.
 errcheck: linters ## looks for ignored errors in the code that stores data

@@ -69,6 +69,7 @@ func TestArchive(t *testing.T) {
 		return user.start("sh", "-c", "cd /opt/gregor; exec bin/kafka-server-start.sh config/server.properties").await(`\[node\] started`)
 	}
 	broker := install(dist())
+	user.sh("cd /opt/gregor; test -r docs/applications/python.md -a -r examples/python/orders.py")
 	user.produce(local, "old")
 	user.tutorial()
 	broker.stop(0)
