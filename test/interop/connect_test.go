@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestConnectPage runs the Kafka Connect and MirrorMaker 2 examples in docs/applications/kafka-connect.md, with the
-// properties files shown there.
+// TestConnectPage runs the Kafka Connect and MirrorMaker 2 examples in
+// docs/applications/kafka-connect.md, with the properties files shown there.
 func TestConnectPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/applications/kafka-connect.md")
@@ -24,7 +24,7 @@ func TestConnectPage(t *testing.T) {
 	p.Start("connect-standalone.sh")
 	p.Run("--topic orders", "first order")
 
-	p.Start("gregor up").Prints("Ctrl-C")
+	p.Start("gregor up").PrintsAsShown()
 	p.Start("connect-mirror-maker.sh")
 	p.Run("--topic main.orders", "first order")
 
