@@ -11,6 +11,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/refusal"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
@@ -50,7 +51,7 @@ func TestRefusedBatchesAreListedByTheirReason(t *testing.T) {
 func TestAMissingTopicIsListedUntilItExists(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
-	c.Ask(9, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("soon")}}})
+	c.Ask(9, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("soon")}, {Topic: new(ident.ProbeTopic)}}})
 	expectRefusals(t, c.refusals(), "unknown_topic soon")
 	tb.createTopic("soon", 1)
 	expectRefusals(t, c.refusals())

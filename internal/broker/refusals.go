@@ -91,6 +91,8 @@ func noteMissingTopic(r *server.Request, topic string, code int16) {
 	switch {
 	case code == topicDenied, code == kerr.LeaderNotAvailable.Code, ident.IsInternal(topic):
 		return // A denial has a row of its own, and the other topics appear by themselves.
+	case topic == ident.ProbeTopic:
+		return // A tool has checked its permissions, and nobody misses this topic.
 	case code != kerr.UnknownTopicOrPartition.Code:
 		message = "The topic does not exist, and cannot be created: " + kerr.ErrorForCode(code).Error()
 	}

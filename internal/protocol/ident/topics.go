@@ -14,6 +14,10 @@ const (
 	MetadataTopic = "__cluster_metadata"
 )
 
+// ProbeTopic is a name that only a wildcard ACL is expected to match. A tool asks for this topic to
+// find out whether its user may describe all topics.
+const ProbeTopic = "-any-topic-at-all-"
+
 // IsInternal reports whether a topic belongs to a coordinator. Kafka marks only these three topics
 // as internal, and treats RemoteLogTopic like a topic of a user.
 func IsInternal(topic string) bool {

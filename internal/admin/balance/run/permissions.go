@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,9 +77,6 @@ func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 	return errors.Join(append(missing, client.editTopics(ctx, edits, true))...)
 }
 
-// unusedTopic is a topic name that only a wildcard ACL is expected to match.
-const unusedTopic = "-any-topic-at-all-"
-
 // checkSeesAll fails if ACLs hide any topic from the user. Metadata responses silently omit hidden
 // topics, so a broker could appear empty while it still has replicas.
 //
@@ -99,8 +97,8 @@ func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribe
 	if err != nil {
 		return err
 	}
-	_, err = c.someTopics(ctx, append(denied, unusedTopic))
-	if hidden, ok := errors.AsType[*Denied](err); ok && hidden.Topic == unusedTopic {
+	_, err = c.someTopics(ctx, append(denied, ident.ProbeTopic))
+	if hidden, ok := errors.AsType[*Denied](err); ok && hidden.Topic == ident.ProbeTopic {
 		return &Denied{Operation: toDescribe, Topic: "*"}
 	}
 	return err
