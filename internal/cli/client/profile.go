@@ -48,7 +48,7 @@ func (c *Connection) Fill(io tool.IO) (origin string, err error) {
 	if err != nil && (c.Profile.Seen() || c.isOnlyForRegistry || variable == "" && !c.Bootstrap.Seen() && !c.Sets(BootstrapKey)) {
 		return "", err
 	}
-	if p == nil && variable == "" && !c.isTarget {
+	if p == nil && variable == "" && !c.isTarget && !c.hasAddressOnlyInSettings() {
 		return "", nil
 	}
 	if p == nil && c.isOnlyForRegistry {
@@ -80,6 +80,12 @@ func (c *Connection) Fill(io tool.IO) (origin string, err error) {
 	}
 	c.profile = p
 	return fmt.Sprintf("the profile %s (%s)", p.name, c.Bootstrap.Value()), p.resolveBelow(own, io.Err)
+}
+
+// hasAddressOnlyInSettings reports whether the tool would miss its address, although its settings
+// have one. A tool with a default address keeps that default, as Kafka's tool does.
+func (c *Connection) hasAddressOnlyInSettings() bool {
+	return !c.isOnlyForRegistry && c.Bootstrap.Value() == "" && c.Sets(BootstrapKey)
 }
 
 func (c *Connection) supply(source, address string) (origin string, err error) {

@@ -119,7 +119,7 @@ func buildList(f *tool.Flags) tool.Action {
 
 func (s *session) printTopics() {
 	if len(s.topics) == 0 {
-		s.say("The trash is empty.")
+		s.say("The trash is empty. It keeps deleted topics only while %s is above 0.", metadata.TrashRetentionKey)
 		return
 	}
 	rows := [][]string{{"TOPIC", "ID", "PARTITIONS", "DELETED", "EXPIRES", "STATE"}}
