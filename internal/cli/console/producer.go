@@ -238,7 +238,7 @@ func sendError(r *kgo.Record, err error) string {
 	case errors.Is(err, kerr.InvalidRecord):
 		text := tool.KafkaMessage(err, nil)
 		if r.Key == nil {
-			text += " It has no key, which a topic with cleanup.policy=compact demands (--reader-property parse.key=true)."
+			text += " It has no key. If the topic has cleanup.policy=compact, that is the cause (--reader-property parse.key=true)."
 		}
 		return text +
 			" If the topic has schema validation, the cause may be that the record names no registered schema (--reader-property schema.registry.url=...)."

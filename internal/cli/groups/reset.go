@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,11 +140,11 @@ func (f *options) resetScope(ctx context.Context, c *groupsClient, group string,
 	if err != nil {
 		return nil, err
 	}
-	var all []ident.TopicPartition
-	for tp := range committed {
-		all = append(all, tp)
+	if len(committed) == 0 {
+		fmt.Fprintln(c.io.Err, tool.Cell("WARN The group '"+group+"' has no offsets, so --all-topics resets nothing. "+
+			"Check the group's name, or name the topics."))
 	}
-	return all, nil
+	return slices.Collect(maps.Keys(committed)), nil
 }
 
 // committed returns the group's committed offsets.

@@ -95,7 +95,7 @@ func (e *handshakeError) explain() string {
 	}
 	switch alert := neterr.TLSAlert(e.err); {
 	case errors.As(e.err, new(tls.RecordHeaderError)):
-		return "the client does not speak TLS, but this listener does; set security.protocol=SSL in the client"
+		return "the client does not speak TLS, but this listener does; set security.protocol=SSL or SASL_SSL in the client"
 	case alert != nil:
 		return fmt.Sprintf("the client refuses the TLS connection (%v); it must trust the certificate in ssl.keystore", alert)
 	}

@@ -27,7 +27,7 @@ func TestFailedHandshakeIsExplained(t *testing.T) {
 		"it must trust the certificate in ssl.keystore": func(c net.Conn) {
 			_ = tls.Client(c, &tls.Config{ServerName: "localhost"}).Handshake()
 		},
-		"set security.protocol=SSL in the client": func(c net.Conn) { _, _ = c.Write(make([]byte, 64)) },
+		"set security.protocol=SSL or SASL_SSL in the client": func(c net.Conn) { _, _ = c.Write(make([]byte, 64)) },
 	} {
 		client, err := net.Dial("tcp", l.Addr().String())
 		if err != nil {
