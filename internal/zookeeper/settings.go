@@ -27,7 +27,7 @@ type setting struct {
 }
 
 // settings lists all settings of ZooKeeper 3.8 and 3.9. Any other setting causes a warning. To
-// regenerate the table in docs/operate/zookeeper.md from this list, run
+// regenerate the table in docs/reference/zookeeper.md from this list, run
 //
 //	go test ./internal/zookeeper -run TestSettingsPage -update
 var settings = []setting{

@@ -1,5 +1,5 @@
 // Package audit records logins, denied requests and administrative changes as JSON lines in a file
-// or a topic. docs/operate/security/audit.md describes the fields.
+// or a topic. docs/reference/audit-log.md describes the fields.
 //
 // Recording an event never blocks. Two limits can drop events instead, and a later event reports
 // how many were dropped:

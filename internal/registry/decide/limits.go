@@ -12,7 +12,7 @@ import (
 )
 
 // These limits apply to new registrations and updates, but not to data that is already stored.
-// Package schema has further limits; see docs/applications/schema-registry.md.
+// Package schema has further limits; see docs/reference/schema-registry.md.
 const (
 	MaxSubjectBytes = 1024
 	// MaxMetadataBytes limits the JSON of one version's metadata and rules, and the JSON of one

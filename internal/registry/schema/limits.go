@@ -2,7 +2,7 @@ package schema
 
 import "errors"
 
-// The limits of a schema. docs/applications/schema-registry.md states them.
+// The limits of a schema. docs/reference/schema-registry.md states them.
 const (
 	// MaxBytes limits the length of one schema text, in the form that is stored.
 	MaxBytes = 1_000_000

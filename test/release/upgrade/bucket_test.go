@@ -41,7 +41,7 @@ func startArchive(t *testing.T, start func(extra ...string) *site) *archive {
 
 // awaitFirstSegmentDeleted waits until the followers have deleted their first local segment too. A
 // replica that restarts with it cannot rule out that an older release is deleting the remote copy,
-// and keeps its local segments for five minutes (docs/operate/tiered-storage.md).
+// and keeps its local segments for five minutes (docs/reference/tiered-storage.md).
 func (a *archive) awaitFirstSegmentDeleted() {
 	for _, n := range a.nodes {
 		kit.Eventually(a.t, func() error {
