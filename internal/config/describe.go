@@ -18,7 +18,7 @@ type Entry struct {
 	Sensitive bool
 	ReadOnly  bool
 	Synonyms  []Synonym // Synonyms lists all sources of the value, in order of precedence.
-	Doc       string    // "" if there is no documentation
+	Doc       string    // see [Key.Documentation]; "" for an unknown setting
 }
 
 // Synonym is one source of a value.
@@ -88,7 +88,7 @@ func (l *Live) DescribeDefaults() []Entry {
 			if k := Lookup(ScopeBroker, name); k == nil || k.Sensitive() {
 				e.Sensitive, e.Value = true, nil
 			} else {
-				e.Type, e.ReadOnly, e.Doc = k.Type, k.Update == ReadOnly, doc(k)
+				e.Type, e.ReadOnly, e.Doc = k.Type, k.Update == ReadOnly, k.Documentation()
 			}
 			e.Synonyms = []Synonym{{Name: name, Value: e.Value, Source: SourceClusterDefault}}
 			entries = append(entries, e)
@@ -134,7 +134,7 @@ func (k *Key) dynamicOnly() bool {
 }
 
 func (k *Key) entry(v *Values) Entry {
-	e := Entry{Name: k.Name, Type: k.Type, Sensitive: k.Sensitive(), Doc: doc(k)}
+	e := Entry{Name: k.Name, Type: k.Type, Sensitive: k.Sensitive(), Doc: k.Documentation()}
 	if _, ok := v.Text(k.Name); ok && !e.Sensitive {
 		text := k.format(v.value(k.Name, k.Type))
 		e.Value = &text
@@ -215,17 +215,4 @@ func (k *Key) format(v any) string {
 		return v
 	}
 	return ""
-}
-
-// doc returns a short description of a key: its type, its valid values, and a note if gregor does
-// not support the key as Kafka does.
-func doc(k *Key) string {
-	s := strings.ToLower(k.Type.String())
-	if k.ValidText != "" {
-		s += ", valid: " + k.ValidText
-	}
-	if effect := k.Effect(); effect != "" {
-		s += "; " + effect
-	}
-	return s
 }

@@ -1,6 +1,7 @@
 // Package config parses, validates and describes Kafka's settings. One table, in the folder facts,
 // contains the type, default, valid values and update mode of each broker, topic, group and
-// client-metrics key of Apache Kafka 4.4, and of the broker keys that exist only in 3.9.
+// client-metrics key of Apache Kafka 4.4, and of the broker keys that exist only in 3.9. The
+// folder meanings says in a sentence what each key does; see [Key.Meaning].
 //
 // [ParseBroker] turns the properties of a broker into [Values]. [Live] holds the current values of
 // a running broker: the static properties from its file, overridden by the dynamic cluster-wide

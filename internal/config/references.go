@@ -112,7 +112,7 @@ func (r *resolver) replace(k *Key, name, text string) (replacement, error) {
 		return replacement{}, err
 	}
 	if _, err := k.Parse(replaced.text); err != nil && len(replaced.values) > 0 {
-		return replacement{}, fmt.Errorf("the provider's value is not a valid %s", doc(k))
+		return replacement{}, fmt.Errorf("the provider's value is not a valid %s", k.TypeInWords())
 	}
 	return replaced, nil
 }

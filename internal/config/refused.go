@@ -7,15 +7,17 @@ import (
 	"strings"
 )
 
+const ignoredPrefix = "without effect: "
+
 // Effect explains why the setting does not work as in Kafka. It returns "" for a supported setting.
 func (k *Key) Effect() string {
 	switch k.Status {
 	case Refused:
 		return "only the default is accepted: " + k.Why
 	case Irrelevant:
-		return "without effect: " + k.Why
+		return ignoredPrefix + k.Why
 	case Later:
-		return "without effect: " + missingFeatures[k.Why] + " are not supported in this version"
+		return ignoredPrefix + missingFeatures[k.Why] + " are not supported in this version"
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -356,7 +357,8 @@ func TestConfigsAreDescribed(t *testing.T) {
 	}
 	one := ask(4, kmsg.ConfigResourceTypeBroker, "1", "listeners", "no.such")
 	if len(one.Configs) != 1 || one.Configs[0].Source != kmsg.ConfigSourceStaticBrokerConfig || len(one.Configs[0].ConfigSynonyms) != 2 ||
-		one.Configs[0].ConfigType != kmsg.ConfigTypeList || text(one.Configs[0].Documentation) == "null" {
+		one.Configs[0].ConfigType != kmsg.ConfigTypeList ||
+		text(one.Configs[0].Documentation) != config.Lookup(config.ScopeBroker, "listeners").Meaning() {
 		t.Errorf("%+v", one.Configs)
 	}
 	for _, r := range []struct {
