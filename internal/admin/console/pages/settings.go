@@ -94,7 +94,7 @@ func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error
 		func(c setting) view.Row {
 			return view.Row{
 				view.Text(c.Name).To(s.path(), "name", r.name(), "key", c.Name), settingValue(c.Name, c.Value, c.IsSensitive),
-				source(c.Source), view.Label(cmp.Or(meaning(c.Name), text(c.Documentation))).As(view.Muted),
+				source(c.Source), view.Sentences(text(c.Documentation)).As(view.Muted),
 			}
 		})
 	p.Add(view.Section{Table: table})
@@ -109,7 +109,7 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 	if len(table.Rows) == 0 {
 		table.Rows = []view.Row{{source(c.Source), view.Text(c.Name), settingValue(c.Name, c.Value, c.IsSensitive)}}
 	}
-	p.Add(view.Section{Title: c.Name, Note: meaning(c.Name) + " " + text(c.Documentation), Table: table})
+	p.Add(view.Section{Title: c.Name, Note: text(c.Documentation) + s.typeNote(c.Name), Table: table})
 	if c.ReadOnly {
 		p.Add(view.Section{Note: "To change this setting, edit the broker's file and restart it."})
 		return
@@ -131,6 +131,19 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 		}
 		p.Add(form)
 	}
+}
+
+// typeNote returns a sentence with the type and the valid values of a setting, or "" if the setting
+// is unknown.
+func (s settings) typeNote(key string) string {
+	scope := map[settings]config.Scope{
+		topicSettings: config.ScopeTopic, groupSettings: config.ScopeGroup, brokerSettings: config.ScopeBroker,
+	}[s]
+	k := config.Lookup(scope, key)
+	if k == nil {
+		return ""
+	}
+	return " Type: " + k.TypeInWords() + "."
 }
 
 // risky reports whether every change of a setting needs confirmation, because it can lock out

@@ -38,6 +38,13 @@ func Text(v any) Cell {
 // Label is like Text, but filters ignore the cell. Use it for text that most rows contain.
 func Label(text string) Cell { return Text(text).FoundBy("") }
 
+// Sentences is like Label, but has room for an explanation of a few sentences.
+func Sentences(text string) Cell {
+	c := Label(text)
+	c.Text = Line(text, 1000)
+	return c
+}
+
 // Bytes returns a cell with a size. A negative n means unknown.
 func Bytes(n int64) Cell {
 	if n < 0 {
