@@ -57,7 +57,7 @@ func (k *Key) Documentation() string {
 	return k.Meaning() + " gregor ignores it: " + strings.TrimPrefix(k.Effect(), ignoredPrefix) + "."
 }
 
-// Subjects returns the keys of a scope, grouped for a reader. The caller must not change the result.
+// Subjects returns the keys of a scope, grouped for a reader. The caller must not change them.
 func Subjects(scope Scope) []Subject { return explained().subjects[scope] }
 
 func (e *explanations) read(scope Scope) error {

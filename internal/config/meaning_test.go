@@ -53,8 +53,8 @@ func TestMeaningsNameTheirUnit(t *testing.T) {
 	}
 }
 
-// dottedName matches what looks like the name of a setting. Paths and the names of Java classes have
-// other characters next to their dots.
+// dottedName matches what looks like the name of a setting. It skips paths, and the names of Java
+// classes.
 var dottedName = regexp.MustCompile(`(^| )([a-z][a-z0-9]*(?:\.[a-z][a-z0-9]*)+)([ ,;:=]|\.$|\. )`)
 
 func TestMeaningsNameOnlySettingsThatExist(t *testing.T) {

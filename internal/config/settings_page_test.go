@@ -24,7 +24,7 @@ const settingsIntroduction = `# Settings
 
 This page lists every setting of topics, brokers, groups and client metrics. They are the settings of Apache Kafka 4.4, those of
 Kafka 3.9 for ZooKeeper, and gregor's own. [Change a setting](../operate/settings.md) has the commands. The ZooKeeper server has
-[its own settings](zookeeper.md), and so has a [schema registry that runs without a broker](../applications/schema-registry.md).
+[its own settings](zookeeper.md#settings), and so has a [separate schema registry](schema-registry.md#settings-of-a-separate-registry).
 
 A setting can have a value in several places. The first of these places that has a value wins:
 
@@ -261,7 +261,8 @@ func readableDefault(k *Key) string {
 		return size
 	}
 	const second, minute, hour, day = 1000, 60 * 1000, 60 * 60 * 1000, 24 * 60 * 60 * 1000
-	ownMs := map[string]int64{"ms": 1, "millis": 1, "seconds": second, "minutes": minute, "hours": hour}[k.Name[strings.LastIndex(k.Name, ".")+1:]]
+	suffix := k.Name[strings.LastIndex(k.Name, ".")+1:]
+	ownMs := map[string]int64{"ms": 1, "millis": 1, "seconds": second, "minutes": minute, "hours": hour}[suffix]
 	for _, unit := range []struct {
 		name string
 		ms   int64
