@@ -35,8 +35,9 @@ var kafkaVersions = strings.Fields(`
 	61:0-0 64:0-0 65:0-0 66:0-2 68:0-1 69:0-1 71:0-0 72:0-0 74:0-1 75:0-0 76:1-1 77:1-1 78:1-2 79:1-2 80:0-1 81:0-0 83:0-0
 	84:0-0 85:0-1 86:0-0 87:0-1 88:0-1 89:0-1 90:0-1 91:0-0 92:0-0 93:0-0 94:0-0`)
 
-// docs/reference/compatibility.md is generated from the tables of APIs: `go test ./internal/broker -run
-// Compatibility -update` writes it.
+// docs/reference/compatibility.md is generated from the tables of APIs:
+//
+//	go test ./internal/broker -run Compatibility -update
 func TestCompatibilityPage(t *testing.T) {
 	b := new(Broker)
 	table := b.tableOf(append(b.apis(), b.quorumAPIs()...))

@@ -1,6 +1,6 @@
 package broker
 
-// testedPrograms is the section of docs/reference/compatibility.md about the programs that tests run.
+// testedPrograms is the section of the compatibility page about the programs that tests run.
 const testedPrograms = `## Tested programs
 
 The project's [tests](../testing.md) run these programs against gregor. Some run for every change of gregor. The slower ones run only
