@@ -55,12 +55,9 @@ case, as in ` + "`listener.name.external.ssl.keystore.location`" + `. The broker
 // readOnlyAtStart lists the settings for which a change at run time is accepted, as in Kafka, but
 // which a node reads only once, during its start.
 var readOnlyAtStart = map[string]string{
-	"num.recovery.threads.per.data.dir":            onlyFromFile,
-	"producer.id.expiration.ms":                    onlyFromFile,
+	"num.recovery.threads.per.data.dir":            "restart (a value that is set at run time is accepted, but has no effect)",
 	"remote.log.index.file.cache.total.size.bytes": "restart (a value that is set at run time applies from the next start)",
 }
-
-const onlyFromFile = "restart (a value that is set at run time is accepted, but has no effect)"
 
 // docs/reference/settings.md is generated from the folders facts and meanings:
 //

@@ -73,7 +73,6 @@ func (n *Node) lockDirs(v *config.Values) error {
 		Config:                  defaults.Log,
 		Logger:                  n.logs.Part("log"),
 		RecoveryThreads:         v.Int("num.recovery.threads.per.data.dir"),
-		ProducerExpirationMs:    v.Int64("producer.id.expiration.ms"),
 		ProducerCheckInterval:   v.Millis("producer.id.expiration.check.interval.ms"),
 		RetentionCheckInterval:  v.Millis("log.retention.check.interval.ms"),
 		InitialTaskDelay:        max(v.Millis("log.initial.task.delay.ms"), time.Millisecond),

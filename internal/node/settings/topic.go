@@ -44,6 +44,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 		FlushMs:              v.Int64("flush.ms"),
 		FileDeleteDelayMs:    v.Int64("file.delete.delay.ms"),
 		Preallocate:          v.Bool("preallocate"),
+		ProducerExpirationMs: broker.Int64("producer.id.expiration.ms"),
 		Tiering:              tiering(v),
 		RemoteName:           v.String(metadata.RemoteNameKey),
 	}

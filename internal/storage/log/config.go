@@ -35,6 +35,9 @@ type Config struct {
 	FileDeleteDelayMs int64 // file.delete.delay.ms
 	Preallocate       bool  // preallocate: a new segment file gets its full size at once
 
+	// ProducerExpirationMs is the broker's producer.id.expiration.ms.
+	ProducerExpirationMs int64
+
 	Tiering Tiering
 	// RemoteName is the topic's name in the remote store, or "" if that equals the local name. The
 	// two differ when a deleted topic is restored under a new name.
@@ -108,7 +111,18 @@ func DefaultConfig() *Config {
 		FlushMessages:        math.MaxInt64,
 		FlushMs:              math.MaxInt64,
 		FileDeleteDelayMs:    60_000,
+		ProducerExpirationMs: 24 * 3600 * 1000,
 	}
+}
+
+// producersExpiredAt returns the newest timestamp of a producer that has expired at the given time.
+// No producer expires under a provisional configuration, because the metadata may have a longer
+// producer.id.expiration.ms than the properties file.
+func (c *Config) producersExpiredAt(nowMs int64) int64 {
+	if c.provisional {
+		return math.MinInt64
+	}
+	return nowMs - c.ProducerExpirationMs
 }
 
 // segmentMs returns segment.ms. For a compacted log, the result is capped at max.compaction.lag.ms,

@@ -119,7 +119,6 @@ func Open(o Options) (*Log, error) {
 	}
 	o.FS = cmp.Or[vfs.FS](o.FS, vfs.OS{})
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	o.ProducerExpirationMs = cmp.Or(o.ProducerExpirationMs, 24*3600*1000)
 	l := &Log{o: o, fs: o.FS, dir: o.Dir, now: o.Clock,
 		slog: o.Logger.With("topic", o.Topic, "partition", o.Partition)}
 	l.flush.init()
@@ -312,12 +311,9 @@ func (l *Log) Producers() []producer.State {
 // ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms. It does
 // nothing while the topic's settings are not known for certain (see Config.Provisional).
 func (l Maintenance) ExpireProducers() {
-	if l.config.Load().provisional {
-		return
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.producers.Expire(l.now().UnixMilli() - l.o.ProducerExpirationMs)
+	l.producers.Expire(l.config.Load().producersExpiredAt(l.now().UnixMilli()))
 }
 
 // LatestEpoch returns the epoch of the last records; -1 if unknown.

@@ -56,8 +56,6 @@ type Options struct {
 	// gregor-remote-part, because Apache Kafka does not write that file.
 	Tiered bool
 
-	ProducerExpirationMs int64 // producer.id.expiration.ms; the default is one day
-
 	// Later schedules the deletion of files: it must call remove after the delay, on any goroutine.
 	// If Later is nil, files are deleted at once.
 	Later func(delay time.Duration, remove func())

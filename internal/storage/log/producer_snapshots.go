@@ -189,7 +189,7 @@ func (l *Log) removeSnapshotFiles(offsets []int64) error {
 // deletes damaged snapshots. It returns the offset from which the caller must replay the batches,
 // which is the local start offset if there is no snapshot.
 func (l *Log) restoreSnapshot(end int64) (int64, error) {
-	expired := l.now().UnixMilli() - l.o.ProducerExpirationMs
+	expired := l.config.Load().producersExpiredAt(l.now().UnixMilli())
 	for {
 		i := sort.Search(len(l.snapshots), func(i int) bool { return l.snapshots[i] > end }) - 1
 		for i >= 0 && l.mayHideTransactions(l.snapshots[i]) {

@@ -125,7 +125,7 @@ func TestProducerStateSurvivesRestarts(t *testing.T) {
 
 func TestProducersExpire(t *testing.T) {
 	f := newFixture(t)
-	f.opts.ProducerExpirationMs = 1000
+	f.opts.Config.ProducerExpirationMs = 1000
 	l := f.open()
 	f.append(l, logtest.ProducerBatch(5, 0, 0, "x"))
 	f.append(l, logtest.TxnBatch(6, 0, 0, "x"))

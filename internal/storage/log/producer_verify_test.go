@@ -118,7 +118,7 @@ func TestHeldBatchesAreNotOvertaken(t *testing.T) {
 
 func TestVerificationExpires(t *testing.T) {
 	f := newFixture(t)
-	f.opts.ProducerExpirationMs = 1000
+	f.opts.Config.ProducerExpirationMs = 1000
 	l := f.open()
 	g := f.guard(l, 1, 0, 0)
 	f.clock.Ms += 999

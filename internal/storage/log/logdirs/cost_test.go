@@ -68,7 +68,7 @@ func (d *countingDisk) expect(t *testing.T, step string, most map[vfs.Op]int) {
 
 func openStepped(t *testing.T, fsys vfs.FS) *Dirs {
 	t.Helper()
-	d, err := Open(Options{Paths: []string{"/d"}, FS: fsys, NodeID: 1, ClusterID: "c", Stepped: true, ProducerExpirationMs: 1 << 60})
+	d, err := Open(Options{Paths: []string{"/d"}, FS: fsys, NodeID: 1, ClusterID: "c", Stepped: true})
 	if err != nil {
 		t.Fatal(err)
 	}

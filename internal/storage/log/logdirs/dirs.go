@@ -51,7 +51,6 @@ type Options struct {
 	Logger *slog.Logger
 
 	RecoveryThreads         int           // num.recovery.threads.per.data.dir; the default is 2
-	ProducerExpirationMs    int64         // producer.id.expiration.ms
 	ProducerCheckInterval   time.Duration // producer.id.expiration.check.interval.ms
 	RetentionCheckInterval  time.Duration // log.retention.check.interval.ms
 	InitialTaskDelay        time.Duration // log.initial.task.delay.ms
@@ -461,7 +460,7 @@ func (d *Dirs) makeIn(place *logDir, path string, key ident.TopicPartition, id [
 func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [16]byte, c *log.Config) log.Options {
 	return log.Options{
 		Dir: path, Topic: key.Topic, Partition: key.Partition, TopicID: id, Config: c,
-		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs, Tiered: d.o.Tiered,
+		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, Tiered: d.o.Tiered,
 		Later:    func(delay time.Duration, do func()) { d.background.removeAfter(dir, delay, do) },
 		InTurn:   func(work func(context.Context)) { d.background.inTurn(dir, work) },
 		Watchdog: dir.watchdog,

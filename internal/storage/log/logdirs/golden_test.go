@@ -26,7 +26,7 @@ func kafkaDir(t *testing.T) string {
 func kafkaOptions(dir string) Options {
 	c := log.DefaultConfig()
 	c.IndexIntervalBytes, c.SegmentBytes, c.RetentionMs = 100, 1500, -1
-	return Options{Paths: []string{dir}, NodeID: 1, Config: c, ProducerExpirationMs: 1 << 50}
+	return Options{Paths: []string{dir}, NodeID: 1, Config: c}
 }
 
 // goldenValues returns the records that Apache Kafka wrote to the test data's log, as
