@@ -2,7 +2,7 @@
 //
 // There is no registry. The components of a node keep atomic counters, and each scrape reads them
 // into a new [Page]. [Process] adds the metrics of the process, and package collect adds the
-// metrics of a node.
+// metrics of a node. The [Catalog] describes each metric, for the page and for the manual.
 package metrics
 
 import (
@@ -52,21 +52,18 @@ func (l Labels) With(name, value string) Labels {
 // Label returns a label set that contains a single label.
 func Label(name, value string) Labels { return Labels("").With(name, value) }
 
-// Gauge adds a metric of type gauge to the page. Each name may be added only once.
-func (p *Page) Gauge(name, help string) *Family { return p.add(name, "gauge", help) }
-
-// Counter adds a metric of type counter to the page. Its name must end with _total.
-func (p *Page) Counter(name, help string) *Family { return p.add(name, "counter", help) }
-
-// Histogram adds a metric of type histogram to the page. Add its series with [Family.Times].
-func (p *Page) Histogram(name, help string) *Family { return p.add(name, "histogram", help) }
-
-func (p *Page) add(name, kind, help string) *Family {
+// Add adds a metric to the page, with its type and its help from the [Catalog]. Each name may be
+// added only once. Add panics if the catalog lacks the name, so that no metric is undocumented.
+func (p *Page) Add(name string) *Family {
+	m := metricsByName()[name]
+	if m == nil {
+		panic("metrics: " + name + " is not in the catalog")
+	}
 	f := &Family{name: name}
-	if p.OpenMetrics && kind == "counter" {
+	if p.OpenMetrics && m.Type == counter {
 		name = strings.TrimSuffix(name, "_total")
 	}
-	f.chunks = [][]byte{fmt.Appendf(nil, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)}
+	f.chunks = [][]byte{fmt.Appendf(nil, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, m.Help, m.Type)}
 	p.families = append(p.families, f)
 	return f
 }

@@ -18,28 +18,28 @@ import (
 // pauses use the JVM's metric names, because existing Kafka dashboards query those names.
 func Process(p *Page) {
 	build := Label("version", buildinfo.Version()).With("commit", buildinfo.Commit())
-	p.Gauge("gregor_build_info", "The version and the commit of this program.").Int(build, 1)
-	p.Gauge("gregor_time_seconds", "The clock of this machine.").Float("", float64(time.Now().UnixMilli())/1e3)
+	p.Add("gregor_build_info").Int(build, 1)
+	p.Add("gregor_time_seconds").Float("", float64(time.Now().UnixMilli())/1e3)
 	samples := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	runtimemetrics.Read(samples)
-	memory := p.Gauge("jvm_memory_used_bytes", "The heap and the stacks of Go.")
+	memory := p.Add("jvm_memory_used_bytes")
 	memory.Int(Label("area", "heap"), int64(samples[0].Value.Uint64()))
 	memory.Int(Label("area", "nonheap"), int64(samples[1].Value.Uint64()))
 	var gc debug.GCStats
 	debug.ReadGCStats(&gc)
-	pauses := p.add("jvm_gc_collection_seconds", "summary", "Pauses for the garbage collector of Go.")
+	pauses := p.Add("jvm_gc_collection_seconds")
 	pauses.line("_count", Label("gc", "go"), fmt.Append(nil, gc.NumGC))
 	pauses.line("_sum", Label("gc", "go"), fmt.Append(nil, gc.PauseTotal.Seconds()))
-	p.Gauge("go_goroutines", "Goroutines.").Int("", int64(runtime.NumGoroutine()))
+	p.Add("go_goroutines").Int("", int64(runtime.NumGoroutine()))
 
 	if runtime.GOOS != "linux" {
 		return
 	}
-	p.Gauge("jvm_threads_current", "Threads of the operating system.").Count("", ProcValue("status", "Threads:"))
-	p.Gauge("process_resident_memory_bytes", "Resident memory.").Count("", ProcValue("status", "VmRSS:")<<10)
-	p.Gauge("process_max_fds", "The limit of file descriptors.").Count("", ProcValue("limits", "Max open files"))
-	p.Gauge("process_open_fds", "Open file descriptors.").Count("", openFiles())
-	p.Counter("process_cpu_seconds_total", "Processor time.").Float("", CPUSeconds())
+	p.Add("jvm_threads_current").Count("", ProcValue("status", "Threads:"))
+	p.Add("process_resident_memory_bytes").Count("", ProcValue("status", "VmRSS:")<<10)
+	p.Add("process_max_fds").Count("", ProcValue("limits", "Max open files"))
+	p.Add("process_open_fds").Count("", openFiles())
+	p.Add("process_cpu_seconds_total").Float("", CPUSeconds())
 }
 
 // ProcValue finds the line of /proc/self/file that starts with name, and returns the number that

@@ -25,7 +25,7 @@ func serveZookeeperMetrics(addr string, s *zookeeper.Server, log *slog.Logger) (
 			collect.Certificates(page, s.Certificates())
 			all := s.Metrics()
 			for _, name := range slices.Sorted(maps.Keys(all)) {
-				page.Gauge(name, "As in the answer to mntr.").Float("", all[name])
+				page.Add(name).Float("", all[name])
 			}
 		},
 	}), nil

@@ -6,10 +6,9 @@ func (s *scrape) audit() {
 	if s.Audit == nil {
 		return
 	}
-	written := s.Counter("gregor_audit_written_events_total", "Events that the audit log has stored.")
-	waiting := s.Gauge("gregor_audit_waiting_events", "Events in the queue of the audit log.")
-	dropped := s.Counter("gregor_audit_dropped_events_total",
-		"Events that the audit log has only counted: one source caused too many (rate), or there was no room (full).")
+	written := s.Add("gregor_audit_written_events_total")
+	waiting := s.Add("gregor_audit_waiting_events")
+	dropped := s.Add("gregor_audit_dropped_events_total")
 	for _, stats := range s.Audit.Stats() {
 		destination := metrics.Label("destination", stats.Destination)
 		written.Int(destination, stats.Written)

@@ -13,8 +13,7 @@ func Certificates(page *metrics.Page, certificates []tls.Used) {
 	if len(certificates) == 0 {
 		return
 	}
-	expiry := page.Gauge("gregor_certificate_expiry_timestamp_seconds",
-		"When a certificate of this node, or an authority that it depends on, expires.")
+	expiry := page.Add("gregor_certificate_expiry_timestamp_seconds")
 	for _, c := range certificates {
 		labels := metrics.Label("role", c.Role()).With("subject", tls.DN(c.RawSubject)).With("issuer", tls.DN(c.RawIssuer))
 		expiry.Int(labels.With("serial", c.SerialNumber.Text(16)).With("use", strings.Join(c.Uses, ", ")), c.NotAfter.Unix())

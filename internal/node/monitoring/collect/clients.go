@@ -5,7 +5,7 @@ import "gregor/internal/base/metrics"
 // clients adds the metrics that clients have pushed (KIP-714). Their names become label values, so
 // that a client cannot forge a metric of the broker.
 func (s *scrape) clients() {
-	f := s.Gauge("gregor_client_metric", "The latest value that a client has pushed.")
+	f := s.Add("gregor_client_metric")
 	for _, push := range s.Broker.Telemetry.Latest(s.Broker.Telemetry.Clock.MonotonicMs()) {
 		client := metrics.Label("client_id", push.ID).With("client_instance_id", push.Instance.String()).With("principal", push.Principal)
 		seen := map[metrics.Labels]bool{}

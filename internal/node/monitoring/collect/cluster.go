@@ -40,7 +40,7 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 // sum over all nodes is correct, and has no value while no controller is active.
 func (s *scrape) cluster() {
 	active := s.Controller.Active()
-	sizes := s.Gauge("kafka_topic_partitions", "Partitions of a topic.")
+	sizes := s.Add("kafka_topic_partitions")
 	for t := range s.image.Topics() {
 		if active && s.admit(1) {
 			sizes.Int(metrics.Label("topic", t.Name), int64(len(t.Partitions)))
@@ -54,24 +54,23 @@ func (s *scrape) cluster() {
 			alive++
 		}
 	}
-	gauge := func(name, help string, value int) {
-		f := s.Gauge(name, help)
+	gauge := func(name string, value int) {
+		f := s.Add(name)
 		if active {
 			f.Int("", int64(value))
 		}
 	}
 	const prefix = "kafka_controller_kafkacontroller_"
-	s.Gauge(prefix+"activecontrollercount", "1 at the active controller.").Int("", one(active))
-	gauge("kafka_brokers", "Brokers that clients are told about.", alive)
-	gauge(prefix+"globaltopiccount", "Topics.", s.image.NumTopics())
-	gauge(prefix+"globalpartitioncount", "Partitions.", s.image.NumPartitions())
-	gauge(prefix+"offlinepartitionscount", "Partitions without a leader.", s.image.NumLeaderless())
-	gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.", s.image.NumNotPreferred())
-	gauge(prefix+"activebrokercount", "Brokers that are not fenced.", alive)
-	gauge(prefix+"fencedbrokercount", "Fenced brokers.", fenced)
-	s.Counter("gregor_leader_elections_total", "Changes of partition leaders.").Int("", s.elections.Load())
-	s.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Elections that may have lost records.").Int("",
-		s.unclean.Load())
+	s.Add(prefix+"activecontrollercount").Int("", one(active))
+	gauge("kafka_brokers", alive)
+	gauge(prefix+"globaltopiccount", s.image.NumTopics())
+	gauge(prefix+"globalpartitioncount", s.image.NumPartitions())
+	gauge(prefix+"offlinepartitionscount", s.image.NumLeaderless())
+	gauge(prefix+"preferredreplicaimbalancecount", s.image.NumNotPreferred())
+	gauge(prefix+"activebrokercount", alive)
+	gauge(prefix+"fencedbrokercount", fenced)
+	s.Add("gregor_leader_elections_total").Int("", s.elections.Load())
+	s.Add("kafka_controller_controllerstats_uncleanleaderelections_total").Int("", s.unclean.Load())
 }
 
 func one(yes bool) int64 {
@@ -95,15 +94,15 @@ func (s *scrape) quorum() {
 	}
 	const prefix = "kafka_server_raftmetrics_"
 	commits := s.recent.times("commits", s.Controller.CommitTimes())
-	s.Gauge(prefix+"current_state", "The role of this node for the metadata log.").Int(metrics.Label("current_state", state), 1)
-	s.Gauge(prefix+"current_leader", "The leader of the metadata log, or -1.").Int("", int64(st.Leader))
-	s.Gauge(prefix+"current_epoch", "Its epoch.").Int("", int64(st.Epoch))
-	s.Gauge(prefix+"current_vote", "Whom this node has voted for, or -1.").Int("", int64(st.Vote))
-	s.Gauge(prefix+"high_watermark", "The committed end of the metadata log.").Int("", st.Committed)
-	s.Gauge(prefix+"log_end_offset", "The end of the metadata log.").Int("", st.EndOffset)
-	s.Gauge(prefix+"append_records_rate", "Recent records a second, as leader.").Float("", appended)
-	s.Gauge(prefix+"fetch_records_rate", "Recent records a second, from the leader.").Float("", fetched)
-	s.Gauge(prefix+"commit_latency_avg", "Recent milliseconds until a change is committed.").Float("", averageMs(commits))
+	s.Add(prefix+"current_state").Int(metrics.Label("current_state", state), 1)
+	s.Add(prefix+"current_leader").Int("", int64(st.Leader))
+	s.Add(prefix+"current_epoch").Int("", int64(st.Epoch))
+	s.Add(prefix+"current_vote").Int("", int64(st.Vote))
+	s.Add(prefix+"high_watermark").Int("", st.Committed)
+	s.Add(prefix+"log_end_offset").Int("", st.EndOffset)
+	s.Add(prefix+"append_records_rate").Float("", appended)
+	s.Add(prefix+"fetch_records_rate").Float("", fetched)
+	s.Add(prefix+"commit_latency_avg").Float("", averageMs(commits))
 	if s.ControllerServer == nil {
 		return
 	}
@@ -112,8 +111,8 @@ func (s *scrape) quorum() {
 	for i := range stats.APIs {
 		requests += stats.APIs[i].Requests.Load()
 	}
-	s.Counter(channel+"request_total", "Requests to the controller listener.").Int("", requests)
-	s.Counter(channel+"response_total", "Responses of the controller listener.").Int("", stats.Responses.Load())
-	s.Counter(channel+"incoming_byte_total", "Bytes to the controller listener.").Int("", stats.Received.Load())
-	s.Counter(channel+"outgoing_byte_total", "Bytes from the controller listener.").Int("", stats.Sent.Load())
+	s.Add(channel+"request_total").Int("", requests)
+	s.Add(channel+"response_total").Int("", stats.Responses.Load())
+	s.Add(channel+"incoming_byte_total").Int("", stats.Received.Load())
+	s.Add(channel+"outgoing_byte_total").Int("", stats.Sent.Load())
 }

@@ -151,7 +151,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 	}
 	s.leaderlessPartitions()
 	s.refusals()
-	s.Gauge("gregor_metrics_dropped_series", "Series that this page lacks because of metrics.max.series.").Int("", int64(s.dropped))
+	s.Add("gregor_metrics_dropped_series").Int("", int64(s.dropped))
 }
 
 // addSorted adds a series for each key, with the key as a label.

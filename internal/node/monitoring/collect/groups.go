@@ -38,7 +38,7 @@ func ask[R any](ctx context.Context, start func(done func(*R))) *R {
 
 // groups adds the metrics of the groups that this broker coordinates.
 func (s *scrape) groups(ctx context.Context) {
-	rebalances := s.Counter("gregor_group_rebalances_total", "New generations of classic groups, and new epochs of other groups.")
+	rebalances := s.Add("gregor_group_rebalances_total")
 	addSorted(rebalances, "type", s.Broker.Groups.Rebalances())
 	all := s.askCoordinators(ctx)
 	s.lags(all, s.measure(ctx, all))
@@ -47,12 +47,12 @@ func (s *scrape) groups(ctx context.Context) {
 // lags adds the offset and the lag of consumer groups in each partition. The entries for the same
 // group and topic must be adjacent in the slice.
 func (s *scrape) lags(all []position, lags []lag.Lag) {
-	offset := s.Gauge("kafka_consumergroup_current_offset", "The committed offset, or the start offset of a share group.")
-	offsetSum := s.Gauge("kafka_consumergroup_current_offset_sum", "The sum of a group's offsets in a topic.")
-	offsets := s.Gauge("kafka_consumergroup_lag", "Offsets that a group has not finished.")
-	lagSum := s.Gauge("kafka_consumergroup_lag_sum", "The lag of a group in all partitions of a topic that have a leader.")
-	seconds := s.Gauge("kafka_consumergroup_lag_seconds", "How long the first record that the group would get has waited.")
-	deleted := s.Gauge("gregor_group_deleted_unread_offsets", "Offsets that were deleted before the group read them. Absent if none.")
+	offset := s.Add("kafka_consumergroup_current_offset")
+	offsetSum := s.Add("kafka_consumergroup_current_offset_sum")
+	offsets := s.Add("kafka_consumergroup_lag")
+	lagSum := s.Add("kafka_consumergroup_lag_sum")
+	seconds := s.Add("kafka_consumergroup_lag_seconds")
+	deleted := s.Add("gregor_group_deleted_unread_offsets")
 	var first int // the index at which the current topic begins
 	var committed, offsetsInTopic int64
 	for i, p := range all {
@@ -124,9 +124,9 @@ func (s *scrape) askCoordinators(ctx context.Context) []position {
 }
 
 func (s *scrape) groupStates(groups []group.Summary) {
-	members := s.Gauge("kafka_consumergroup_members", "Members of a group.")
-	state := s.Gauge("gregor_group_info", "The type and the state of a group.")
-	epoch := s.Gauge("gregor_group_epoch", "The generation or the epoch of a group. Each rebalance raises it.")
+	members := s.Add("kafka_consumergroup_members")
+	state := s.Add("gregor_group_info")
+	epoch := s.Add("gregor_group_epoch")
 	counts := map[metrics.Labels]int64{}
 	for _, g := range groups {
 		counts[metrics.Label("type", g.Type).With("state", g.State)]++
@@ -137,7 +137,7 @@ func (s *scrape) groupStates(groups []group.Summary) {
 			epoch.Int(l, int64(g.Epoch))
 		}
 	}
-	count := s.Gauge("gregor_groups", "Groups that this broker coordinates.")
+	count := s.Add("gregor_groups")
 	for l, n := range counts {
 		count.Int(l, n)
 	}

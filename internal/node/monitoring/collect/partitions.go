@@ -23,19 +23,12 @@ func (s *scrape) replicas() (all []*replica.Partition) {
 }
 
 func (s *scrape) topics() {
-	add := func(name, help string) *metrics.Family {
-		return s.Counter("kafka_server_brokertopicmetrics_"+name+"_total", help)
-	}
+	add := func(name string) *metrics.Family { return s.Add("kafka_server_brokertopicmetrics_" + name + "_total") }
 	families := []*metrics.Family{
-		add("messagesin", "Records from producers and coordinators."), add("bytesin", "Bytes from producers and coordinators."),
-		add("bytesout", "Bytes to consumers."), add("replicationbytesout", "Bytes to followers."),
-		add("totalproducerequests", "Partitions in Produce requests."),
-		add("failedproducerequests", "Partitions in Produce requests that got an error."),
-		add("totalfetchrequests", "Partitions in Fetch requests."),
-		add("failedfetchrequests", "Partitions in Fetch requests that got an error."),
+		add("messagesin"), add("bytesin"), add("bytesout"), add("replicationbytesout"),
+		add("totalproducerequests"), add("failedproducerequests"), add("totalfetchrequests"), add("failedfetchrequests"),
 	}
-	unregistered := s.Counter("gregor_schema_validation_refused_records_total",
-		"Records of the batches that schema validation has refused.")
+	unregistered := s.Add("gregor_schema_validation_refused_records_total")
 	for _, p := range slices.CompactFunc(s.replicas(), func(a, b *replica.Partition) bool { return a.Topic() == b.Topic() }) {
 		t, l := p.Traffic(), metrics.Label("topic", p.Topic())
 		if s.admit(len(families)) {
@@ -62,12 +55,11 @@ const exportedSeries = 5
 func newExportedPartitions(page *metrics.Page) exportedPartitions {
 	const prefix = "kafka_topic_partition_"
 	return exportedPartitions{
-		leader:          page.Gauge(prefix+"leader", "The id of the leader, or -1."),
-		replicas:        page.Gauge(prefix+"replicas", "Replicas."),
-		inSync:          page.Gauge(prefix+"in_sync_replica", "Replicas in sync."),
-		underReplicated: page.Gauge(prefix+"under_replicated_partition", "1 if a replica is not in sync."),
-		preferred:       page.Gauge(prefix+"leader_is_preferred", "1 if the first replica leads."),
-	}
+		leader:          page.Add(prefix + "leader"),
+		replicas:        page.Add(prefix + "replicas"),
+		inSync:          page.Add(prefix + "in_sync_replica"),
+		underReplicated: page.Add(prefix + "under_replicated_partition"),
+		preferred:       page.Add(prefix + "leader_is_preferred")}
 }
 
 func (e exportedPartitions) add(l metrics.Labels, p *metadata.Partition) {
@@ -105,16 +97,14 @@ func (s *scrape) leaderlessPartitions() {
 
 // partitions adds the size of each replica, and the state of the partitions that this broker leads.
 func (s *scrape) partitions() {
-	size := s.Gauge("kafka_log_log_size", "Bytes of a replica.")
+	size := s.Add("kafka_log_log_size")
 	led := []*metrics.Family{
-		s.Gauge("kafka_cluster_partition_replicascount", "Replicas."),
-		s.Gauge("kafka_cluster_partition_atminisr", "1 if acks=all stops with one replica less."),
-		s.Gauge("kafka_cluster_partition_underminisr", "1 if acks=all is refused."),
-		s.Gauge("kafka_topic_partition_oldest_offset", "The start of the log."),
-		s.Gauge("kafka_topic_partition_current_offset", "The high watermark."),
-	}
-	heldBack := s.Gauge("kafka_cluster_partition_laststableoffsetlag",
-		"Offsets that an open transaction keeps from read_committed consumers. Absent if there are none.")
+		s.Add("kafka_cluster_partition_replicascount"),
+		s.Add("kafka_cluster_partition_atminisr"),
+		s.Add("kafka_cluster_partition_underminisr"),
+		s.Add("kafka_topic_partition_oldest_offset"),
+		s.Add("kafka_topic_partition_current_offset")}
+	heldBack := s.Add("kafka_cluster_partition_laststableoffsetlag")
 	lateAfter := s.MaxTransactionTime() + lateTransactionMargin
 	var leaders, behind, atMin, underMin, offline, reassigning, late int64
 	all := s.replicas()
@@ -158,24 +148,23 @@ func (s *scrape) partitions() {
 	}
 	s.open.endScrape()
 	const prefix = "kafka_server_replicamanager_"
-	s.Gauge("kafka_broker_info", "This broker.").Int(metrics.Label("address", s.Broker.Address()).With("id", number(s.NodeID)), 1)
-	s.Gauge(prefix+"partitioncount", "Replicas on this broker.").Int("", int64(len(all)))
-	s.Gauge(prefix+"offlinereplicacount", "Replicas without a log.").Int("", offline)
-	s.Gauge(prefix+"leadercount", "Partitions that this broker leads.").Int("", leaders)
-	s.Gauge(prefix+"underreplicatedpartitions", "Led partitions with a replica that is not in sync.").Int("", behind)
-	s.Gauge(prefix+"atminisrpartitioncount", "Led partitions with just enough replicas for acks=all.").Int("", atMin)
-	s.Gauge(prefix+"underminisrpartitioncount", "Led partitions that refuse acks=all.").Int("", underMin)
-	s.Gauge(prefix+"reassigningpartitions", "Led partitions that are being moved to other brokers.").Int("", reassigning)
-	s.Gauge(prefix+"partitionswithlatetransactionscount",
-		"Led partitions with a transaction that has been open for five minutes longer than transaction.max.timeout.ms.").Int("", late)
-	s.Counter(prefix+"isrshrinks_total", "Times that replicas left an ISR.").Int("", s.shrinks.Load())
-	s.Counter(prefix+"isrexpands_total", "Times that replicas joined an ISR.").Int("", s.expands.Load())
+	s.Add("kafka_broker_info").Int(metrics.Label("address", s.Broker.Address()).With("id", number(s.NodeID)), 1)
+	s.Add(prefix+"partitioncount").Int("", int64(len(all)))
+	s.Add(prefix+"offlinereplicacount").Int("", offline)
+	s.Add(prefix+"leadercount").Int("", leaders)
+	s.Add(prefix+"underreplicatedpartitions").Int("", behind)
+	s.Add(prefix+"atminisrpartitioncount").Int("", atMin)
+	s.Add(prefix+"underminisrpartitioncount").Int("", underMin)
+	s.Add(prefix+"reassigningpartitions").Int("", reassigning)
+	s.Add(prefix+"partitionswithlatetransactionscount").Int("", late)
+	s.Add(prefix+"isrshrinks_total").Int("", s.shrinks.Load())
+	s.Add(prefix+"isrexpands_total").Int("", s.expands.Load())
 }
 
 // diskSpace adds the free and total space of the log directories and the metadata directory.
 func (s *scrape) diskSpace() {
-	free := s.Gauge("gregor_log_dir_free_bytes", "Free space of a log directory's disk.")
-	size := s.Gauge("gregor_log_dir_total_bytes", "Size of a log directory's disk.")
+	free := s.Add("gregor_log_dir_free_bytes")
+	size := s.Add("gregor_log_dir_total_bytes")
 	var disks []Disk
 	if s.Broker != nil {
 		for _, d := range s.Broker.Dirs.Dirs() {
@@ -198,18 +187,16 @@ func (s *scrape) disks() {
 	for _, d := range s.Broker.Dirs.Dirs() {
 		offline += one(d.Err != nil || d.Hung)
 	}
-	s.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed, or whose disks hang.").Int("", offline)
-	s.Histogram("gregor_fsync_seconds", "Time to sync a file of a partition.").Times("", timing.Read(s.Broker.Syncs))
-	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Count("",
-		metrics.ProcValue("io", "read_bytes:"))
-	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Count("",
-		metrics.ProcValue("io", "write_bytes:"))
+	s.Add("kafka_log_logmanager_offlinelogdirectorycount").Int("", offline)
+	s.Add("gregor_fsync_seconds").Times("", timing.Read(s.Broker.Syncs))
+	s.Add("kafka_server_kafkaserver_linux_disk_read_bytes").Count("", metrics.ProcValue("io", "read_bytes:"))
+	s.Add("kafka_server_kafkaserver_linux_disk_write_bytes").Count("", metrics.ProcValue("io", "write_bytes:"))
 }
 
 // setAside adds the metrics for directories whose records are kept on disk but no longer served.
 // Controllers have these metrics as well as brokers, because they may keep old metadata logs.
 func (s *scrape) setAside() {
 	directories, bytes := s.SetAside()
-	s.Gauge("gregor_set_aside_directories", "Directories with records that are kept but not served.").Int("", int64(directories))
-	s.Gauge("gregor_set_aside_bytes", "Bytes of the directories that are kept but not served.").Int("", bytes)
+	s.Add("gregor_set_aside_directories").Int("", int64(directories))
+	s.Add("gregor_set_aside_bytes").Int("", bytes)
 }

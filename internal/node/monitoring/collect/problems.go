@@ -8,9 +8,8 @@ import (
 // Problems adds a node's current health problems to a metrics page. It needs no running component,
 // so it also works while the node is starting.
 func Problems(page *metrics.Page, board *health.Board) {
-	counts := page.Gauge("gregor_problems", "Problems of this kind that the node has now. gregor doctor says what to do.")
-	ages := page.Gauge("gregor_problem_age_seconds",
-		"How long a problem has lasted; 0 if that is not known. At most 20 of each kind are listed.")
+	counts := page.Add("gregor_problems")
+	ages := page.Add("gregor_problem_age_seconds")
 	for _, t := range board.Summary() {
 		kind := metrics.Label("kind", string(t.Kind))
 		counts.Int(kind.With("severity", string(t.Severity)), int64(t.Count))

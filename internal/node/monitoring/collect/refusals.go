@@ -25,9 +25,8 @@ func (s *scrape) refusals() {
 			}
 		}
 	}
-	addSorted(s.Counter("gregor_refusals_total", "Refused batches, requests, logins and connections."), "reason", totals)
-	s.addAdmitted(s.Counter("gregor_topic_refusals_total",
-		"Refusals about an existing topic. A series ends an hour after its last refusal."), byClient)
+	addSorted(s.Add("gregor_refusals_total"), "reason", totals)
+	s.addAdmitted(s.Add("gregor_topic_refusals_total"), byClient)
 }
 
 // oldClients adds the clients that have recently used request versions that Kafka 4 has removed.
@@ -44,7 +43,7 @@ func (s *scrape) oldClients() {
 		add("served", served)
 		add("refused", refused)
 	}
-	s.addAdmitted(s.Counter("gregor_old_client_requests_total", "Requests in versions that Apache Kafka 4 has removed."), counts)
+	s.addAdmitted(s.Add("gregor_old_client_requests_total"), counts)
 }
 
 // addAdmitted adds as many of the series as metrics.max.series allows.

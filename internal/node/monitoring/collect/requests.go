@@ -43,11 +43,10 @@ func (s *scrape) times(of func(*server.Stats) *timing.Histogram) timing.Counts {
 
 func (s *scrape) requests() {
 	type stats = *server.Stats
-	count := s.Counter("kafka_network_requestmetrics_requests_total", "Requests.")
-	total := s.Gauge("kafka_network_requestmetrics_totaltimems", "Recent time until a request is answered.")
-	failed := s.Counter("kafka_network_requestmetrics_errors_total",
-		"Error codes in responses: of a whole request, and of each topic, partition or group in it.")
-	stages := s.Histogram("gregor_request_seconds", "Time until a request has reached a stage. Produce and Fetch are sampled.")
+	count := s.Add("kafka_network_requestmetrics_requests_total")
+	total := s.Add("kafka_network_requestmetrics_totaltimems")
+	failed := s.Add("kafka_network_requestmetrics_errors_total")
+	stages := s.Add("gregor_request_seconds")
 	for key := range len(server.Stats{}.APIs) {
 		n, name := s.sum(func(x stats) *atomic.Int64 { return &x.APIs[key].Requests }), kmsg.NameForKey(int16(key))
 		if n == 0 {
@@ -62,27 +61,23 @@ func (s *scrape) requests() {
 		stages.Times(l.With("stage", "answered"), answered)
 		addQuantiles(total, l, s.recent.times(name, answered))
 	}
-	s.Histogram("gregor_response_send_seconds", "Time to write responses to a socket, sampled.").Times("",
-		s.times(func(x stats) *timing.Histogram { return &x.Send }))
-	s.Counter("gregor_throttled_responses_total", "Responses that told a client to wait.").Int("",
-		s.sum(func(x stats) *atomic.Int64 { return &x.Throttled }))
-	s.Counter("gregor_throttled_seconds_total", "Time that clients were told to wait.").Float("",
-		float64(s.sum(func(x stats) *atomic.Int64 { return &x.ThrottledMs }))/1e3)
-	s.Counter("gregor_failed_logins_total", "Refused SASL logins.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.FailedLogins }))
+	s.Add("gregor_response_send_seconds").Times("", s.times(func(x stats) *timing.Histogram { return &x.Send }))
+	s.Add("gregor_throttled_responses_total").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.Throttled }))
+	s.Add("gregor_throttled_seconds_total").Float("", float64(s.sum(func(x stats) *atomic.Int64 { return &x.ThrottledMs }))/1e3)
+	s.Add("gregor_failed_logins_total").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.FailedLogins }))
 	s.connections()
 	s.fetches()
 
-	const help = "The share of its processors that this process has left unused recently, from 0 to 1. There are no thread pools."
 	idle := max(0, 1-s.recent.rate(cpuSeconds, metrics.CPUSeconds())/float64(runtime.GOMAXPROCS(0)))
-	s.Gauge("kafka_network_socketserver_networkprocessoravgidle_percent", help).Float("", idle)
-	s.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help).Float("", idle)
+	s.Add("kafka_network_socketserver_networkprocessoravgidle_percent").Float("", idle)
+	s.Add("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent").Float("", idle)
 }
 
 // fetches divides the Fetch requests by their sender. Kafka has the values FetchConsumer and
 // FetchFollower of the label request for that, which make a sum over the label count a fetch twice.
 func (s *scrape) fetches() {
-	count := s.Counter("gregor_fetch_requests_total", "Fetch requests of consumers, of followers, and of readers of the metadata log.")
-	times := s.Histogram("gregor_fetch_seconds", "Time until a Fetch request is answered, with its wait for records, sampled.")
+	count := s.Add("gregor_fetch_requests_total")
+	times := s.Add("gregor_fetch_seconds")
 	add := func(from string, requests *atomic.Int64, answered *timing.Histogram) {
 		count.Int(metrics.Label("from", from), requests.Load())
 		times.Times(metrics.Label("from", from), timing.Read(answered))
@@ -121,7 +116,7 @@ func errorName(code int16) string {
 }
 
 func (s *scrape) connections() {
-	open, waiting := s.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections."), map[string]int{}
+	open, waiting := s.Add("kafka_server_socket_server_metrics_connection_count"), map[string]int{}
 	for _, srv := range s.servers() {
 		byListener, muted := srv.Connections()
 		for name, n := range byListener {
@@ -131,7 +126,7 @@ func (s *scrape) connections() {
 			waiting[principal] += n
 		}
 	}
-	throttled := s.Gauge("gregor_throttled_connections", "Connections that wait because of a quota.")
+	throttled := s.Add("gregor_throttled_connections")
 	for principal, n := range waiting {
 		if s.admit(1) {
 			throttled.Int(metrics.Label("principal", principal), int64(n))

@@ -27,50 +27,38 @@ const remoteLogManager = "kafka_log_remote_remotelogmanager_"
 // tiered adds the metrics of tiered storage, for the broker and for each topic.
 func (s *scrape) tiered(stats *TieredStats) {
 	s.tieredTopics(stats)
-	s.Gauge(remoteLogManager+"remotelogmanagertasksavgidle_percent", "The share of the copiers that are idle, from 0 to 1.").Float("",
-		stats.Tasks.CopiersIdle)
+	s.Add(remoteLogManager+"remotelogmanagertasksavgidle_percent").Float("", stats.Tasks.CopiersIdle)
 	s.remoteThrottle("copy", stats.Tasks.ThrottleAverage.Seconds()*1e3, stats.Tasks.ThrottleMax.Seconds()*1e3)
 	s.remoteReads(&stats.Reader)
-	s.Counter("kafka_server_delayedremotefetchmetrics_expires_total", "Fetch requests whose remote records did not come in time.").Int("",
-		stats.ExpiredFetches)
-	s.Counter("kafka_server_delayedremotelistoffsetsmetrics_expires_total",
-		"Searches by time in the remote tier that did not end in time.").
-		Int("", stats.ExpiredSearches)
-	s.Gauge("gregor_remote_metadata_segments", "Remote segments of the whole cluster that this broker knows.").Int("",
-		int64(stats.Feed.Segments))
-	s.Gauge("gregor_remote_metadata_unloaded_partitions",
-		"Partitions of __remote_log_metadata that this broker has not yet read to their end.").
-		Int("", int64(stats.Feed.Partitions-stats.Feed.Loaded))
-	s.Counter("gregor_remote_metadata_read_records_total",
-		"Records of __remote_log_metadata that this broker has read, and not taken from its snapshot.").
-		Int("", stats.Feed.RecordsRead)
+	s.Add("kafka_server_delayedremotefetchmetrics_expires_total").Int("", stats.ExpiredFetches)
+	s.Add("kafka_server_delayedremotelistoffsetsmetrics_expires_total").Int("", stats.ExpiredSearches)
+	s.Add("gregor_remote_metadata_segments").Int("", int64(stats.Feed.Segments))
+	s.Add("gregor_remote_metadata_unloaded_partitions").Int("", int64(stats.Feed.Partitions-stats.Feed.Loaded))
+	s.Add("gregor_remote_metadata_read_records_total").Int("", stats.Feed.RecordsRead)
 }
 
 func (s *scrape) remoteThrottle(kind string, averageMs, maxMs float64) {
 	prefix := "kafka_server_remotelogmanager_remote_" + kind + "_throttle_time_"
-	s.Gauge(prefix+"avg", "The average of the recent waits for the "+kind+" quota, in milliseconds.").Float("", averageMs)
-	s.Gauge(prefix+"max", "The longest of the recent waits for the "+kind+" quota, in milliseconds.").Float("", maxMs)
+	s.Add(prefix+"avg").Float("", averageMs)
+	s.Add(prefix+"max").Float("", maxMs)
 }
 
 func (s *scrape) remoteReads(stats *reader.Stats) {
 	const pool = "kafka_log_remote_remotestoragethreadpool_"
-	s.Gauge(pool+"remotelogreadertaskqueuesize", "Downloads that wait for their turn.").Int("", int64(stats.Queued))
-	s.Gauge(pool+"remotelogreaderavgidle_percent", "The share of remote.log.reader.threads that is not downloading, from 0 to 1.").
-		Float("", max(1-float64(stats.Downloading)/float64(max(stats.Threads, 1)), 0))
+	s.Add(pool+"remotelogreadertaskqueuesize").Int("", int64(stats.Queued))
+	s.Add(pool+"remotelogreaderavgidle_percent").Float("", max(1-float64(stats.Downloading)/float64(max(stats.Threads, 1)), 0))
 
 	const fetchTime = remoteLogManager + "remotelogreaderfetchrateandtimems"
-	s.Gauge(fetchTime+"_count", "Downloads of records since the start.").Int("", stats.DownloadTimes.Total())
-	times := s.Gauge(fetchTime, "Recent time of a download, with its wait in the queue.")
+	s.Add(fetchTime+"_count").Int("", stats.DownloadTimes.Total())
+	times := s.Add(fetchTime)
 	downloads := s.recent.times("remote downloads", stats.DownloadTimes)
 	addQuantiles(times, "", downloads)
 
 	waits := s.recent.times("remote throttle", stats.ThrottleTimes)
 	s.remoteThrottle("fetch", waits.Sum.Seconds()*1e3/float64(max(waits.Total(), 1)), quantileMs(waits, 1))
 
-	s.Counter("gregor_remote_downloaded_bytes_total", "Bytes of records that were downloaded, also ahead of their consumers.").Int("",
-		stats.DownloadedBytes)
-	addSorted(s.Gauge("gregor_remote_cache_bytes",
-		"Memory of remote reads: cached records, cached indexes, and responses that are not sent yet."),
+	s.Add("gregor_remote_downloaded_bytes_total").Int("", stats.DownloadedBytes)
+	addSorted(s.Add("gregor_remote_cache_bytes"),
 		"kind", map[string]int64{"records": stats.CacheBytes, "indexes": stats.IndexBytes, "responses": stats.ResponseBytes})
 }
 
@@ -134,53 +122,31 @@ func tieredByTopic(stats *TieredStats, now time.Time) map[string]*tieredTopic {
 
 func (s *scrape) tieredTopics(stats *TieredStats) {
 	const prefix = "kafka_server_brokertopicmetrics_"
-	counter := func(name, help string) *metrics.Family { return s.Counter(prefix+name+"_total", help) }
-	gauge := func(name, help string) *metrics.Family { return s.Gauge(prefix+name, help) }
+	counter := func(name string) *metrics.Family { return s.Add(prefix + name + "_total") }
+	gauge := func(name string) *metrics.Family { return s.Add(prefix + name) }
 	type topic = *tieredTopic
 	columns := []struct {
 		family *metrics.Family
 		value  func(topic) int64
 	}{
-		{counter("remotecopybytes", "Bytes of the segments that were copied to the remote store."),
-			func(t topic) int64 { return t.CopyBytes }},
-		{counter("remotecopyrequests", "Tries to copy a segment."), func(t topic) int64 { return t.CopyRequests }},
-		{counter("remotecopyerrors", "Tries to copy a segment that have failed."), func(t topic) int64 { return t.CopyErrors }},
-		{counter("remotedeleterequests", "Tries to delete a remote segment."), func(t topic) int64 { return t.DeleteRequests }},
-		{counter("remotedeleteerrors", "Tries to delete a remote segment that have failed."),
-			func(t topic) int64 { return t.DeleteErrors }},
-		{counter("remotefetchbytes", "Bytes of remote records that were served."), func(t topic) int64 { return t.FetchBytes }},
-		{counter("remotefetchrequests", "Reads of remote records, also from the cache."), func(t topic) int64 { return t.FetchRequests }},
-		{counter("remotefetcherrors", "Reads of remote records that have failed."), func(t topic) int64 { return t.FetchErrors }},
-		{counter("buildremotelogauxstaterequests", "Tries of a replica to continue after the remote records."), func(t topic) int64 {
-			return t.StateRequests
-		}},
-		{counter("buildremotelogauxstateerrors", "Tries to continue after the remote records that have failed."),
-			func(t topic) int64 { return t.StateErrors }},
-		{gauge("remotecopylagbytes", "Bytes of the sealed segments that are not copied."), func(t topic) int64 {
-			return t.led.CopyLagBytes
-		}},
-		{gauge("remotecopylagsegments", "Sealed segments that are not copied."), func(t topic) int64 {
-			return int64(t.led.CopyLagSegments)
-		}},
-		{gauge("remotedeletelagbytes", "Bytes of the remote segments that are due for deletion."), func(t topic) int64 {
-			return t.ifKnown(t.led.DeleteLagBytes)
-		}},
-		{gauge("remotedeletelagsegments", "Remote segments that are due for deletion."), func(t topic) int64 {
-			return t.ifKnown(int64(t.led.DeleteLagSegments))
-		}},
-		{gauge("remotelogsizebytes", "Bytes of the remote segments, before compression."), func(t topic) int64 {
-			return t.ifKnown(t.led.RemoteBytes)
-		}},
-		{gauge("remotelogmetadatacount", "Remote segments in all states."), func(t topic) int64 {
-			return t.ifKnown(int64(t.led.RemoteSegments))
-		}},
-		{gauge("remotelogsizecomputationtime", "Milliseconds that the last computation of the remote size took."), func(t topic) int64 {
-			return t.ifKnown(t.led.PlanTime.Milliseconds())
-		}},
-		{s.Gauge("gregor_remote_copy_lag_seconds", "The longest time for which a partition has always had a segment to copy."),
-			func(t topic) int64 {
-				return int64(t.behind.Seconds())
-			}},
+		{counter("remotecopybytes"), func(t topic) int64 { return t.CopyBytes }},
+		{counter("remotecopyrequests"), func(t topic) int64 { return t.CopyRequests }},
+		{counter("remotecopyerrors"), func(t topic) int64 { return t.CopyErrors }},
+		{counter("remotedeleterequests"), func(t topic) int64 { return t.DeleteRequests }},
+		{counter("remotedeleteerrors"), func(t topic) int64 { return t.DeleteErrors }},
+		{counter("remotefetchbytes"), func(t topic) int64 { return t.FetchBytes }},
+		{counter("remotefetchrequests"), func(t topic) int64 { return t.FetchRequests }},
+		{counter("remotefetcherrors"), func(t topic) int64 { return t.FetchErrors }},
+		{counter("buildremotelogauxstaterequests"), func(t topic) int64 { return t.StateRequests }},
+		{counter("buildremotelogauxstateerrors"), func(t topic) int64 { return t.StateErrors }},
+		{gauge("remotecopylagbytes"), func(t topic) int64 { return t.led.CopyLagBytes }},
+		{gauge("remotecopylagsegments"), func(t topic) int64 { return int64(t.led.CopyLagSegments) }},
+		{gauge("remotedeletelagbytes"), func(t topic) int64 { return t.ifKnown(t.led.DeleteLagBytes) }},
+		{gauge("remotedeletelagsegments"), func(t topic) int64 { return t.ifKnown(int64(t.led.DeleteLagSegments)) }},
+		{gauge("remotelogsizebytes"), func(t topic) int64 { return t.ifKnown(t.led.RemoteBytes) }},
+		{gauge("remotelogmetadatacount"), func(t topic) int64 { return t.ifKnown(int64(t.led.RemoteSegments)) }},
+		{gauge("remotelogsizecomputationtime"), func(t topic) int64 { return t.ifKnown(t.led.PlanTime.Milliseconds()) }},
+		{s.Add("gregor_remote_copy_lag_seconds"), func(t topic) int64 { return int64(t.behind.Seconds()) }},
 	}
 	topics := tieredByTopic(stats, s.now)
 	s.Broker.Replicas.All(func(p *replica.Partition) {
@@ -202,9 +168,8 @@ func (s *scrape) tieredTopics(stats *TieredStats) {
 
 // tieredPartitions adds the metrics of the tiered partitions that this broker leads.
 func (s *scrape) tieredPartitions(stats *TieredStats) {
-	whole := s.Gauge(remoteLogManager+"retentionsizeinpercent", "The size of a log in percent of retention.bytes; 0 without a limit.")
-	local := s.Gauge(remoteLogManager+"localretentionsizeinpercent",
-		"The size of its local part in percent of local.retention.bytes; 0 without a limit.")
+	whole := s.Add(remoteLogManager + "retentionsizeinpercent")
+	local := s.Add(remoteLogManager + "localretentionsizeinpercent")
 	for _, p := range stats.Tasks.Partitions {
 		if p.Planned && s.admit(2) {
 			l := partitionLabels(p.Partition.Topic, p.Partition.Index)

@@ -9,8 +9,7 @@ import (
 
 // transactions adds the metrics of the transactions that this broker coordinates.
 func (s *scrape) transactions(ctx context.Context) {
-	ended := s.Counter("gregor_transactions_total",
-		"Transactions that have ended: committed, aborted by their producer, timed out, or fenced by the next producer.")
+	ended := s.Add("gregor_transactions_total")
 	addSorted(ended, "outcome", s.Broker.Transactions.Ended())
 
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
@@ -19,10 +18,9 @@ func (s *scrape) transactions(ctx context.Context) {
 	if figures == nil {
 		return
 	}
-	s.Gauge("gregor_open_transactions", "Transactions that have begun and are not decided.").Int("", int64(figures.Open))
-	s.Gauge("gregor_oldest_open_transaction_seconds", "How long the oldest of them has been open.").Float("", figures.OldestOpen.Seconds())
-	s.Gauge("gregor_ending_transactions", "Transactions that are decided, but whose markers are not all written.").Int("",
-		int64(figures.Ending))
+	s.Add("gregor_open_transactions").Int("", int64(figures.Open))
+	s.Add("gregor_oldest_open_transaction_seconds").Float("", figures.OldestOpen.Seconds())
+	s.Add("gregor_ending_transactions").Int("", int64(figures.Ending))
 }
 
 // lateTransactionMargin is how much longer than transaction.max.timeout.ms a transaction must be
