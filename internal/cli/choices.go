@@ -71,7 +71,7 @@ func (l unfinishedLine) choices(ctx context.Context, args []string, word string)
 }
 
 func (l unfinishedLine) subcommandsAndOptions() []string {
-	found := slices.Clone(l.Words)
+	found := l.Words()
 	subcommand := ""
 	if len(l.Rest) > 0 {
 		found = nil

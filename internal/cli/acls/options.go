@@ -31,7 +31,7 @@ type options struct {
 }
 
 func build(flags *tool.Flags) tool.Action {
-	flags.About = "This tool helps to manage acls on kafka."
+	flags.About = "Lists, adds and removes permissions (ACLs)."
 	flags.Examples = []string{
 		"kafka-acls.sh --bootstrap-server localhost:9092 --add --allow-principal User:ann --producer --topic orders",
 		"kafka-acls.sh --bootstrap-server localhost:9092 --add --allow-principal User:bob --consumer --topic orders --group billing",

@@ -35,7 +35,8 @@ func buildBalance(f *tool.Flags) tool.Action {
 	o := newOptions(f,
 		"Stop the moves that this command has started, wherever it ran, and remove their throttles. Other reassignments go on.")
 	topics := f.String("topic", "name,...", "Move only the partitions of these topics. May be given several times.").Repeatable()
-	factor := f.Int("replication-factor", "replicas", "Give each partition of --topic this many replicas, and move nothing else.")
+	factor := f.Int("replication-factor", "replicas",
+		"Change the replication factor of the topics of --topic to this number, and move nothing else.")
 	return func(ctx context.Context, io tool.IO) error {
 		settings, err := o.runOptions()
 		if err != nil {

@@ -21,8 +21,9 @@ func DecommissionCommand() tool.Command {
 }
 
 func buildDecommission(f *tool.Flags) tool.Action {
-	f.About = "Takes a node out of the cluster: it cordons the node, moves all its replicas away, removes it from the voters, and\n" +
-		"says when it may be stopped. The same command after the stop unregisters it. A dead node needs only one call.\n" +
+	f.About = "Takes a node out of the cluster. It cordons the node, so that it gets no new replicas, moves all its replicas away,\n" +
+		"removes it from the voters, and says when you may stop it. After the stop, run the same command again to unregister\n" +
+		"the node. For a node that is already down, one run does all of this.\n" +
 		"Without --execute it prints the steps, or why the cluster does not allow them, and changes nothing.\n" + exitCodes
 	f.Examples = []string{
 		"gregor decommission --bootstrap-server localhost:9092 --id 4",
@@ -32,12 +33,17 @@ func buildDecommission(f *tool.Flags) tool.Action {
 		"gregor decommission --bootstrap-server localhost:9092 --id 4 --cancel",
 	}
 	o := newOptions(f, "Stop the moves, remove their throttles, and let the node get new replicas again. Replicas that have moved stay.")
-	ids := f.String("id", "node,...", "The nodes that leave: brokers, controllers or both. May be given several times.").Repeatable().
+	ids := f.String("id", "node,...",
+		"The ids of the nodes that leave: brokers, controllers or both. If several leave together, no replica moves from "+
+			"one of them to another. May be given several times.").Repeatable().
 		Required()
-	logDir := f.String("log-dir", "path", "Empty only this log directory of the broker. The broker stays.")
+	logDir := f.String("log-dir", "path",
+		"Empty only this log directory of the broker. Its replicas move to the broker's other disks, or else to other "+
+			"brokers. The broker stays in the cluster.")
 	wait := f.Switch("wait", "With --execute: do not return when the node is empty, but wait until you have stopped it, and unregister it.")
 	ifPresent := f.Switch("if-present",
-		"Succeed if the cluster knows nothing of the node or the directory. Without this option that counts as a mistake.")
+		"Succeed even if the cluster has no such node or directory, so that a script can repeat the command. Without this "+
+			"option the command fails.")
 	return func(ctx context.Context, io tool.IO) error {
 		settings, err := o.runOptions()
 		if err != nil {

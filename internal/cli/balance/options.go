@@ -23,17 +23,21 @@ type options struct {
 func newOptions(f *tool.Flags, cancelHelp string) *options {
 	o := &options{flags: f, connection: client.NewConnection(f)}
 	o.connection.Bootstrap.Required()
-	o.execute = f.Switch("execute", "Carry the plan out, and return when it is done. After Ctrl-C or a crash, the same command goes on.")
+	o.execute = f.Switch("execute",
+		"Carry the plan out, show the progress, and return when it is done. After Ctrl-C or a crash the running moves go "+
+			"on with their throttles: run the same command to finish them, or --cancel to take them back.")
 	o.cancel = f.Switch("cancel", cancelHelp)
 	o.throttle = f.String("throttle", "rate",
 		"The bytes per second that each broker may send and receive for the moves: 50000000, 50MB, 50MiB, or "+
 			report.NoThrottle+". Without this option the throttle is "+
-			report.Rate(run.DefaultThrottle)+", and is raised if producers write faster.")
-	o.parallel = f.Int("parallel", "partitions", "How many partitions are copied at a time. More than "+
-		strconv.Itoa(run.MaxParallel)+" counts as that.").Default(strconv.Itoa(run.DefaultParallel))
+			report.Rate(run.DefaultThrottle)+", and is raised if producers write faster. A throttle that you give is never "+
+			"raised: after two minutes without progress the command takes the moves back, and fails.")
+	o.parallel = f.Int("parallel", "partitions", "How many partitions are copied at a time. The limit is "+
+		strconv.Itoa(run.MaxParallel)+", even if you give more.").Default(strconv.Itoa(run.DefaultParallel))
 	o.verbose = f.Switch("verbose", "List every move, and every broker of a large cluster.")
 	f.Output().
-		Help = "With json, standard output has only the plan, as a file for kafka-reassign-partitions. All else goes to standard error."
+		Help = "With json, standard output has only the plan, in the format that kafka-reassign-partitions reads. All other text " +
+		"goes to standard error."
 	f.TakesWords()
 	return o
 }

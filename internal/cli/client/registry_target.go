@@ -26,7 +26,8 @@ func NewRegistryTarget(f *tool.Flags) *RegistryTarget {
 	c.IsComplete = func() bool { return url.Seen() || c.Sets(RegistryURLKey) }
 	c.Config.Help = "A properties file with the settings of Confluent's clients: " +
 		RegistryURLKey + ", basic.auth.*, bearer.auth.*, schema.registry.ssl.*."
-	f.String("command-property", "key=value", "One such setting. It wins over --command-config. May be repeated.").Repeatable()
+	f.String("command-property", "key=value",
+		"A single setting, as in the file of --command-config. It wins over that file. May be repeated.").Repeatable()
 	return &RegistryTarget{connection: c, url: url}
 }
 

@@ -27,7 +27,7 @@ func APIVersionsCommand() tool.Command {
 }
 
 func buildAPIVersions(f *tool.Flags) tool.Action {
-	f.About = "This tool helps to retrieve broker version information."
+	f.About = "Shows which versions of each request the brokers support."
 	f.Examples = []string{
 		"kafka-broker-api-versions.sh --bootstrap-server localhost:9092",
 		"kafka-broker-api-versions.sh --bootstrap-server localhost:9092 --output json",

@@ -25,15 +25,18 @@ func Command() tool.Command {
 }
 
 func buildCluster(f *tool.Flags) tool.Action {
-	f.About = "The Kafka cluster tool.\nUsage: kafka-cluster.sh {cluster-id | list-endpoints | api-versions | unregister | unregister-controller} [options]"
+	f.About = "Shows the id and the nodes of a cluster, and unregisters nodes that are gone."
 	f.Examples = []string{
 		"kafka-cluster.sh cluster-id --bootstrap-server localhost:9092",
 		"kafka-cluster.sh list-endpoints --bootstrap-server localhost:9092 --include-fenced-brokers",
 		"kafka-cluster.sh list-endpoints --bootstrap-controller localhost:9093 --output json",
 		"kafka-cluster.sh unregister --bootstrap-server localhost:9092 --id 3",
 	}
-	f.Words = []string{"cluster-id", "unregister", "unregister-controller", "list-endpoints", "api-versions"}
-	f.TakesWords()
+	f.Subcommand("cluster-id", "Print the id of the cluster.")
+	f.Subcommand("unregister", "Remove the registration of a broker that has stopped for good.")
+	f.Subcommand("unregister-controller", "Remove the registration of a controller that has stopped for good.")
+	f.Subcommand("list-endpoints", "List the brokers with their addresses, or the controllers with --bootstrap-controller.")
+	f.Subcommand("api-versions", "Show which versions of each request the nodes support.")
 	f.LastWins()
 	connection := client.NewConnection(f, "c", "config").WithControllers()
 	f.Alias(connection.Bootstrap, "b")
@@ -46,7 +49,7 @@ func buildCluster(f *tool.Flags) tool.Action {
 	tool.For("list-endpoints", fenced)
 	return func(ctx context.Context, io tool.IO) error {
 		if len(f.Rest) != 1 {
-			return tool.Usagef("kafka-cluster: error: give one of %s", strings.Join(f.Words, ", "))
+			return tool.Usagef("kafka-cluster: error: give one of %s", strings.Join(f.Words(), ", "))
 		}
 		run, ok := map[string]func(context.Context, *client.Cluster) error{
 			"cluster-id": func(ctx context.Context, c *client.Cluster) error { return printClusterID(ctx, c, f.JSON()) },
@@ -62,7 +65,7 @@ func buildCluster(f *tool.Flags) tool.Action {
 		switch {
 		case !ok:
 			return tool.Usagef("kafka-cluster: error: argument command: invalid choice: '%s' (choose from '%s')",
-				f.Rest[0], strings.Join(f.Words, "', '"))
+				f.Rest[0], strings.Join(f.Words(), "', '"))
 		case connection.Bootstrap.Seen() && connection.Controllers.Seen():
 			return tool.Usagef("kafka-cluster: error: argument --bootstrap-controller/-C: not allowed with argument --bootstrap-server/-b")
 		case !connection.Bootstrap.Seen() && !connection.Controllers.Seen():

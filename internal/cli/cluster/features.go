@@ -24,8 +24,8 @@ func (f *featuresFlags) run(ctx context.Context, io tool.IO) error {
 		return commandLineError("too few arguments")
 	case len(f.Rest) > 1:
 		return commandLineError("unrecognized arguments: '%s'", f.Rest[1])
-	case !slices.Contains(featureCommands, f.Rest[0]):
-		return commandLineError("invalid choice: '%s' (choose from '%s')", f.Rest[0], strings.Join(featureCommands, "', '"))
+	case !slices.Contains(f.Words(), f.Rest[0]):
+		return commandLineError("invalid choice: '%s' (choose from '%s')", f.Rest[0], strings.Join(f.Words(), "', '"))
 	case c.Bootstrap.Seen() && c.Controllers.Seen():
 		return commandLineError("argument --bootstrap-controller: not allowed with argument --bootstrap-server")
 	}

@@ -26,7 +26,7 @@ type featuresFlags struct {
 }
 
 func buildFeatures(flags *tool.Flags) tool.Action {
-	flags.About = "This tool manages feature flags in Kafka.\nUsage: kafka-features.sh {describe | upgrade | downgrade | disable | version-mapping | feature-dependencies} [options]"
+	flags.About = "Shows and changes the feature levels of a cluster, such as metadata.version."
 	flags.Examples = []string{
 		"kafka-features.sh --bootstrap-server localhost:9092 describe",
 		"kafka-features.sh --bootstrap-server localhost:9092 upgrade --feature transaction.version=2 --dry-run",
@@ -35,8 +35,12 @@ func buildFeatures(flags *tool.Flags) tool.Action {
 		"kafka-features.sh version-mapping --release-version 4.1",
 		"kafka-features.sh feature-dependencies --feature eligible.leader.replicas.version=1",
 	}
-	flags.Words = featureCommands
-	flags.TakesWords()
+	flags.Subcommand("describe", "Show the level of each feature in the cluster, and the levels that are supported.")
+	flags.Subcommand("upgrade", "Raise the levels of features.")
+	flags.Subcommand("downgrade", "Lower the levels of features.")
+	flags.Subcommand("disable", "Turn features off, which sets their level to 0.")
+	flags.Subcommand("version-mapping", "Show the feature levels of a release of Kafka. It needs no cluster.")
+	flags.Subcommand("feature-dependencies", "Show which other features a feature level needs. It needs no cluster.")
 	flags.LastWins()
 	f := &featuresFlags{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
 	f.metadata = f.String("metadata", "version", "DEPRECATED. With upgrade, downgrade: the metadata.version, for example 4.0-IV3.")
@@ -65,5 +69,3 @@ func buildFeatures(flags *tool.Flags) tool.Action {
 func commandLineError(format string, args ...any) error {
 	return fmt.Errorf("Command line error: "+format+". Type --help for help.", args...)
 }
-
-var featureCommands = []string{"describe", "upgrade", "downgrade", "disable", "version-mapping", "feature-dependencies"}

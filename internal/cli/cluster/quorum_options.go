@@ -24,15 +24,18 @@ type quorumFlags struct {
 }
 
 func buildQuorum(flags *tool.Flags) tool.Action {
-	flags.About = "This tool describes kraft metadata quorum status.\nUsage: kafka-metadata-quorum.sh {describe | add-controller | remove-controller} [options]"
+	flags.About = "Shows the quorum of controllers that keeps the metadata log, and adds or removes its voters."
 	flags.Examples = []string{
 		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 describe --status",
 		"kafka-metadata-quorum.sh --bootstrap-controller localhost:9093 describe --replication --human-readable",
 		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 --command-config controller4.properties add-controller",
 		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 remove-controller --controller-id 4 --controller-directory-id uAMS2SRlQjCkWXKLpYgsXA",
 	}
-	flags.Words = []string{"describe", "add-controller", "remove-controller"}
-	flags.TakesWords()
+	flags.Subcommand("describe",
+		"Show the leader, the voters and the observers of the metadata log. Give --status or --replication.")
+	flags.Subcommand("add-controller",
+		"Make a running controller a voter. --command-config names the properties file of that controller.")
+	flags.Subcommand("remove-controller", "Remove a controller from the voters.")
 	flags.LastWins()
 	f := &quorumFlags{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
 	f.connection.Config.Help += "\nWith add-controller, the properties file of the controller that is added."

@@ -40,7 +40,8 @@ func Command() tool.Command {
 }
 
 func buildConfigs(flags *tool.Flags) tool.Action {
-	flags.About = "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, client-metrics or group."
+	flags.About = "Shows and changes the settings of topics, brokers and groups, the quotas of users, clients and addresses, the passwords\n" +
+		"of SCRAM users, log levels, and subscriptions to client metrics."
 	flags.Examples = []string{
 		"kafka-configs.sh --bootstrap-server localhost:9092 --describe --topic orders --all",
 		"kafka-configs.sh --bootstrap-server localhost:9092 --alter --topic orders --add-config retention.ms=3600000,cleanup.policy=[compact,delete]",

@@ -42,7 +42,7 @@ func buildConsoleProducer(flags *tool.Flags) tool.Action {
 		"How to read a line. May be repeated.\nparse.key=false, parse.headers=false, ignore.error=false,\nkey.separator=\\t, headers.delimiter=\\t, headers.separator=',', headers.key.separator=':',\nnull.marker= (a key, value or header value equal to it becomes null).\nWith both: h1:v1,h2:v2<TAB>key<TAB>value\nTo encode JSON with a registry: schema.registry.url, and value.schema, value.schema.file, value.schema.id or nothing for the latest schema; value.refs, the same with key.*, key.serializer, auto.register.schemas, basic.auth.user.info, schema.registry.ssl.*").
 		Repeatable()
 	f.Alias(f.readerProperty, "property")
-	f.readerConfig = f.String("reader-config", "file", "A properties file with what --reader-property can say.")
+	f.readerConfig = f.String("reader-config", "file", "A properties file with the same settings as --reader-property.")
 	f.reader = f.String("line-reader",
 		"class", "What reads the lines: Kafka's LineMessageReader, or Confluent's reader for Avro, Protobuf or JSON Schema.").
 		Default("org.apache.kafka.tools.LineMessageReader")

@@ -32,10 +32,11 @@ func (f *readerFlags) declareCommon() {
 		"What to print. May be repeated.\nprint.timestamp, print.partition, print.offset, print.delivery, print.headers, print.key, print.value=true|false,\nkey.separator, line.separator, headers.separator, null.literal,\nkey.deserializer, value.deserializer, headers.deserializer=class\nTo decode with a registry: schema.registry.url, print.schema.ids, schema.id.separator, basic.auth.user.info, schema.registry.ssl.*").
 		Repeatable()
 	f.Alias(f.formatterProperty, "property")
-	f.formatterConfig = f.String("formatter-config", "file", "A properties file with what --formatter-property can say.")
+	f.formatterConfig = f.String("formatter-config", "file", "A properties file with the same settings as --formatter-property.")
 	f.keyDeserializer = f.String("key-deserializer",
-		"class", "The form of keys, for example org.apache.kafka.common.serialization.LongDeserializer.")
-	f.valueDeserializer = f.String("value-deserializer", "class", "The form of values.")
+		"class", "The deserializer that decodes the keys, for example org.apache.kafka.common.serialization.LongDeserializer.")
+	f.valueDeserializer = f.String("value-deserializer", "class",
+		"The deserializer that decodes the values, as for --key-deserializer.")
 	f.events = f.Switch("enable-systest-events", "Print shutdown_complete at the end (for Kafka's system tests).")
 }
 

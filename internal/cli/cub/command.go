@@ -54,8 +54,11 @@ Options of kafka-ready
   -c, --config FILE  A properties file with the client's settings.
   -s PROTOCOL        The security protocol, unless that file has one.
 
-Options of sr-ready and the four actions after it
-  --secure, --ignore-cert, --username NAME, --password PASSWORD
+Options of sr-ready, kr-ready, connect-ready, ksql-server-ready and control-center-ready
+  --secure             Connect with HTTPS.
+  --ignore-cert        Do not verify the server's certificate.
+  --username NAME      The user for HTTP basic authentication.
+  --password PASSWORD  The password of that user.
 
 Exit code 1: the check has failed. Exit code 2: the arguments are wrong.
 

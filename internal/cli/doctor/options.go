@@ -39,20 +39,25 @@ type options struct {
 }
 
 func build(flags *tool.Flags) tool.Action {
-	flags.About = "Checks brokers, controllers, the problems that they report, partitions, disks, balance, groups, transactions, settings, clocks and\n" +
-		"file limits. It changes nothing.\n" +
-		"Exit codes: 0 no warning or error; 1 the command failed, or no broker answered; 2 warnings; 3 errors; 4 see --strict."
+	flags.About = "Checks brokers, controllers, the problems that they report, partitions, disks, balance, groups, transactions, settings,\n" +
+		"clocks and file limits, and says what to do about each finding. It changes nothing.\n" +
+		"Exit codes: 0 no warning or error; 1 the command failed, or no broker answered; 2 warnings; 3 errors; 4 with --strict,\n" +
+		"no warning or error, but something was not checked."
 	flags.Examples = []string{
 		"gregor doctor --bootstrap-server localhost:9092",
 		"gregor doctor --bootstrap-server localhost:9092 --interval-ms 60000 --output json",
 		"gregor doctor --bootstrap-server localhost:9092 --bundle support.zip",
 	}
 	o := &options{Flags: flags, connection: client.NewConnection(flags)}
-	o.interval = o.Int("interval-ms", "ms", "The time between the two samples that show stuck groups and growing disks.").Default("10000")
-	o.timeout = o.Int("timeout-ms", "ms", "How long to wait for each answer.").Default("5000")
+	o.interval = o.Int("interval-ms", "ms",
+		"The doctor looks at groups, disks and transactions twice, to find stuck groups and growing disks. This is the "+
+			"time between the two samples, so the command takes at least this long.").Default("10000")
+	o.timeout = o.Int("timeout-ms", "ms",
+		"How long to wait for each answer of a node. A connection that stays silent gets no more requests.").Default("5000")
 	o.bundle = o.String("bundle", "file.zip",
-		"Also write a new zip file with findings, metadata, settings without secrets, metrics, logs and profiles.")
-	o.strict = o.Switch("strict", "Exit with 4 instead of 0 if something was not checked.")
+		"Also write a support bundle: a zip file with the findings, the metadata, the settings without secrets, and the "+
+			"metrics, logs and Go profiles that the nodes serve on their web.listener. The file must not exist yet.")
+	o.strict = o.Switch("strict", "Exit with 4 instead of 0 if something could not be checked, for example for lack of a permission.")
 	o.Output()
 	return o.run
 }

@@ -49,7 +49,7 @@ func newOptions(flags *tool.Flags, k kind) *options {
 		strings.Join(k.states, ",")+".").OptionalArg()
 	f.verbose = f.Switch("verbose", "With --describe: more columns.")
 	f.dryRun = f.Switch("dry-run", "With --reset-offsets: only show the plan.")
-	f.execute = f.Switch("execute", "With --reset-offsets: do it.")
+	f.execute = f.Switch("execute", "With --reset-offsets: change the offsets.")
 	f.export = f.Switch("export",
 		"With --reset-offsets: print the plan as CSV (topic,partition,offset; with several groups the group first).")
 	f.toEarliest = f.Switch("to-earliest", "Reset to the earliest offset.")

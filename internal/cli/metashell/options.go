@@ -17,15 +17,20 @@ func Command() tool.Command {
 }
 
 func build(f *tool.Flags) tool.Action {
-	f.About = "Shows the metadata in a node's files as a tree, and changes nothing. It runs the command after the options (ls, cat,\n" +
-		"find or tree), or else reads commands from standard input. The output includes stored passwords and SCRAM credentials."
+	f.About = "Shows the metadata in a node's files as a tree, and changes nothing. It runs the command after the options, or else\n" +
+		"reads commands from standard input; there, help lists more commands. The output includes stored passwords and SCRAM\n" +
+		"credentials."
 	f.Examples = []string{
 		"kafka-metadata-shell.sh --snapshot data/__cluster_metadata-0 ls /image/topics/byName",
 		"kafka-metadata-shell.sh --snapshot data/__cluster_metadata-0/00000000000000000000.log",
 	}
-	f.TakesWords()
 	f.LastWins()
-	f.Words = []string{"cat", "find", "ls", "tree"}
+	f.Arguments = "[{cat | find | ls | tree} PATH...]"
+	for _, c := range commands() {
+		if c.onCommandLine {
+			f.Subcommand(c.name, c.summary)
+		}
+	}
 	path := f.String("snapshot", "path",
 		"A snapshot (.checkpoint), a segment of the metadata log (.log), or their directory for the newest state. "+
 			"A broker on ZooKeeper has the snapshot "+zookeeperCopy+" in its log directory.").Required()

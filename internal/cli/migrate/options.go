@@ -20,7 +20,7 @@ type options struct {
 
 func newOptions(f *tool.Flags) *options {
 	o := &options{Flags: f, connection: client.NewConnection(f)}
-	o.to = f.String("to", "program", "What all nodes run in the end.").OneOf("gregor", "apache").Default("gregor")
+	o.to = f.String("to", "program", "The program that all nodes run after the migration.").OneOf("gregor", "apache").Default("gregor")
 	o.replace = f.String("replace", "OLD=NEW,...",
 		"Move the partitions of these brokers to new ones. All other nodes change their program where they are.").Repeatable()
 	o.controllerConfig = f.String("controller-config",

@@ -29,7 +29,7 @@ func runCommand() tool.Command {
 			}
 			o := newOptions(f)
 			parallel := f.Int("parallel", "partitions", "How many partitions --replace moves at a time.").Default("50")
-			interval := f.Int("interval-ms", "ms", "The time between two looks at the cluster.").Default("1000")
+			interval := f.Int("interval-ms", "ms", "How often to check the state of the cluster.").Default("1000")
 			force := f.Switch("force", "Go on despite problems, for example if you remove a setting while its node is stopped.")
 			return func(ctx context.Context, io tool.IO) error {
 				if parallel.Int() < 1 || interval.Int() < 1 {

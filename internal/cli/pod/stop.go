@@ -28,7 +28,7 @@ func awaitStopCommand() tool.Command {
 			f.Examples = []string{"gregor pod await-stop --url http://localhost:8092 --timeout-seconds 3600"}
 			url := f.String("url", "url", "The web.listener of this pod's node.").Required()
 			limit := f.Int("timeout-seconds", "seconds", "Give up after this time.").Required()
-			staying := f.String("staying", "host", "A name that resolves while some pod is ready and not being deleted.")
+			staying := f.String("staying", "host", "A DNS name that resolves as long as some pod is ready and is not being deleted.")
 			return func(ctx context.Context, io tool.IO) error {
 				ctx, cancel := context.WithTimeout(ctx, time.Duration(limit.Int())*time.Second)
 				defer cancel()

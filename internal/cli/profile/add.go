@@ -34,7 +34,8 @@ func buildAdd(f *tool.Flags) tool.Action {
 	o := &addOptions{Flags: f}
 	o.bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers. Without this option: bootstrap.servers of the settings.")
 	o.config = f.String("command-config", "file", "A properties file with the client's settings and login. The profile gets a copy.")
-	o.property = f.String("command-property", "key=value", "One such setting. It wins over --command-config. May be repeated.").Repeatable()
+	o.property = f.String("command-property", "key=value",
+		"A single setting, as in the file of --command-config. It wins over that file. May be repeated.").Repeatable()
 	o.registry = f.String("registry", "url,...", "The schema registry. Without this option: "+client.RegistryURLKey+" of the settings.")
 	o.use = f.Switch("use", "Use this profile from now on.")
 	o.replace = f.Switch("replace", "Replace the profile of that name, if there is one.")

@@ -27,7 +27,7 @@ type queryFlags struct {
 
 func newQueryFlags(f *tool.Flags) queryFlags {
 	return queryFlags{
-		last:      f.Long("last", "count", "Only the newest records that match."),
+		last:      f.Long("last", "count", "Print only this many of the newest records that match."),
 		first:     f.Long("first", "count", "End after this many records."),
 		from:      f.String("from", "time", "Only records of this time or later: "+when.Forms+"."),
 		to:        f.String("to", "time", "Only records before this time."),

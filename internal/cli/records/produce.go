@@ -41,7 +41,7 @@ func buildProduce(f *tool.Flags) tool.Action {
 		separator: f.String("key-separator", "text", `What separates the key from the value in each line, such as : or \t.`),
 		header:    f.String("header", "name=value", "A header to add to all records.").Repeatable(),
 		partition: f.Int("partition", "number", "The partition of all records. Otherwise the key chooses, as in Kafka's Java client."),
-		ignore: f.String("ignore", "member", "A member of the JSON input that the new records do not keep.").
+		ignore: f.String("ignore", "member", "With --input json: a field of the input that the new records do not keep.").
 			OneOf("partition", "timestamp", "headers").Repeatable(),
 		keyFormat:   newFormatFlags(f, "key"),
 		valueFormat: newFormatFlags(f, "value"),

@@ -34,10 +34,13 @@ type options struct {
 }
 
 func build(flags *tool.Flags) tool.Action {
-	flags.About = "Takes the recovery steps that need an operator's decision. It prints what it has found, what it would do and what would be lost. It changes nothing without --execute.\n" +
-		"With --config, on one stopped controller: builds the metadata anew, when most voters are lost, or the metadata is lost or too old. With ZooKeeper, on any broker while all are stopped. " +
-		"On a broker whose directory is an older copy: accepts that copy.\n" +
-		"With --bootstrap-server: elects leaders for partitions that wait for brokers or disks which will not come back."
+	flags.About = "Brings a cluster back after data is lost for good. It prints what it has found, what it would do and what would be lost.\n" +
+		"It changes nothing without --execute. The exit code is 1 if it refuses or fails. It has these uses:\n" +
+		"- With --config on one stopped controller, it rebuilds the metadata. Use this if half or more of the voters are " +
+		"lost, or if the metadata is lost or too old. With ZooKeeper, run it on any broker while all brokers are stopped.\n" +
+		"- With --config on a stopped broker whose directory is an older copy, it accepts that copy, so that the broker starts.\n" +
+		"- With --bootstrap-server, it elects leaders for partitions that wait for brokers or disks which will not come back.\n" +
+		"- With --config and --remove-set-aside, it frees the disk space of data that the node keeps but does not serve."
 	flags.Examples = []string{
 		"gregor recover --config config/server.properties",
 		"gregor recover --config config/broker.properties --export broker-2.export",
@@ -49,25 +52,43 @@ func build(flags *tool.Flags) tool.Action {
 	// may be meant for --from, and recovering without it could lose metadata.
 	flags.TakesWords()
 	o := &options{Flags: flags}
-	o.config = o.String("config", "file", "The properties file of this node.")
-	o.override = o.String("override", "key=value", "A setting that this node is started with besides its file.").Repeatable()
+	o.config = o.String("config", "file",
+		"The properties file of the node on this machine. The node's own directories are always read. Run the command as "+
+			"the node's user, because it creates files there.")
+	o.override = o.String("override", "key=value",
+		"A setting that this node gets with --override when it starts. Give the same ones here.").Repeatable()
 	o.from = o.String("from", "path",
-		"One more source: a log directory of another node, a __cluster_metadata-0, a gregor-metadata.checkpoint, or a file of --export. Give all that still exist.").
+		"A further source of metadata: a file that --export has written, a log directory of another node or a backup of "+
+			"one, a directory __cluster_metadata-0, or a file gregor-metadata.checkpoint. Give all sources that still exist, "+
+			"because a broker that is left out sets aside the topics that only it knows.").
 		Repeatable()
-	o.prefer = o.String("prefer", "copy", "Take the metadata from this copy instead of the best one. Write it as it is listed under Found.")
-	o.withStrays = o.Switch("with-stray-logs", "Also serve the logs that brokers have set aside because the metadata did not name them.")
+	o.prefer = o.String("prefer", "copy",
+		"Take the metadata from this copy, and not from the one that the command would choose. Write its name as the "+
+			"output lists it under Found.")
+	o.withStrays = o.Switch("with-stray-logs",
+		"Also bring back stray logs: partitions that brokers have set aside because the metadata did not name them, for "+
+			"example after an earlier recovery.")
 	o.stopRetention = o.Switch("stop-retention",
-		"Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones, in case the metadata has outdated settings.")
+		"Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones. Use this if the copy of the "+
+			"metadata is old and a topic's retention may have been raised since, because the old value would delete records. "+
+			"The plan lists the former values. The topics grow until you set the right ones.")
 	o.stopCompaction = o.Switch("stop-compaction",
-		"Set endless compaction lags for all topics that may be compacted, except the internal ones, in case the metadata has outdated settings.")
+		"Set an endless min.compaction.lag.ms and max.compaction.lag.ms for all topics that may be compacted, except the "+
+			"internal ones. Use this if the copy of the metadata is old and a topic's compaction may have been turned off "+
+			"since.")
 	o.export = o.String("export", "file",
-		"Write what this stopped node knows to a new file, for --from on another machine. It changes nothing else.")
-	o.removeSetAside = o.Switch("remove-set-aside", "Remove what this node has set aside. The node may run.")
+		"Write what this stopped node knows of the metadata and its partitions to a new file, for --from on another "+
+			"machine. It changes nothing else. The file contains the users' credentials, so keep it private.")
+	o.removeSetAside = o.Switch("remove-set-aside",
+		"List the data that this node keeps on disk but does not serve, with its size and the reason, and remove it with "+
+			"--execute. Data that a recovery may still need is kept. The node may be running.")
 	o.connection = client.NewConnection(flags)
 	o.connection.NotWith(o.config, o.override, o.from, o.export, o.removeSetAside)
-	o.topic = o.String("topic", "name", "With --bootstrap-server: only this topic.")
+	o.topic = o.String("topic", "name", "With --bootstrap-server: elect leaders only for the partitions of this topic.")
 	o.partition = o.Int("partition", "number", "With --topic: only this partition.")
-	o.execute = o.Switch("execute", "Do it. Without this option nothing is changed.")
+	o.execute = o.Switch("execute",
+		"Carry the plan out, and accept the losses that it lists. Without this option nothing is changed. If the command "+
+			"is interrupted, run it again.")
 	return o.run
 }
 

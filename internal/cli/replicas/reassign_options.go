@@ -26,7 +26,7 @@ type reassignFlags struct {
 }
 
 func buildReassign(flags *tool.Flags) tool.Action {
-	flags.About = "This tool helps to move topic partitions between replicas."
+	flags.About = "Moves the replicas of partitions to other brokers or log directories, by a plan in a JSON file."
 	flags.Examples = []string{
 		`echo '{"version":1,"topics":[{"topic":"orders"}]}' > topics.json`,
 		"kafka-reassign-partitions.sh --bootstrap-server localhost:9092 --generate --topics-to-move-json-file topics.json --broker-list 1,2,3",

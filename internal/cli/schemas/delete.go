@@ -22,7 +22,7 @@ func buildDelete(f *tool.Flags) tool.Action {
 	o.subject.Required()
 	versionFlag := f.OwnVersion("number", "Only this version, or latest. Without this option: all.")
 	permanent := f.Switch("permanent", "Remove the schemas too. Records that were written with them can then no longer be decoded.")
-	execute := f.Switch("execute", "Confirm --permanent.")
+	execute := f.Switch("execute", "With --permanent: really delete. Without this option the command only shows what would be lost.")
 	return o.action(func(ctx context.Context, s *session) error {
 		version, err := versionOf(versionFlag, registry.AllVersions)
 		switch {

@@ -19,9 +19,12 @@ func newFileOptions(f *tool.Flags) fileOptions {
 	return fileOptions{
 		file: f.String("file", "file", "The schema. - is standard input.").Required(),
 		kind: f.String("type", "type", "avro, protobuf or json. Without this option the file must end in .avsc, .proto or .json."),
-		reference: f.String("reference", "name=subject[:version]", "Where the schema is that this one calls by that name: "+
-			"an Avro full name, the path of an import, or a $ref. Without a version: the latest. May be repeated.").Repeatable(),
-		normalize: f.Switch("normalize", "Have the registry sort and qualify the schema first."),
+		reference: f.String("reference", "name=subject[:version]",
+			"A schema that this one refers to. The name is the one that this schema uses: an Avro full name, the path of an "+
+				"import, or a $ref. The subject and the version say where it is registered; the default is the latest version. "+
+				"May be repeated.").Repeatable(),
+		normalize: f.Switch("normalize",
+			"Have the registry normalize the schema first, so that the same schema in another spelling gets the same id."),
 	}
 }
 

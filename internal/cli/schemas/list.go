@@ -15,8 +15,9 @@ func buildList(f *tool.Flags) tool.Action {
 		"gregor schemas list", "gregor schemas list --prefix orders", "gregor schemas list --subject orders-value --deleted",
 	}
 	o := newOptions(f, "List the versions of this subject.")
-	prefix := f.String("prefix", "text", "Only the subjects that begin with this. :.NAME: is a context.")
-	deleted := f.Switch("deleted", "Also what is soft-deleted.")
+	prefix := f.String("prefix", "text",
+		"Only the subjects that begin with this text. To list the context NAME, give :.NAME: as the prefix.")
+	deleted := f.Switch("deleted", "Also list the subjects or versions that are soft-deleted.")
 	return o.action(func(ctx context.Context, s *session) error {
 		if err := tool.Exclude(prefix, o.subject); err != nil {
 			return err

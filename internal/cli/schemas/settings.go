@@ -36,8 +36,8 @@ func buildMode(f *tool.Flags) tool.Action {
 	f.Examples = []string{"gregor schemas mode", "gregor schemas mode --subject orders-value --set READONLY"}
 	o := newOptions(f, scopeHelp)
 	set := f.String("set", "mode", "READWRITE, READONLY or IMPORT.")
-	force := f.Switch("force", "Allow IMPORT where there are schemas.")
-	reset := f.Switch("reset", "Remove the mode.")
+	force := f.Switch("force", "Allow --set IMPORT although there are already schemas.")
+	reset := f.Switch("reset", "Remove the mode that was set, so that the default applies again.")
 	return o.action(func(ctx context.Context, s *session) error {
 		err := tool.Exclude(set, reset)
 		switch {

@@ -21,7 +21,7 @@ func buildShow(f *tool.Flags) tool.Action {
 	}
 	o := newOptions(f, "The subject. With --id it chooses the context.")
 	version := f.OwnVersion("number", "The version. Without this option: the latest.")
-	id := f.String("id", "id or guid", "The schema that records name in this way.")
+	id := f.String("id", "id or guid", "The id or the GUID of the schema, as records carry it.")
 	deleted := f.Switch("deleted", "Also find a soft-deleted version.")
 	return o.action(func(ctx context.Context, s *session) error {
 		if err := tool.Exclude(id, version); err != nil {

@@ -39,7 +39,8 @@ func build(f *tool.Flags) tool.Action {
 	o.days = f.Int("days", "N", "How long the certificates of nodes are valid.").Default("365")
 	o.data = f.String("data", "DIR", "Where the nodes keep their data, each in a directory of its own.").Default("data")
 	o.addNode = f.String("add-node", "host",
-		"Add a broker on this machine to the cluster in --dir. It gets the settings that the other brokers have in their files there.")
+		"Add a broker that runs on this host to the cluster in --dir. It gets the settings that the other brokers have in "+
+			"their files there.")
 	o.like = f.Int("like", "ID", "With --add-node: the broker whose settings the new one gets, if their files differ.")
 	o.addClient = f.String("add-client", "user", "Add a client with a password of its own to the cluster in --dir.")
 	o.renew = f.Switch("renew", "Replace the keys and certificates of the nodes in --dir.")

@@ -24,6 +24,7 @@ func ContainerCommand(serve func()) tool.Command {
 				"A variable such as KAFKA_NODE_ID sets the property node.id. An argument NAME=VALUE sets a variable."
 			f.Examples = []string{"gregor container", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092 gregor container"}
 			f.TakesWords()
+			f.Arguments = "[NAME=VALUE...]"
 			role := f.String("role", "broker|zookeeper|registry", "The server to start. By default the container's variables tell.")
 			configure := f.Switch("configure", "Only write the settings of a broker to "+images.ConfluentFile+".")
 			return func(ctx context.Context, io tool.IO) error {

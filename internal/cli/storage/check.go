@@ -34,6 +34,7 @@ func buildCheck(flags *tool.Flags) tool.Action {
 		"gregor check data --output json",
 	}
 	flags.TakesWords()
+	flags.Arguments = "[DIRECTORY...]"
 	f := &checkFlags{Flags: flags}
 	f.config = f.String("config", "file", "The broker's properties file: its log.dirs and metadata.log.dir are verified.")
 	f.workers = f.Int("workers", "number", "How many partitions to read at the same time.").Default(fmt.Sprint(runtime.NumCPU()))

@@ -7,22 +7,28 @@ import (
 	"gregor/internal/tiered/restore"
 )
 
-const forceHelp = "Take the prefix over even if its owner still runs. That cluster can then no longer copy or delete."
+const forceHelp = "Become the owner of the store's prefix even if the cluster that owns it still runs. That cluster can then no " +
+	"longer copy or delete segments."
 
 func buildClaim(f *tool.Flags) tool.Action {
-	f.About = "Shows which cluster may write below the prefix, and gives that right to this cluster with --execute. It restores nothing.\n" +
-		"Brokers claim an unused prefix by themselves. This command is for one that another cluster has used, or whose objects are lost,\n" +
-		"and for a cluster that runs on copies of its directories, because it has moved or a backup was put back."
+	f.About = "Shows which cluster owns the prefix in the remote store. Only the owner copies and deletes segments there. With\n" +
+		"--execute this cluster becomes the owner. It restores nothing.\n" +
+		"Brokers claim an unused prefix by themselves. You need this command if another cluster has used the prefix, if its\n" +
+		"objects are lost, or if this cluster runs on copies of its directories, because it has moved or a backup was put back.\n" +
+		"If the takeover would delete records, the command refuses, and names the option that accepts that."
 	f.Examples = []string{
 		"gregor tiered claim --bootstrap-server localhost:9092",
 		"gregor tiered claim --bootstrap-server localhost:9092 --execute",
 	}
-	o := newOptions(f, "Take the prefix over.")
+	o := newOptions(f, "Make this cluster the owner of the prefix. Without this option nothing is changed.")
 	force := f.Switch("force", forceHelp)
-	ownTopics := f.Switch("own-topics", "Go on with the topics of the store that this cluster has. "+
-		"Their retention and their deletions then take effect there.")
-	giveUp := f.Switch("give-up-segments", "Lose the segments that another cluster has added to this cluster's topics, "+
-		"and those of the topics that this cluster has deleted.")
+	ownTopics := f.Switch("own-topics",
+		"Needed if this cluster already has topics of the store, as after a move or a restore with --read-only. It "+
+			"accepts that this cluster then deletes from the store all that has expired or was deleted in those topics.")
+	giveUp := f.Switch("give-up-segments",
+		"Needed if another cluster has added segments to this cluster's topics, or if this cluster has deleted a topic "+
+			"whose segments are still in the store. It accepts that the records of those segments are lost to this cluster, "+
+			"and that new records reuse their offsets.")
 	return func(ctx context.Context, io tool.IO) error {
 		options := restore.ClaimOptions{
 			Execute:        o.execute.Seen(),

@@ -13,8 +13,9 @@ import (
 )
 
 func buildGenerations(f *tool.Flags) tool.Action {
-	f.About = "Reads and lists the generations of the backup of settings, offsets and schemas. Each broker writes its own, and " +
-		"gregor tiered restore --at takes the last one of each up to a time. The exit code is 1 if one is damaged."
+	f.About = "Lists the generations of the backup in the remote store. A generation is a saved state of the topics' settings, the groups'\n" +
+		"offsets and the schemas. Each broker writes its own, and gregor tiered restore --at takes each broker's last one up to\n" +
+		"a time. The exit code is 1 if a generation is damaged."
 	f.Examples = []string{"gregor tiered generations --bootstrap-server localhost:9092"}
 	o := newReadingOptions(f)
 	return func(ctx context.Context, io tool.IO) error {

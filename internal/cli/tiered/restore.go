@@ -23,37 +23,47 @@ type restoreFlags struct {
 }
 
 func buildRestore(f *tool.Flags) tool.Action {
-	f.About = "Recreates the topics of a remote store in a new cluster whose brokers have that store. Each partition gets its records up to " +
-		"the last copied segment, under their old offsets, and groups get their settings and committed offsets. No record is copied, " +
-		"except those of the schema registry.\n" +
+	f.About = "Recreates the topics of a remote store in a new cluster whose brokers are set up with that store. Each partition gets its\n" +
+		"records up to the last copied segment, under their old offsets; later records are lost. Groups get their settings and\n" +
+		"committed offsets. The records stay in the store, and only those of the schema registry are copied.\n" +
 		"Without --execute it says what would be restored and what is missing, and changes nothing. Start the clients afterwards."
 	f.Examples = []string{
 		"gregor tiered restore --bootstrap-server localhost:9092",
 		"gregor tiered restore --bootstrap-server localhost:9092 --config config/server.properties --execute",
 		"gregor tiered restore --bootstrap-server localhost:9092 --topic orders --read-only --replication-factor 1 --execute",
 	}
-	o := newOptions(f, "Restore, and return when clients can use the topics. After Ctrl-C or a crash, the same command goes on.")
+	o := newOptions(f,
+		"Restore, and return when clients can use the topics. After Ctrl-C or a crash, run the same command again to finish.")
 	flags := restoreFlags{
 		topics: f.String("topic", "name,...",
-			"Restore only these topics, even if they were deleted. An id chooses among topics of one name. "+
-				"May be given several times.").Repeatable(),
+			"Restore only these topics. This also restores a deleted topic whose segments are still in the store. If several "+
+				"topics had the same name, give the topic id. May be given several times.").Repeatable(),
 		at: f.String("at", "time",
-			"Restore the topics, settings and offsets of this time, such as 2026-05-17T09:30:00Z, and the history that each "+
-				"partition had then, as far as it goes on. gregor tiered generations lists the times. The word latest chooses the end, even after a loss."),
+			"Go back to the backup of this time, such as 2026-05-17T09:30:00Z: its topics, settings and offsets. Each "+
+				"partition gets the records that it had then, and the later segments that continue them. gregor tiered "+
+				"generations lists the times. If the old cluster has lost data and gone on, the restore refuses until you give a "+
+				"time before the loss, or the word latest for the newest state."),
 		noGroupSettings: f.Switch("no-group-settings", "Do not restore the settings of groups."),
 		localTopics: f.Switch("local-topics",
 			"Also create the topics that had no tiered storage, with their settings and without records."),
-		replicas: f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
-		set:      f.String("set", "key=value", "Give each topic this setting. May be given several times.").Repeatable(),
+		replicas: f.Int("replication-factor", "replicas",
+			"Give each partition this many replicas, instead of as many as it had. Use this if the new cluster has fewer brokers."),
+		set: f.String("set", "key=value",
+			"Give each restored topic this setting. If retention would at once delete more than half of a topic, the restore "+
+				"refuses until you decide with this option, for example with retention.ms=-1. May be given several times.").Repeatable(),
 		withGaps: f.Switch("with-gaps",
-			"If segments are missing, restore all that are left. Consumers must be moved past each gap."),
+			"The restore refuses if segments are missing in the middle of a partition. With this option it restores all "+
+				"segments that are left, and you must move consumers past each gap. Missing segments cannot be added later."),
 		afterGaps: f.Switch("after-gaps",
-			"If segments are missing, start each partition after its last gap, and give up the records before it."),
-		noOffsets: f.Switch("no-offsets", "Do not restore the offsets of groups."),
+			"If segments are missing, start each partition after its last gap. The records before the gap are given up for "+
+				"good. Not with --with-gaps."),
+		noOffsets: f.Switch("no-offsets", "Do not restore the committed offsets of groups."),
 		noSchemas: f.Switch("no-schemas",
-			"Do not restore the schemas of the registry. New schemas still skip the ids that restored records may name."),
+			"Do not restore the schemas of the registry. The schema ids in restored records then name no schema, or one that "+
+				"the new cluster already has. New schemas still skip the ids that restored records may use."),
 		readOnly: f.Switch("read-only",
-			"Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
+			"Only read the store, for example to rehearse a restore beside the running cluster. That cluster stays the owner "+
+				"of the store's prefix, and this cluster never copies or deletes there. Not with --force."),
 		force: f.Switch("force", forceHelp),
 	}
 	return func(ctx context.Context, io tool.IO) error {

@@ -54,8 +54,10 @@ func newOptions(f *tool.Flags, executeHelp string) *options {
 func newReadingOptions(f *tool.Flags) *options {
 	o := &options{flags: f, connection: client.NewConnection(f)}
 	o.connection.Bootstrap.Required()
-	o.config = f.String("config", "file", "The properties of a broker, for the store and its credentials. Without this option and --url, "+
-		"the brokers are asked where the store is, and the credentials come from the environment.")
+	o.config = f.String("config", "file",
+		"A broker's properties file, from which the command takes the address of the remote store, its credentials and "+
+			"its encryption keys. Without this option and --url, the command asks the brokers where the store is, and takes "+
+			"the credentials from the environment.")
 	o.url = f.String("url", "url", "The store, as in "+config.StoreURLKey+".")
 	f.Output()
 	f.TakesWords()

@@ -16,23 +16,26 @@ type Flags struct {
 	command  Command
 	About    string   // what the tool does, for --help
 	Examples []string // complete command lines, for --help
-	Words    []string // the tool's subcommands, for completion
-	Rest     []string // arguments that are not options
-	Given    []*Flag  // the options in command line order, including repetitions
-	Defaults Defaults // nil if the command line is the only source of options
+	// Arguments shows the positional arguments in the usage line, such as "[DIR...]". It is not
+	// needed for subcommands, or with TakesName.
+	Arguments string
+	Rest      []string // arguments that are not options
+	Given     []*Flag  // the options in command line order, including repetitions
+	Defaults  Defaults // nil if the command line is the only source of options
 
-	list       []*Flag
-	byName     map[string]*Flag
-	output     *Flag
-	takesWords bool
-	wordKind   NameKind
-	lastWins   bool
+	list        []*Flag
+	subcommands []Subcommand
+	byName      map[string]*Flag
+	output      *Flag
+	takesWords  bool
+	wordKind    NameKind
+	lastWins    bool
 }
 
 func newFlags(c Command) *Flags {
 	f := &Flags{command: c, About: c.Summary, byName: map[string]*Flag{}}
 	f.Switch("help", "Print usage information.")
-	f.Switch("version", "Display the version of Kafka whose tool this is.")
+	f.Switch("version", "Print the release of Apache Kafka that the tools match.")
 	return f
 }
 

@@ -27,44 +27,73 @@ func (f *Flags) PrintUsage(w io.Writer) {
 const helpColumn, helpWidth = 40, 110
 
 func (f *Flags) printOptions(w io.Writer) {
-	argument := map[NameKind]string{TopicName: " TOPIC", GroupName: " GROUP", ProfileName: " NAME"}[f.wordKind]
-	fmt.Fprintf(w, "Usage: %s%s [options]\n", f.toolName(), argument)
+	name := "gregor " + f.command.Name
+	if f.command.Script != "" {
+		name = Advice(f.command.ScriptFile())
+	}
+	fmt.Fprintf(w, "Usage: %s %s\n", name, f.Syntax())
+	for _, s := range f.subcommands {
+		printEntry(w, s.Name, s.Help)
+	}
 	for _, g := range f.list {
-		var head strings.Builder
-		head.WriteString("  --" + strings.Join(g.Names, ", --"))
-		switch {
-		case g.Arg != "" && g.optionalArg:
-			fmt.Fprintf(&head, " [%s]", g.Arg)
-		case g.Arg != "":
-			fmt.Fprintf(&head, " <%s>", g.Arg)
-		}
-		help := g.Help
+		help := f.Meaning(g)
 		if g.required && !strings.HasPrefix(help, "REQUIRED") {
 			help = "REQUIRED: " + help
-		}
-		if f.command.Script == "" && len(g.choices) > 0 && g.Arg != strings.Join(g.choices, "|") {
-			help += " One of: " + strings.Join(g.choices, ", ") + "."
 		}
 		if g.fallback != "" {
 			help += fmt.Sprintf(" (default: %s)", g.fallback)
 		}
-		lines := wrap(Advice(help), helpWidth-helpColumn)
-		if head.Len() >= helpColumn {
-			fmt.Fprintln(w, head.String())
-			head.Reset()
-		}
-		for _, line := range lines {
-			fmt.Fprintf(w, "%-*s%s\n", helpColumn, head.String(), line)
-			head.Reset()
-		}
+		printEntry(w, g.Syntax(), help)
 	}
 }
 
-func (f *Flags) toolName() string {
-	if f.command.Script != "" {
-		return Advice(f.command.ScriptFile())
+// printEntry prints an option or a subcommand, with its help in a second column.
+func printEntry(w io.Writer, head, help string) {
+	head = "  " + head
+	if len(head) >= helpColumn {
+		fmt.Fprintln(w, head)
+		head = ""
 	}
-	return "gregor " + f.command.Name
+	for _, line := range wrap(Advice(help), helpWidth-helpColumn) {
+		fmt.Fprintf(w, "%-*s%s\n", helpColumn, head, line)
+		head = ""
+	}
+}
+
+// Syntax returns what follows the tool's name in its usage line, such as "TOPIC [options]".
+func (f *Flags) Syntax() string {
+	switch {
+	case f.Arguments != "":
+		return "[options] " + f.Arguments
+	case f.subcommands != nil:
+		return "{" + strings.Join(f.Words(), " | ") + "} [options]"
+	}
+	return map[NameKind]string{TopicName: "TOPIC ", GroupName: "GROUP ", ProfileName: "NAME "}[f.wordKind] + "[options]"
+}
+
+// Syntax returns the option's names and its argument, such as "--topic <topic>".
+func (g *Flag) Syntax() string {
+	names := "--" + strings.Join(g.Names, ", --")
+	switch {
+	case g.Arg == "":
+		return names
+	case g.optionalArg:
+		return names + " [" + g.Arg + "]"
+	}
+	return names + " <" + g.Arg + ">"
+}
+
+// Meaning returns an option's help, and adds its choices and that it may be repeated, unless the
+// help says so itself.
+func (f *Flags) Meaning(g *Flag) string {
+	help := g.Help
+	if f.command.Script == "" && len(g.choices) > 0 && g.Arg != strings.Join(g.choices, "|") {
+		help += " One of: " + strings.Join(g.choices, ", ") + "."
+	}
+	if g.repeatable && !strings.Contains(help, "repeated") && !strings.Contains(help, "several times") {
+		help += " May be repeated."
+	}
+	return help
 }
 
 func wrap(text string, width int) []string {

@@ -28,8 +28,28 @@ func (f *Flags) TakesTopic() { f.TakesName(TopicName) }
 // WordKind returns what the first positional argument names.
 func (f *Flags) WordKind() NameKind { return f.wordKind }
 
-// For declares that only these of the tool's [Flags.Words] use the options. This affects only
-// completion.
+// Subcommand is a word that selects what a tool does. All subcommands of a tool share its [Flags].
+type Subcommand struct{ Name, Help string }
+
+// Subcommand declares a subcommand, which the tool then finds in Rest.
+func (f *Flags) Subcommand(name, help string) {
+	f.takesWords = true
+	f.subcommands = append(f.subcommands, Subcommand{name, help})
+}
+
+// Subcommands returns the subcommands, in the order in which they were declared.
+func (f *Flags) Subcommands() []Subcommand { return f.subcommands }
+
+// Words returns the names of the subcommands.
+func (f *Flags) Words() (names []string) {
+	for _, s := range f.subcommands {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+// For declares that only these of the tool's subcommands use the options. This affects only
+// completion and the manual.
 func For(subcommands string, flags ...*Flag) {
 	for _, g := range flags {
 		g.subcommands = strings.Fields(subcommands)

@@ -28,7 +28,7 @@ func DeleteRecordsCommand() tool.Command {
 }
 
 func buildDeleteRecords(f *tool.Flags) tool.Action {
-	f.About = "This tool helps to delete records of the given partitions down to the specified offset."
+	f.About = "Deletes the records of partitions below an offset. This cannot be undone."
 	f.Examples = []string{
 		`echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":100}]}' > offsets.json`,
 		"kafka-delete-records.sh --bootstrap-server localhost:9092 --offset-json-file offsets.json",

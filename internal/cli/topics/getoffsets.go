@@ -40,7 +40,7 @@ func GetOffsetsCommand() tool.Command {
 }
 
 func buildGetOffsets(flags *tool.Flags) tool.Action {
-	flags.About = "An interactive shell for getting topic-partition offsets.\nPrints topic:partition:offset."
+	flags.About = "Prints an offset of each partition, as topic:partition:offset. By default that is the end of the partition."
 	flags.Examples = []string{
 		"kafka-get-offsets.sh --bootstrap-server localhost:9092 --topic orders",
 		"kafka-get-offsets.sh --bootstrap-server localhost:9092 --topic-partitions 'orders:0,invoices.*:1-3' --time earliest",

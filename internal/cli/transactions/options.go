@@ -33,9 +33,14 @@ type options struct {
 }
 
 func buildTransactions(flags *tool.Flags) tool.Action {
-	flags.About = "This tool is used to analyze the transactional state of producers in the cluster. It can be used to detect and recover from hanging transactions.\nUsage: kafka-transactions.sh --bootstrap-server host:port {list | describe | describe-producers | abort | find-hanging | forceTerminateTransaction} [options]"
-	flags.Words = []string{"list", "describe", "describe-producers", "abort", "find-hanging", "forceTerminateTransaction"}
-	flags.TakesWords()
+	flags.About = "Shows transactions and the producers of a partition, and finds and aborts hanging transactions."
+	flags.Subcommand("list", "List the transactional ids, with their coordinators and states.")
+	flags.Subcommand("describe", "Show the state of a transactional id, and the partitions of its transaction.")
+	flags.Subcommand("describe-producers", "Show the producers that a partition knows, and where their open transactions begin.")
+	flags.Subcommand("abort", "Abort a hanging transaction in one partition.")
+	flags.Subcommand("find-hanging",
+		"Find transactions that are open in a partition, although their coordinator will never end them.")
+	flags.Subcommand("forceTerminateTransaction", "Abort the open transaction of a transactional id, and fence its producer.")
 	flags.LastWins()
 	flags.Examples = []string{
 		"kafka-transactions.sh --bootstrap-server localhost:9092 list --transactional-id-pattern 'orders-.*'",

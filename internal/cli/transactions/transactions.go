@@ -38,7 +38,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	c, ok := commands[f.Rest[0]]
 	if !ok {
 		return tool.Usagef("kafka-transactions.sh: error: invalid choice: '%s' (choose from '%s')",
-			f.Rest[0], strings.Join(f.Words, "', '"))
+			f.Rest[0], strings.Join(f.Words(), "', '"))
 	}
 	if len(f.Rest) > 1 {
 		return tool.Usagef("kafka-transactions.sh: error: unrecognized arguments: '%s'", strings.Join(f.Rest[1:], " "))

@@ -44,6 +44,7 @@ func newOptions(f *tool.Flags) *options {
 	o.id = f.String("id", "topic id", "Only the topic with this id, if several of one name were deleted.")
 	f.Output()
 	f.TakesWords()
+	f.Arguments = "[TOPIC]"
 	return o
 }
 

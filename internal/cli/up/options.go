@@ -34,11 +34,12 @@ func newOptions() *options {
 	f.brokers = f.Int("brokers", "N",
 		"How many brokers. Each is a process of its own. They listen on --port and the ports after it.").Default("1")
 	f.secure = f.Switch("secure",
-		"Encrypt connections, have clients log in, and check permissions. The first start makes certificates and a user in the directory secure below --data.")
-	f.tiered = f.Switch("tiered", "Turn tiered storage on, with a directory as the bucket: that of --data, with "+
-		clusterdir.StoreSuffix+" after its name.")
+		"Turn on TLS, logins and ACLs. The first start creates certificates and a user in the subdirectory secure of --data.")
+	f.tiered = f.Switch("tiered", "Turn tiered storage on. The remote store is a directory with the name of --data and the suffix "+
+		clusterdir.StoreSuffix+".")
 	f.registry = f.String("registry-port", "N",
-		"The port of the schema registry; 0 takes a free one, and off turns it off. By default it is as far below --port as 8081 is below 9092, or a free one if that is busy.")
+		"The port of the schema registry; 0 takes a free one, and off turns the registry off. The default is --port minus "+
+			"1011, which is 8081 for 9092, or a free port if that one is busy.")
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
 	f.topic = f.String("topic", "NAME[:PARTITIONS]", "Create this topic unless it exists. May be repeated.").Repeatable()
 	f.override = f.String("override", "KEY=VALUE", "A setting of the brokers, for this start only. May be repeated.").Repeatable()

@@ -27,7 +27,8 @@ Runs commands on a ZooKeeper server, gregor's or Apache's. With a command it run
 commands; a terminal has line editing, history and completion of paths (Tab).
 
   -zk-tls-config-file file   A properties file with zookeeper.ssl.* keys: use TLS.
-  -timeout ms                The session's timeout (30000).
+  -server host:port[/path]   The server, in place of the first argument.
+  -timeout ms                The session's timeout (default: 30000).
   -waitforconnection         Wait for the connection before the first command.
   -r                         No effect: servers here are never read-only.
   --output text|json         With one of ls, get, stat: print the result alone, as text or as JSON.
@@ -149,7 +150,7 @@ func run(ctx context.Context, args []string, io tool.IO) int {
 	switch {
 	case errors.Is(err, tool.ErrHelp):
 		fmt.Fprint(io.Out, usage)
-		printCommands(io.Out)
+		explainCommands(io.Out)
 		fmt.Fprint(io.Out, tool.Advice(examples))
 		return 0
 	case errors.Is(err, tool.ErrVersion):

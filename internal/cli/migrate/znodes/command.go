@@ -23,6 +23,14 @@ func Command() tool.Command {
 }
 
 func build(f *tool.Flags) tool.Action {
+	f.About = "Checks whether gregor can take over a cluster of Apache Kafka 3 on ZooKeeper. Without --execute it changes nothing.\n" +
+		"With --execute it migrates the cluster, and says when to stop the brokers of Apache Kafka. After Ctrl-C, the same\n" +
+		"command continues."
+	f.Examples = []string{
+		"gregor migrate zookeeper --config server.properties",
+		"gregor migrate zookeeper --config server.properties --execute",
+		"gregor migrate zookeeper --config server.properties --rollback",
+	}
 	file := f.String("config", "file", "The properties file of the broker on this machine. It says how to connect to ZooKeeper.")
 	overrides := f.String("override", "property=value", "Set a property, as with kafka-server-start.").Repeatable()
 	execute := f.Switch("execute", "Migrate. Without it the cluster is only checked.")
