@@ -61,13 +61,18 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 	f.addFile = f.String("add-config-file", "file", "A properties file with settings to set.")
 	f.deleteConfig = f.String("delete-config", "k,k", "Settings to remove.").Repeatable()
 	f.entityType = f.String("entity-type", "type", "One of "+strings.Join(entityKinds, ", ")+".").Repeatable()
-	f.entityName = f.String("entity-name", "name", "The name of the entity.").Repeatable()
+	f.entityName = f.String("entity-name", "name",
+		"With --entity-type: the name of the topic, user and so on, or the id of the broker.").Repeatable()
 	f.entityDefault = f.Switch("entity-default", "The default for all clients, users, brokers or ips.")
 	for _, s := range []struct{ name, kind, help string }{
-		{"topic", topicEntities, "A topic."}, {"client", clientEntities, "A client id."}, {"user", userEntities, "A user's name."},
-		{"broker", brokerEntities, "A broker's id."}, {"broker-logger", loggerEntities, "A broker's id, for its log levels."},
-		{"ip", ipEntities, "An address."}, {"client-metrics", metricEntities, "A subscription to client metrics."},
-		{"group", groupEntities, "A group."},
+		{"topic", topicEntities, "The settings of this topic."},
+		{"client", clientEntities, "The quotas of this client id."},
+		{"user", userEntities, "The quotas and SCRAM passwords of this user."},
+		{"broker", brokerEntities, "The settings of the broker with this id."},
+		{"broker-logger", loggerEntities, "The log levels of the broker with this id."},
+		{"ip", ipEntities, "The quota of this IP address."},
+		{"client-metrics", metricEntities, "The settings of this subscription to client metrics."},
+		{"group", groupEntities, "The settings of this group."},
 	} {
 		f.short = append(f.short, entityFlag{f.String(s.name, "name", s.help), s.kind, true})
 	}

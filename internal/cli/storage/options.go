@@ -19,8 +19,8 @@ func Command() tool.Command {
 		Run: run,
 		Members: func() []tool.Command {
 			return []tool.Command{
-				{Name: "storage info", Summary: "Show what the log directories of a node contain.", Words: tool.OptionsIn(storageInfoUsage)},
-				{Name: "storage format", Summary: "Format the log directories of a node.", Words: tool.OptionsIn(storageFormatUsage)},
+				{Name: "storage info", Summary: "Show the state of a node's log directories.", Words: tool.OptionsIn(storageInfoUsage)},
+				{Name: "storage format", Summary: "Format a node's log directories.", Words: tool.OptionsIn(storageFormatUsage)},
 				{Name: "storage random-uuid", Summary: "Print a random UUID, for use as a cluster id or a directory id."},
 			}
 		},

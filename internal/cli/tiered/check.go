@@ -14,9 +14,9 @@ import (
 )
 
 func buildCheck(f *tool.Flags) tool.Action {
-	f.About = "Compares the remote store with the segments that the cluster knows, while it runs. It lists objects that are missing, " +
-		"offsets that are nowhere, and orphans: objects that no partition has.\n" +
-		"The exit code is 1 if records cannot be read, or if the check fails. Orphans only cost space, and do not change it."
+	f.About = "Compares the remote store with the segments that the running cluster knows. It lists the objects that are missing, the\n" +
+		"offsets that no segment has, and the orphans, which are objects that belong to no partition.\n" +
+		"The exit code is 1 if records cannot be read, or if the check fails. Orphans only cost space, and do not change the code."
 	f.Examples = []string{
 		"gregor tiered check --bootstrap-server localhost:9092",
 		"gregor tiered check --bootstrap-server localhost:9092 --config config/server.properties --topic orders --verify",
@@ -26,10 +26,13 @@ func buildCheck(f *tool.Flags) tool.Action {
 	topics := f.String("topic", "name,...", "Check only these topics. May be given several times.").Repeatable()
 	verify := f.Switch("verify", "Download every segment, and check its bytes.")
 	deletes := f.Switch("delete-orphans", "Show which orphans can be deleted, and delete them with --execute.")
-	minAge := f.String("older-than", "time", "Keep orphans that are younger, such as 30m or 48h.").Default("1h")
+	minAge := f.String("older-than", "time",
+		"With --delete-orphans: keep the orphans that are younger than this, such as 30m or 48h.").Default("1h")
 	unknown := f.Switch("unknown-topics",
-		"Also delete the objects of topics that the cluster does not know. They can never be restored then.")
-	earlier := f.Switch("earlier-generations", "Also delete the orphans that a restore with --at would need.")
+		"With --delete-orphans: also delete the objects of topics that the cluster does not know. Those topics can then "+
+			"never be restored.")
+	earlier := f.Switch("earlier-generations",
+		"With --delete-orphans: also delete the orphans that gregor tiered restore --at would need.")
 	return func(ctx context.Context, io tool.IO) error {
 		settings := check.Options{Verify: verify.Seen(), UnknownTopics: unknown.Seen(), EarlierGenerations: earlier.Seen()}
 		var err error
