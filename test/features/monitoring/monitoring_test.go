@@ -45,7 +45,8 @@ func get(c *http.Client, url string) string {
 	return fmt.Sprint(resp.StatusCode, " ", string(body))
 }
 
-// await waits until the answers of the nodes together match all patterns.
+// await waits until the answers of the nodes together match all patterns. It also checks that all
+// metrics have the labels that the manual lists.
 func await(path string, nodes []node, patterns ...string) {
 	nodes[0].t.Helper()
 	kit.Eventually(nodes[0].t, func() error {
@@ -57,6 +58,9 @@ func await(path string, nodes []node, patterns ...string) {
 			if !regexp.MustCompile("(?m)" + p).MatchString(text) {
 				return fmt.Errorf("%s lacks %s: %.200s", path, p, text)
 			}
+		}
+		if path == "/metrics" {
+			checkLabels(nodes[0].t, text)
 		}
 		return nil
 	})
@@ -206,10 +210,7 @@ func TestHTTPS(t *testing.T) {
 func TestZooKeeper(t *testing.T) {
 	t.Parallel()
 	port := kit.FreePort(t)
-	z := zookeeper.Start(t, zookeeper.Options{Extra: []string{
-		"metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
-		"metricsProvider.httpHost=localhost", fmt.Sprint("metricsProvider.httpPort=", port),
-	}})
+	z := zookeeper.Start(t, zookeeper.Options{Extra: zooKeeperMetricsOn(port)})
 	n := []node{{kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, ZooKeeper: z.Addr, Extra: []string{anyPort}}).Node(1), t}}
 	await("/metrics", n, "activecontrollercount 1$")
 	await("/ready?restart", n, "^200")
