@@ -11,12 +11,13 @@ func TestMonitoringPage(t *testing.T) {
 	p := page.Open(t, "docs/operate/monitoring.md", "curl", "prometheus")
 	p.Broker(p.Block("web.listener="))
 	p.Await("/ready")
-	p.Run("/metrics", "kafka_brokers 1")
+	p.Await("/metrics", "kafka_brokers 1")
 
 	// Prometheus begins to scrape only after several seconds. TestPrometheus in
 	// test/features/monitoring waits for that.
 	prometheus := p.Start("prometheus")
-	p.Background("curl -fsS localhost:9090/api/v1/rules").Until("NodeDown", "DamagedRecords")
+	rules := p.Background("curl -fsS localhost:9090/api/v1/rules")
+	rules.Until("docs/operate/alerts.md#nodedown", "docs/reference/problems.md#damaged_records")
 	prometheus.Kill()
 
 	p.Run("client-metrics", "producers")

@@ -14,15 +14,17 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/test/kit/generated"
 )
 
-var updateProblems = flag.Bool("update-problems", false, "write the alerts and the table of the manual from the kinds of problems")
+var updateProblems = flag.Bool("update-problems", false, "write the alerts and the page of the manual from the kinds of problems")
 
 const (
-	problemAlertsFile  = "../../../config/prometheus-alerts.yml"
-	problemAlertsBegin = "  # One alert for each kind of problem. go test ./test/features/monitoring -run Problems -update-problems writes the rest of this file.\n"
-	problemsPage       = "../../../docs/reference/problems.md"
-	problemsTableBegin = "| kind | severity | after | what is wrong | what to do |\n"
+	problemAlertsFile  = root + "config/prometheus-alerts.yml"
+	problemAlertsBegin = "  # One alert for each kind of problem. The rest of this file is generated from the program.\n"
+	problemsPage       = "docs/reference/problems.md"
+	updateCommand      = "go test ./test/features/monitoring -run 'TestProblems(HaveAlerts|AreInTheManual)' -update-problems"
+	root               = "../../../"
 )
 
 // alertOf turns damaged_records into DamagedRecords.
@@ -33,6 +35,8 @@ func alertOf(kind health.Kind) string {
 	}
 	return name.String()
 }
+
+func sectionOf(kind health.Kind) string { return problemsPage + "#" + string(kind) }
 
 func alertSeverity(s health.Severity) string {
 	return map[health.Severity]string{health.Note: "info", health.Warning: "warning", health.Error: "critical"}[s]
@@ -52,15 +56,14 @@ func keepEnd(t *testing.T, path, begin, want string) {
 			t.Fatal(err)
 		}
 	} else if got != want {
-		t.Errorf(
-			"%s does not have the kinds of internal/base/health; run go test ./test/features/monitoring -run Problems -update-problems",
-			path)
+		t.Errorf("%s does not have the kinds of internal/base/health; run %s", path, updateCommand)
 	}
 }
 
 func TestProblemsHaveAlerts(t *testing.T) {
 	rules := "  - name: gregor-problems\n    rules:\n"
 	for _, d := range health.Kinds() {
+		wait := cmp.Or(strings.NewReplacer(" min", "m", " ", "").Replace(brief(d.AlertAfter)), "0s")
 		rules += fmt.Sprintf(`      - alert: %s
         expr: gregor_problems{kind=%q} > 0
         for: %s
@@ -68,7 +71,8 @@ func TestProblemsHaveAlerts(t *testing.T) {
         annotations:
           summary: %q
           description: %q
-`, alertOf(d.Kind), d.Kind, cmp.Or(strings.NewReplacer(" min", "m", " ", "").Replace(brief(d.AlertAfter)), "0s"), alertSeverity(d.Severity), "{{ $labels.instance }}: "+d.Summary, d.Advice)
+          manual: %s
+`, alertOf(d.Kind), d.Kind, wait, alertSeverity(d.Severity), "{{ $labels.instance }}: "+d.Summary, d.Advice, sectionOf(d.Kind))
 	}
 	keepEnd(t, problemAlertsFile, problemAlertsBegin, rules)
 }
@@ -90,15 +94,21 @@ func TestAlertsHaveDifferentNames(t *testing.T) {
 }
 
 func TestProblemsAreInTheManual(t *testing.T) {
-	table := "|---|---|---|---|---|\n"
+	var text strings.Builder
 	for _, d := range health.Kinds() {
-		after := brief(d.GracePeriod)
-		if d.AlertAfter > 0 {
-			after = strings.TrimPrefix(after+"; alert: "+brief(d.AlertAfter), "; ")
+		fmt.Fprintf(&text, "## %s\n\n%s", d.Kind, generated.Paragraph(d.Summary))
+		text.WriteString(generated.Paragraph("What to do: " + d.Advice))
+		fmt.Fprintf(&text, "Severity: %s.", d.Severity)
+		if d.GracePeriod > 0 {
+			fmt.Fprintf(&text, " Reported after %s.", brief(d.GracePeriod))
 		}
-		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", d.Kind, d.Severity, after, d.Summary, d.Advice)
+		fmt.Fprintf(&text, " Alert: `%s`", alertOf(d.Kind))
+		if d.AlertAfter > 0 {
+			fmt.Fprintf(&text, ", when the problem has been reported for %s", brief(d.AlertAfter))
+		}
+		text.WriteString(".\n\n")
 	}
-	keepEnd(t, problemsPage, problemsTableBegin, table)
+	generated.Part{Path: root + problemsPage, Text: text.String(), Command: updateCommand}.Keep(t, *updateProblems)
 }
 
 func brief(d time.Duration) string {
@@ -133,9 +143,9 @@ func TestPrometheusAlertsOfProblems(t *testing.T) {
       - {series: 'gregor_problems{kind=%[1]q, severity=%[2]q, instance="a"}', values: "0 2x%[3]d 0"}
     alert_rule_test:
       - {alertname: %[4]s, eval_time: %[3]dm, exp_alerts: []}
-      - {alertname: %[4]s, eval_time: %[5]dm, exp_alerts: [{exp_labels: {kind: %[1]s, severity: %[6]s, instance: a}, exp_annotations: {summary: %[7]q, description: %[8]q}}]}
+      - {alertname: %[4]s, eval_time: %[5]dm, exp_alerts: [{exp_labels: {kind: %[1]s, severity: %[6]s, instance: a}, exp_annotations: {summary: %[7]q, description: %[8]q, manual: %[10]q}}]}
       - {alertname: %[4]s, eval_time: %[9]dm, exp_alerts: []}
-`, d.Kind, d.Severity, wait, alertOf(d.Kind), wait+1, alertSeverity(d.Severity), "a: "+d.Summary, d.Advice, wait+2)
+`, d.Kind, d.Severity, wait, alertOf(d.Kind), wait+1, alertSeverity(d.Severity), "a: "+d.Summary, d.Advice, wait+2, sectionOf(d.Kind))
 	}
 	file := filepath.Join(t.TempDir(), "cases.yml")
 	if err := os.WriteFile(file, []byte(cases), 0o644); err != nil {

@@ -16,15 +16,26 @@ func writtenAlerts(t *testing.T) string {
 	return written
 }
 
-func TestEachAlertHasACaseAndARowInTheManual(t *testing.T) {
+func TestEachAlertHasACase(t *testing.T) {
 	cases := readFile(t, alertCases)
-	manual := readFile(t, "../../../docs/operate/monitoring.md")
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(writtenAlerts(t), -1) {
 		if !strings.Contains(cases, `alertname="`+m[1]+`"`) {
 			t.Errorf("%s has no case in which %s fires", alertCases, m[1])
 		}
-		if !strings.Contains(manual, "| `"+m[1]+"` |") {
-			t.Errorf("docs/operate/monitoring.md has no row for %s", m[1])
+	}
+}
+
+func TestEachAlertNamesItsSectionOfTheManual(t *testing.T) {
+	annotation := regexp.MustCompile(`(?m)^ +manual: (\S+)#(\S+)$`)
+	for _, rule := range strings.Split(readFile(t, problemAlertsFile), "- alert: ")[1:] {
+		name, _, _ := strings.Cut(rule, "\n")
+		m := annotation.FindStringSubmatch(rule)
+		if m == nil {
+			t.Errorf("%s has no annotation manual: PAGE#ANCHOR", name)
+			continue
+		}
+		if !strings.Contains(strings.ToLower(readFile(t, root+m[1])), "\n## "+m[2]+"\n") {
+			t.Errorf("%s names %s#%s, which does not exist", name, m[1], m[2])
 		}
 	}
 }
