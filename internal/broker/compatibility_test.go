@@ -68,7 +68,7 @@ func TestCompatibilityPage(t *testing.T) {
 		fmt.Fprintf(&page, "| %d | %s | %s | %s |\n", key, kmsg.NameForKey(key), ours, old)
 	}
 	page.WriteString(
-		"\nAPIs 71 and 72 are listed only while there is a subscription to [client metrics](../operate/monitoring.md), except to Java applications.\n")
+		"\nAPIs 71 and 72 are listed only while there is a subscription to [client metrics](../operate/monitoring.md#metrics-of-clients), except to Java applications.\n")
 	names := func(apis []api) string {
 		var all []string
 		for _, a := range b.tableOf(apis).Public() {

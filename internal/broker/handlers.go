@@ -11,8 +11,8 @@ import (
 )
 
 // The API tables define which requests each kind of listener serves, in which versions, and with
-// which handler. ApiVersions and docs/reference/compatibility.md are generated from them, so add a row only
-// when its handler works. The versions match Apache Kafka 4.4.0. A handler is in the file
+// which handler. ApiVersions and docs/reference/compatibility.md are generated from them, so add a
+// row only when its handler works. The versions match Apache Kafka 4.4.0. A handler is in the file
 // NN_name.go, where NN is the API key. Rows whose handler is forward have no file, because the
 // active controller answers. Rows with Old also serve the versions from 0, as Kafka 3.9.2 does.
 //

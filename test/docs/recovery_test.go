@@ -6,8 +6,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// The test takes one cluster through each data-loss scenario in docs/operate/recovery.md. Node 2 has the
-// topic's only replica.
+// The test takes one cluster through each data-loss scenario in docs/operate/recovery.md. Node 2
+// has the topic's only replica.
 func TestRecoveryPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/recovery.md")

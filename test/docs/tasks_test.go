@@ -11,8 +11,7 @@ import (
 // TestTasksPage runs the command of each row of the tables, from top to bottom.
 func TestTasksPage(t *testing.T) {
 	t.Parallel()
-	const name = "docs/start/tasks.md"
-	p := page.Open(t, name)
+	p := page.Open(t, "docs/start/tasks.md")
 	settings := []string{
 		"offsets.topic.replication.factor=2",
 		"deleted.topic.retention.ms=3600000",
@@ -23,7 +22,7 @@ func TestTasksPage(t *testing.T) {
 	p.Cluster(settings...)
 	p.Run("export")
 
-	rows := regexp.MustCompile("(?m)^\\|.* \\| `(.*)` \\|$").FindAllStringSubmatch(page.Read(t, name), -1)
+	rows := regexp.MustCompile("(?m)^\\|.* \\| `(.*)` \\|$").FindAllStringSubmatch(page.Read(t, "docs/start/tasks.md"), -1)
 	if len(rows) < 30 {
 		t.Fatalf("only %d rows found: the test does not read the tables", len(rows))
 	}

@@ -192,7 +192,8 @@ func TestTieredClaimPage(t *testing.T) {
 	p.Sh("ls /mnt/tiered/events-*/0", ".rsm-manifest")
 }
 
-// The class that the manual shows for Aiven's plugin must be the one with which the plugin is tested.
+// The class that the manual shows for Aiven's plugin must be the one with which the plugin is
+// tested.
 func TestMigrationReferenceHasThePluginsClass(t *testing.T) {
 	shown := page.Block(t, "docs/reference/migration.md", "class ByteBufferInputStream")
 	if tested := page.Read(t, "test/kit/reference/java/ByteBufferInputStream.java"); shown+"\n" != tested {

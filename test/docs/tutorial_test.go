@@ -32,7 +32,8 @@ func TestTutorialPage(t *testing.T) {
 	awaitMembers(t, p.Background("kafka-consumer-groups.sh --bootstrap-server localhost:9094 --describe --group kafka_temp_group"), 3)
 	producer.Type("four", "five", "six")
 	kit.Until(t, "each consumer prints one line", func() bool {
-		return !slices.ContainsFunc(consumers, func(c *page.Job) bool { return !regexp.MustCompile(`four|five|six`).MatchString(c.Output()) })
+		typed := regexp.MustCompile(`four|five|six`)
+		return !slices.ContainsFunc(consumers, func(c *page.Job) bool { return !typed.MatchString(c.Output()) })
 	})
 	producer.Interrupt()
 	describe := p.Await("consumer-groups")

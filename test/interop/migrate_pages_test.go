@@ -9,8 +9,8 @@ import (
 
 const readFirstOrder = "kafka-console-consumer.sh --topic orders --partition 0 --offset 0 --max-messages 1 --bootstrap-server "
 
-// The test runs the commands in docs/operate/migration.md. They migrate one node from Apache Kafka to
-// gregor and back, and then move its partition to a new broker.
+// The test runs the commands in docs/operate/migration.md. They migrate one node from Apache Kafka
+// to gregor and back, and then move its partition to a new broker.
 func TestMigrationPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/migration.md")
@@ -52,8 +52,8 @@ func TestMigrationPage(t *testing.T) {
 	p.Sh(readFirstOrder+"localhost:9095", "first order")
 }
 
-// The test runs the commands in docs/operate/migration-zookeeper.md. They start to migrate one broker, roll
-// back, and then complete the migration.
+// The test runs the commands in docs/operate/migration-zookeeper.md. They start to migrate one
+// broker, roll back, and then complete the migration.
 func TestMigrationFromZooKeeperPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/migration-zookeeper.md")

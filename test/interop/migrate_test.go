@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMigration follows docs/operate/migration.md. Under load, it switches three nodes from Apache Kafka to
-// gregor, and then back.
+// TestMigration follows docs/operate/migration.md. Under load, it switches three nodes from Apache
+// Kafka to gregor, and then back.
 func TestMigration(t *testing.T) {
 	kit.SoakOnly(t)
 	k := kafka(t)

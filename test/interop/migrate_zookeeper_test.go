@@ -30,8 +30,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestMigrateFromZooKeeper performs the steps of docs/operate/migration-zookeeper.md on three Apache Kafka
-// 3.9 brokers under load. ZooKeeper uses a chroot, logins and ACLs.
+// TestMigrateFromZooKeeper performs the steps of docs/operate/migration-zookeeper.md on three
+// Apache Kafka 3.9 brokers under load. ZooKeeper uses a chroot, logins and ACLs.
 //
 // With GREGOR_TARGET=apache, the test uses Apache ZooKeeper instead of gregor's server. With
 // GREGOR_ZNODES=FILE, it saves the znodes as test data for package znodes.

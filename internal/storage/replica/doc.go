@@ -1,6 +1,6 @@
 // Package replica manages this broker's replicas: their roles, in-sync replicas (ISR) and high
-// watermarks, and the requests that wait for a commit or for new records. docs/reference/replication.md
-// describes the behaviour that users see.
+// watermarks, and the requests that wait for a commit or for new records.
+// docs/reference/replication.md describes the behaviour that users see.
 //
 // A [Manager] applies each metadata image: it creates and deletes logs, and gives each [Partition]
 // its role as leader or follower. A role is an immutable value that is replaced as a whole, so a

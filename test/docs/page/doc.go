@@ -19,9 +19,9 @@
 // and paths of the examples with its own. It refuses a command that would visibly reach outside the
 // installation.
 //
-// In a block with prompts ("$ "), the other lines are the output of the command above them. The test
-// fails unless some run of that command prints all of these lines. Their order and their spacing do
-// not matter, a word with a digit stands for any word, and "…" stands for any text.
+// In a block with prompts ("$ "), the other lines are the output of the command above them. The
+// test fails unless some run of that command prints all of these lines. Their order and their
+// spacing do not matter, a word with a digit stands for any word, and "…" stands for any text.
 //
 // The tests of the pages are under test/docs, and `make e2e` runs them.
 package page

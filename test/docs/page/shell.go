@@ -146,7 +146,8 @@ func (j *Job) checkOutput(texts []string) error {
 	return nil
 }
 
-// PrintsAsShown waits until a command that keeps running has printed the output that the page shows.
+// PrintsAsShown waits until a command that keeps running has printed the output that the page
+// shows.
 func (j *Job) PrintsAsShown() *Job {
 	j.site.t.Helper()
 	kit.Eventually(j.site.t, j.shown.check)

@@ -130,7 +130,8 @@ func runOnHost(t *testing.T, dir, script string, args ...string) {
 	}
 }
 
-// fencedExamples returns the blocks of docs/applications/testcontainers.md that are in this language.
+// fencedExamples returns the blocks of docs/applications/testcontainers.md that are in this
+// language.
 func fencedExamples(t *testing.T, tag string) (blocks []string) {
 	page := read(t, filepath.Join(kit.Root(), "docs", "applications", "testcontainers.md"))
 	for _, match := range regexp.MustCompile("(?s)```"+tag+"\n(.*?)```").FindAllStringSubmatch(page, -1) {

@@ -14,8 +14,9 @@ import (
 // release is an earlier gregor release, whose data the current build must be able to read.
 type release struct {
 	number, commit string
-	// oldFormat is true if the release writes data format 1, as described in docs/operate/upgrade.md. Such
-	// a release refuses to start after the cluster's feature levels have been raised.
+	// oldFormat is true if the release writes data format 1, as described in
+	// docs/operate/upgrade.md. Such a release refuses to start after the cluster's feature levels
+	// have been raised.
 	oldFormat bool
 	// hasLogins is true if the release has logins, ACLs and delegation tokens.
 	hasLogins bool

@@ -144,8 +144,8 @@ func (s *site) backUp() (restore func()) {
 	}
 }
 
-// allFeatures is the kafka-features command that docs/operate/upgrade.md gives for upgrading the feature
-// levels.
+// allFeatures is the kafka-features command that docs/operate/upgrade.md gives for upgrading the
+// feature levels.
 const allFeatures = "upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1"
 
 // raiseFeatures runs kafka-features with args. It then waits until all features are at their

@@ -1,5 +1,6 @@
 // Package kafka3 lists what changes for a cluster that comes from Apache Kafka 3, because gregor
-// follows Kafka 4. Both migrations report from this list, and docs/reference/migration.md shows all of it.
+// follows Kafka 4. Both migrations report from this list, and docs/reference/migration.md shows all
+// of it.
 //
 // The list comes from Kafka's upgrade notes, and from a comparison of the settings of 3.9.2 and
 // 4.4.0. It leaves out new features, and defaults that only size pools of threads.

@@ -6,6 +6,7 @@
 // all Kafka brokers have stopped, it converts the znodes to metadata records and imports them.
 // Every step before the import can be rolled back.
 //
-// Start at run.execute, and at convert, which is a pure function. See docs/operate/migration-zookeeper.md
-// for the steps, and docs/decisions/0015-metadata-in-zookeeper.md for why they are safe.
+// Start at run.execute, and at convert, which is a pure function. See
+// docs/operate/migration-zookeeper.md for the steps, and
+// docs/decisions/0015-metadata-in-zookeeper.md for why they are safe.
 package znodes

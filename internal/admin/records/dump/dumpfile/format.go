@@ -1,4 +1,5 @@
-// Package dumpfile writes and reads the files of gregor dump. docs/reference/dump.md describes the format.
+// Package dumpfile writes and reads the files of gregor dump. docs/reference/dump.md describes the
+// format.
 //
 // A file is a signature and a sequence of frames: a [Header], the record batches, and a [Trailer].
 // Each checksum covers the file from its first byte on, so a frame is valid only at its own place
