@@ -4,28 +4,16 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	"gregor/internal/protocol/wire"
+	"gregor/test/kit/generated"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var update = flag.Bool("update", false, "write docs/reference/compatibility.md")
-
-const compatibilityPage = "../../docs/reference/compatibility.md"
-
-const settingsSection = `
-## Settings
-
-Every setting of Apache Kafka 4.4.0 works, except those that the [reference of settings](settings.md) lists at its end:
-
-- [Refused settings](settings.md#refused-settings) stop the start. Most of them name Java classes, which gregor cannot load.
-- [Settings without effect](settings.md#settings-without-effect), such as the sizes of Java's thread pools, are accepted and ignored.
-- [Settings of missing features](settings.md#settings-of-missing-features), such as JMX, are ignored with a warning.
-`
 
 // kafkaVersions lists the stable API versions of an Apache Kafka 4.4.0 broker, as KEY:MIN-MAX.
 var kafkaVersions = strings.Fields(`
@@ -35,18 +23,11 @@ var kafkaVersions = strings.Fields(`
 	61:0-0 64:0-0 65:0-0 66:0-2 68:0-1 69:0-1 71:0-0 72:0-0 74:0-1 75:0-0 76:1-1 77:1-1 78:1-2 79:1-2 80:0-1 81:0-0 83:0-0
 	84:0-0 85:0-1 86:0-0 87:0-1 88:0-1 89:0-1 90:0-1 91:0-0 92:0-0 93:0-0 94:0-0`)
 
-// docs/reference/compatibility.md is generated from the tables of APIs:
-//
-//	go test ./internal/broker -run Compatibility -update
 func TestCompatibilityPage(t *testing.T) {
 	b := new(Broker)
 	table := b.tableOf(append(b.apis(), b.quorumAPIs()...))
 	var page bytes.Buffer
-	page.WriteString("# Compatibility\n\n<!-- This page is generated; see docs/testing.md. -->\n\n" +
-		"gregor serves every API of Apache Kafka 4.4.0's brokers, in the same versions. For [old clients](../applications/old-clients.md) it also serves\n" +
-		"the versions of 3.9.2 that Kafka 4 has removed. To list the versions of a running cluster, run:\n\n" +
-		"```sh\nkafka-broker-api-versions.sh --bootstrap-server localhost:9092\n```\n\n" + testedPrograms + "\n## APIs\n\n" +
-		"| key | API | versions | for old clients |\n|---:|---|---|---|\n")
+	page.WriteString("| key | API | versions | for old clients |\n|---:|---|---|---|\n")
 	for _, k := range kafkaVersions {
 		var key int16
 		var lowest, highest int16
@@ -67,8 +48,6 @@ func TestCompatibilityPage(t *testing.T) {
 		}
 		fmt.Fprintf(&page, "| %d | %s | %s | %s |\n", key, kmsg.NameForKey(key), ours, old)
 	}
-	page.WriteString(
-		"\nAPIs 71 and 72 are listed only while there is a subscription to [client metrics](../operate/monitoring.md#metrics-of-clients), except to Java applications.\n")
 	names := func(apis []api) string {
 		var all []string
 		for _, a := range b.tableOf(apis).Public() {
@@ -77,24 +56,13 @@ func TestCompatibilityPage(t *testing.T) {
 		return strings.Join(all, ", ")
 	}
 	page.WriteString("\nAs in Apache Kafka 3.9, brokers on ZooKeeper do not serve these APIs: " + names(b.quorumAPIs()) +
-		".\nOn the listener between brokers they also serve those of the controller: " + names(new(controlPlane).apis()) + ".\n")
-	page.WriteString(settingsSection)
+		".\nOn the listener between brokers they also serve those of the controller: " + names(new(controlPlane).apis()) + ".\n\n")
 	if len(kafkaVersions) != len(table.Public()) {
 		t.Errorf("the table has %d APIs, %d of them are Kafka's", len(table.Public()), len(kafkaVersions))
 	}
-	if *update {
-		if err := os.WriteFile(compatibilityPage, page.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	got, err := os.ReadFile(compatibilityPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(got, page.Bytes()) {
-		t.Errorf("%s is out of date; run this test with -update", compatibilityPage)
-	}
+	generated.Part{
+		Path: "../../docs/reference/compatibility.md", Text: page.String(), Command: "go test ./internal/broker -run Compatibility -update",
+	}.Keep(t, *update)
 }
 
 func versions(lowest, highest int16) string {

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,45 +11,10 @@ import (
 	"testing"
 
 	"gregor/internal/base/words"
+	"gregor/test/kit/generated"
 )
 
 var updatePage = flag.Bool("update", false, "write docs/reference/settings.md")
-
-const settingsPage = "../../docs/reference/settings.md"
-
-const settingsIntroduction = `# Settings
-
-<!-- This page is generated; see docs/testing.md. -->
-
-This page lists every setting of topics, brokers, groups and client metrics. They are the settings of Apache Kafka 4.4, those of
-Kafka 3.9 for ZooKeeper, and gregor's own. [Change a setting](../operate/settings.md) has the commands. The ZooKeeper server has
-[its own settings](zookeeper.md#settings), and so has a [separate schema registry](schema-registry.md#settings-of-a-separate-registry).
-
-A setting can have a value in several places. The first of these places that has a value wins:
-
-1. the topic or the group itself
-2. this broker, set while the cluster runs
-3. all brokers (the cluster default), set while the cluster runs
-4. the broker's properties file
-5. the default on this page
-
-The first three are stored in the cluster's metadata, so they survive a restart and hide later changes of the file. A topic or a group
-that lacks a value *inherits* it from a broker setting, which often has a slightly different name.
-
-Each entry says what the setting does, and gives its default and its type. A list has commas between its elements, and the value of a
-password is never shown. The settings of topics, groups and client metrics can all change at run time. For a broker setting,
-**Change** says how:
-
-| Change | means |
-|---|---|
-| restart | Edit the properties file, and restart the node. |
-| at run time, for one broker or all | Set it for one broker, or as the cluster default. The file works too, with a restart. |
-| at run time, for one broker | The same, but there is no cluster default. |
-| at run time, for one listener of one broker | The same, but at run time the name needs a listener's prefix. |
-
-A setting of TLS, of logins or of connection limits applies to a single listener if you write it with that listener's prefix in lower
-case, as in ` + "`listener.name.external.ssl.keystore.location`" + `. The broker warns of a name that it does not know, and ignores it.
-`
 
 // readOnlyAtStart lists the settings for which a change at run time is accepted, as in Kafka, but
 // which a node reads only once, during its start.
@@ -59,23 +23,10 @@ var readOnlyAtStart = map[string]string{
 	"remote.log.index.file.cache.total.size.bytes": "restart (a value that is set at run time applies from the next start)",
 }
 
-// docs/reference/settings.md is generated from the folders facts and meanings:
-//
-//	go test ./internal/config -run TestSettingsPage -update
 func TestSettingsPage(t *testing.T) {
-	page := referencePage()
-	if *updatePage {
-		if err := os.WriteFile(settingsPage, []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(settingsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != page {
-		t.Errorf("%s is out of date; run this test with -update", settingsPage)
-	}
+	generated.Part{
+		Path: "../../docs/reference/settings.md", Text: referencePage(), Command: "go test ./internal/config -run SettingsPage -update",
+	}.Keep(t, *updatePage)
 }
 
 // Other pages link to a setting by its name without the dots. Only the broker setting that has the
@@ -84,11 +35,11 @@ func TestEachHeadingOfTheSettingsPageHasItsOwnAnchor(t *testing.T) {
 	titles := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(referencePage(), -1) {
 		title := m[1]
-		other, isTaken := titles[anchor(title)]
+		other, isTaken := titles[generated.Anchor(title)]
 		if isTaken && (other != title || Lookup(ScopeTopic, title) == nil) {
 			t.Errorf("%q and %q have the same anchor", other, title)
 		}
-		titles[anchor(title)] = title
+		titles[generated.Anchor(title)] = title
 	}
 }
 
@@ -142,19 +93,19 @@ func referencePage() string {
 		if links[s.chapter] == nil {
 			chapters = append(chapters, s.chapter)
 		}
-		links[s.chapter] = append(links[s.chapter], "["+strings.TrimPrefix(s.title, s.chapter+": ")+"](#"+anchor(s.title)+")")
-		body.WriteString("\n## " + s.title + "\n")
+		links[s.chapter] = append(links[s.chapter], "["+strings.TrimPrefix(s.title, s.chapter+": ")+"](#"+generated.Anchor(s.title)+")")
+		body.WriteString("## " + s.title + "\n\n")
 		if s.text != "" {
-			body.WriteString("\n" + wrapped(s.text))
+			body.WriteString(paragraph(s.text))
 		}
 		for _, k := range s.keys {
-			body.WriteString("\n### " + k.Name + "\n\n" + wrapped(withCode(k)) + "\n" + wrapped(factsOf(k)))
+			body.WriteString("### " + k.Name + "\n\n" + paragraph(withCode(k)) + paragraph(factsOf(k)))
 		}
 	}
 	for _, chapter := range chapters {
 		contents.WriteString("- **" + chapter + "**\n  - " + strings.Join(links[chapter], "\n  - ") + "\n")
 	}
-	return settingsIntroduction + "\n## Contents\n\n" + contents.String() + body.String()
+	return "## Contents\n\n" + contents.String() + "\n" + body.String()
 }
 
 func factsOf(k *Key) string {
@@ -297,21 +248,6 @@ func withCode(k *Key) string {
 	return strings.Join(all, " ")
 }
 
-// wrapped breaks a paragraph into lines that end by column 140.
-func wrapped(text string) string {
-	var lines []string
-	for _, word := range strings.Fields(text) {
-		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= 140 {
-			lines[last] += " " + word
-		} else {
-			lines = append(lines, word)
-		}
-	}
-	return strings.Join(lines, "\n") + "\n"
-}
+func paragraph(markdown string) string { return generated.Fill(strings.Fields(markdown)) }
 
-func linkTo(name string) string { return fmt.Sprintf("[`%s`](#%s)", name, anchor(name)) }
-
-func anchor(title string) string {
-	return strings.NewReplacer(" ", "-", ".", "", ",", "", ":", "").Replace(strings.ToLower(title))
-}
+func linkTo(name string) string { return fmt.Sprintf("[`%s`](#%s)", name, generated.Anchor(name)) }

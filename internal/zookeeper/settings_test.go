@@ -4,32 +4,18 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
+
+	"gregor/test/kit/generated"
 )
 
 var update = flag.Bool("update", false, "write the table of settings in docs/reference/zookeeper.md")
 
-const (
-	settingsPage  = "../../docs/reference/zookeeper.md"
-	settingsBegin = "<!-- settings: generated, do not edit -->\n"
-	settingsEnd   = "<!-- end of settings -->\n"
-)
-
 // The table of ZooKeeper settings in the documentation must match the table in the code.
 func TestSettingsPage(t *testing.T) {
-	page, err := os.ReadFile(settingsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, ok1 := strings.Cut(string(page), settingsBegin)
-	_, after, ok2 := strings.Cut(rest, settingsEnd)
-	if !ok1 || !ok2 {
-		t.Fatalf("%s has no place for the settings", settingsPage)
-	}
 	var b strings.Builder
-	b.WriteString("\n| setting | result | note |\n|---|---|---|\n")
+	b.WriteString("| setting | result | note |\n|---|---|---|\n")
 	words := map[effect]string{works: "works", refused: "refused", unsupported: "a warning"}
 	for _, s := range settings {
 		here, listed := words[s.effect]
@@ -41,14 +27,11 @@ func TestSettingsPage(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", strings.Join(strings.Fields(s.names), "`, `"), here, s.why)
 	}
-	want := before + settingsBegin + b.String() + "\n" + settingsEnd + after
-	if *update {
-		if err := os.WriteFile(settingsPage, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if want != string(page) {
-		t.Errorf("%s does not list the settings as they are; run this test with -update", settingsPage)
-	}
+	generated.Part{
+		Path:    "../../docs/reference/zookeeper.md",
+		Text:    b.String() + "\n",
+		Command: "go test ./internal/zookeeper -run SettingsPage -update",
+	}.Keep(t, *update)
 }
 
 // This test checks the table of ZooKeeper settings against the parser. A setting that is listed as

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gregor/test/kit/generated"
 )
 
 const root = "../.."
@@ -150,15 +152,7 @@ func each(t *testing.T, suffixes []string, do func(path, text string)) {
 func anchors(page string) map[string]bool {
 	all := map[string]bool{}
 	for _, m := range heading.FindAllStringSubmatch(fenced.ReplaceAllString(page, ""), -1) {
-		anchor := strings.Map(func(r rune) rune {
-			switch {
-			case r == ' ':
-				return '-'
-			case r == '-' || r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r > 127:
-				return r
-			}
-			return -1
-		}, strings.ToLower(strings.TrimSpace(m[1])))
+		anchor := generated.Anchor(m[1])
 		// A heading that repeats an earlier one gets a number.
 		unique := anchor
 		for n := 1; all[unique]; n++ {

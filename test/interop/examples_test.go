@@ -147,7 +147,8 @@ func checkUsualErrors(t *testing.T, p *page.Page, client, program string) {
 		{"The user may not use the topic", "KAFKA_USERNAME=guest"},
 		{"The user may not join the group", "KAFKA_USERNAME=writer"},
 	} {
-		row := regexp.MustCompile("### " + mistake.heading + "\n[^#]*\\| (?:" + client + "|all) \\| `(.*)` \\|").FindStringSubmatch(errorsPage)
+		pattern := "### " + mistake.heading + "\n[^#]*\\| (?:" + client + "|all) \\| `(.*)` \\|"
+		row := regexp.MustCompile(pattern).FindStringSubmatch(errorsPage)
 		if row == nil {
 			t.Fatalf("the page has no row for %s under %q", client, mistake.heading)
 		}

@@ -79,7 +79,7 @@ func commonOptions() *tool.Flags {
 }
 
 func link(name string) string {
-	return fmt.Sprintf("[%s](#gregor-%s)", name, strings.ToLower(strings.ReplaceAll(name, " ", "-")))
+	return fmt.Sprintf("[%s](#gregor-%s)", name, generated.Anchor(name))
 }
 
 func sentence(summary string) string { return strings.TrimSuffix(summary, ".") + "." }

@@ -1,4 +1,4 @@
-// Package reference keeps docs/reference/commands.md and docs/reference/metrics.md current.
+// Package reference keeps the references of commands, metrics and Java's properties current.
 //
 // `go test ./test/docs/reference -update` writes their generated parts.
 package reference

@@ -25,17 +25,12 @@ func TestEachAlertHasACase(t *testing.T) {
 	}
 }
 
+// TestMentions in test/docs checks that the sections exist.
 func TestEachAlertNamesItsSectionOfTheManual(t *testing.T) {
-	annotation := regexp.MustCompile(`(?m)^ +manual: (\S+)#(\S+)$`)
+	annotation := regexp.MustCompile(`(?m)^ +manual: docs/\S+\.md#\S+$`)
 	for _, rule := range strings.Split(readFile(t, problemAlertsFile), "- alert: ")[1:] {
-		name, _, _ := strings.Cut(rule, "\n")
-		m := annotation.FindStringSubmatch(rule)
-		if m == nil {
+		if name, _, _ := strings.Cut(rule, "\n"); !annotation.MatchString(rule) {
 			t.Errorf("%s has no annotation manual: PAGE#ANCHOR", name)
-			continue
-		}
-		if !strings.Contains(strings.ToLower(readFile(t, root+m[1])), "\n## "+m[2]+"\n") {
-			t.Errorf("%s names %s#%s, which does not exist", name, m[1], m[2])
 		}
 	}
 }

@@ -93,3 +93,16 @@ func Fill(words []string) string {
 	}
 	return paragraph.String() + "\n\n"
 }
+
+// Anchor returns the URL fragment that GitHub gives to the first heading with this title.
+func Anchor(title string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == ' ':
+			return '-'
+		case r == '-' || r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r > 127:
+			return r
+		}
+		return -1
+	}, strings.ToLower(strings.TrimSpace(title)))
+}

@@ -1,33 +1,13 @@
-package docs
+package reference
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/test/docs/page"
 )
-
-const javaPropertiesPage = "docs/reference/java-properties.md"
-
-var updateJava = flag.Bool("update-java", false, "write "+javaPropertiesPage)
-
-const javaPropertiesIntroduction = `# Java's properties
-
-<!-- This page is generated. Do not edit it by hand. -->
-
-This page lists what gregor does with each of Java's system and security properties that concern security.
-[Keep using Java's options](../operate/security/java.md) says where they are read, and what to do if one is refused.
-
-A name that ends in ` + "`*`" + ` stands for all other names that begin the same way. A property is checked only in a process that uses its
-feature, such as TLS or Kerberos. Properties with other names have no effect, but an unknown name in a file of security properties is
-refused.
-`
 
 // javaSection is a table of the page, with the properties that gregor treats in the same way.
 type javaSection struct {
@@ -49,25 +29,16 @@ var javaSections = []javaSection{
 
 func acceptsAnyValue(k *config.JavaKey) bool { return slices.Contains(k.Harmless, "*") }
 
-// The reference of Java's properties must say what the program does. Run this test with
-// -update-java to write the page again.
 func TestJavaPropertiesPageIsCurrent(t *testing.T) {
 	var want strings.Builder
-	want.WriteString(javaPropertiesIntroduction)
 	for _, s := range javaSections {
-		fmt.Fprintf(&want, "\n## %s\n\n%s\n\n| property | %s |\n|---|---|\n", s.title, s.introduction, s.column)
+		fmt.Fprintf(&want, "## %s\n\n%s\n\n| property | %s |\n|---|---|\n", s.title, s.introduction, s.column)
 		for _, row := range s.rows() {
 			fmt.Fprintf(&want, "| %s | %s |\n", strings.Join(row.properties, ", "), strings.ReplaceAll(row.why, "this program", "gregor"))
 		}
+		want.WriteString("\n")
 	}
-	if *updateJava {
-		if err := os.WriteFile(filepath.Join(root, javaPropertiesPage), []byte(want.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if page.Read(t, javaPropertiesPage) != want.String() {
-		t.Errorf("%s is out of date; run: go test ./test/docs -run %s -update-java", javaPropertiesPage, t.Name())
-	}
+	keep(t, "docs/reference/java-properties.md", want.String())
 }
 
 type javaRow struct {
