@@ -77,7 +77,7 @@ clean: ## removes build/
 # PREFIX/lib/gregor gets the program and the files in SHIPPED, and PREFIX/bin links to the program. DESTDIR is for packagers.
 # bin/gregor builds only if it must, so that `sudo make install` after `make` needs no Go.
 PREFIX ?= /usr/local
-SHIPPED = config docs examples LICENSE README.md CHANGELOG.md SECURITY.md
+SHIPPED = config docs examples LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
 prefix  = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 home    = $(prefix)/lib/gregor
 

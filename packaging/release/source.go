@@ -39,7 +39,7 @@ func readSource() (*source, error) {
 	}
 	s.time = time.Unix(seconds, 0).UTC()
 	names, err := output(nil, "git", "ls-files", "-z", "bin", "config", "docs", "examples", "packaging", "LICENSE",
-		"README.md", "CHANGELOG.md", "SECURITY.md")
+		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func compileGregor(system, arch, profile string) (program, error) {
 func (s *source) home(gregor program, programs tree) (tree, error) {
 	licenses, err := thirdPartyLicenses(gregor)
 	return slices.Concat(programs,
-		s.files.only("config", "docs", "examples", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses}), err
+		s.files.only("config", "docs", "examples", "LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"), tree{licenses}), err
 }
 
 // programs returns the contents of bin/: gregor, and links to it for each of Kafka's scripts, with
