@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -35,6 +37,64 @@ func TestMessages(t *testing.T) {
 	if messages < 150 {
 		t.Errorf("only %d messages found: the test does not read the tables", messages)
 	}
+}
+
+// variableText matches the variable parts of a message in the lists of warnings: "*" and the verbs
+// of package fmt.
+var variableText = regexp.MustCompile(`\*|%(\[\d\])?[a-z]`)
+
+// notWarnings holds the entries of the lists of warnings that no WARN or ERROR line has as its
+// message. The first is logged at a lower level. The others are the classes by which the rate of
+// other messages is limited.
+var notWarnings = []string{"coordinator loaded", "closed connections", "failed logins"}
+
+// TestEachWarningIsExplained checks that a table of messages quotes the whole text of each WARN and
+// ERROR line of the servers. TestEachWarningHasAVerdict, in test/features/monitoring, keeps the
+// lists of these lines complete.
+func TestEachWarningIsExplained(t *testing.T) {
+	var explained []string
+	each(t, []string{".md"}, func(_, text string) {
+		for _, cell := range quotedMessages(text) {
+			for message := range strings.SplitSeq(cell, " *or* ") {
+				message, _, _ = strings.Cut(message, ` action="`)
+				explained = append(explained, message)
+			}
+		}
+	})
+	warnings := listedWarnings(t)
+	if len(warnings) < 300 {
+		t.Errorf("only %d warnings found: the test does not read the lists", len(warnings))
+	}
+	for _, warning := range warnings {
+		parts := variableText.Split(warning, -1)
+		for i, part := range parts {
+			parts[i] = regexp.QuoteMeta(part)
+		}
+		whole := regexp.MustCompile("^" + strings.Join(parts, ".+") + "$")
+		if !slices.ContainsFunc(explained, whole.MatchString) && !slices.Contains(notWarnings, warning) {
+			t.Errorf("add a row for this message to messages.md, zookeeper.md or tiered-storage.md in docs/reference: %s", warning)
+		}
+	}
+}
+
+// listedWarnings returns the messages in the lists of the servers' WARN and ERROR lines.
+func listedWarnings(t *testing.T) (warnings []string) {
+	paths, err := filepath.Glob(filepath.Join(root, "test/features/monitoring/testdata/warnings-*.tsv"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if fields := strings.Split(line, "\t"); len(fields) == 3 && !strings.HasPrefix(line, "#") {
+				warnings = append(warnings, fields[1])
+			}
+		}
+	}
+	return warnings
 }
 
 // isComposedMessage reports whether a text consists of the whole text of an error value and the
