@@ -38,8 +38,7 @@ func readSource() (*source, error) {
 		return nil, err
 	}
 	s.time = time.Unix(seconds, 0).UTC()
-	names, err := output(nil, "git", "ls-files", "-z", "bin", "config", "docs", "examples", "packaging", "LICENSE",
-		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
+	names, err := output(nil, "git", append([]string{"ls-files", "-z", "bin", "packaging"}, shipped...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -76,12 +75,14 @@ func compileGregor(system, arch, profile string) (program, error) {
 	return os.ReadFile(out)
 }
 
+// shipped lists what each archive and package has beside the programs.
+var shipped = []string{"config", "docs", "examples", "LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"}
+
 // home returns the contents of an archive: the programs, the samples, the manual with its examples,
 // and the licenses.
 func (s *source) home(gregor program, programs tree) (tree, error) {
 	licenses, err := thirdPartyLicenses(gregor)
-	return slices.Concat(programs,
-		s.files.only("config", "docs", "examples", "LICENSE", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"), tree{licenses}), err
+	return slices.Concat(programs, s.files.only(shipped...), tree{licenses}), err
 }
 
 // programs returns the contents of bin/: gregor, and links to it for each of Kafka's scripts, with

@@ -29,7 +29,8 @@ func TestEachAlertHasACase(t *testing.T) {
 func TestEachAlertNamesItsSectionOfTheManual(t *testing.T) {
 	annotation := regexp.MustCompile(`(?m)^ +manual: docs/\S+\.md#\S+$`)
 	for _, rule := range strings.Split(readFile(t, problemAlertsFile), "- alert: ")[1:] {
-		if name, _, _ := strings.Cut(rule, "\n"); !annotation.MatchString(rule) {
+		name, _, _ := strings.Cut(rule, "\n")
+		if !annotation.MatchString(rule) {
 			t.Errorf("%s has no annotation manual: PAGE#ANCHOR", name)
 		}
 	}
