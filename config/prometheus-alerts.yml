@@ -377,7 +377,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A node cannot store what it knows of the metadata, which protects it against the loss of the controllers or of ZooKeeper."
-          description: "Make room in the directory, or correct its permissions."
+          description: "Make room in the directory, or correct its permissions. If its disk has failed, replace the disk."
           manual: docs/reference/problems.md#node_state_not_stored
       - alert: ClockSkew
         expr: gregor_problems{kind="clock_skew"} > 0

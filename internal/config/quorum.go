@@ -262,14 +262,14 @@ func (v *Values) checkControllerListeners(ls *Listeners) error {
 		return &Error{
 			Key:    key,
 			Value:  &text,
-			Reason: "a controller needs a listener for the other nodes: add CONTROLLER://:9093 to listeners and set controller.listener.names=CONTROLLER",
+			Reason: "a controller needs a listener for the other nodes: add CONTROLLER://:PORT to listeners and set controller.listener.names=CONTROLLER",
 		}
 	case roles.Controller && len(ls.Controller) == 0:
 		return &Error{
 			Key:   "listeners",
 			Value: &listeners,
 			Reason: fmt.Sprintf(
-				"a controller needs a listener for the other nodes: add %[1]s://:9093, because controller.listener.names=%[1]s",
+				"a controller needs a listener for the other nodes: add %[1]s://:PORT, because controller.listener.names=%[1]s",
 				strings.ToUpper(v.List(key)[0])),
 		}
 	}

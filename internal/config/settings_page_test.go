@@ -16,12 +16,27 @@ import (
 
 var updatePage = flag.Bool("update", false, "write docs/reference/settings.md")
 
-// readOnlyAtStart lists the settings for which a change at run time is accepted, as in Kafka, but
-// which a node reads only once, during its start.
-var readOnlyAtStart = map[string]string{
+// limitedChanges lists the settings for which a change at run time is accepted, as in Kafka, but
+// does less than their update mode says.
+var limitedChanges = map[string]string{
 	"num.recovery.threads.per.data.dir":            "restart (a value that is set at run time is accepted, but has no effect)",
 	"remote.log.index.file.cache.total.size.bytes": "restart (a value that is set at run time applies from the next start)",
+	"num.replica.fetchers":                         "at run time, for one broker or all (a partition uses the new value after its next change of the leader)",
+	"min.insync.replicas":                          "at run time, for all brokers (for one broker only in a cluster without eligible leader replicas)",
+	"listeners":                                    onlyAddOrRemove,
+	"listener.security.protocol.map":               onlyAddOrRemove,
+	"unclean.leader.election.enable":               forAllBrokers,
+	"deleted.topic.retention.ms":                   forAllBrokers,
+	"balance.auto.enable":                          forAllBrokers,
+	"balance.auto.dead.broker.ms":                  forAllBrokers,
+	"balance.auto.interval.ms":                     forAllBrokers,
+	"balance.auto.throttle":                        forAllBrokers,
 }
+
+const (
+	onlyAddOrRemove = "at run time, for one broker (only to add or remove a listener; other changes need a restart)"
+	forAllBrokers   = "at run time, for all brokers (a value for one broker is accepted, but one value decides for the whole cluster)"
+)
 
 func TestSettingsPage(t *testing.T) {
 	generated.Part{
@@ -116,9 +131,7 @@ func factsOf(k *Key) string {
 		}
 		return strings.Join(all, " · ")
 	}
-	if k.Scope == ScopeBroker {
-		all = append(all, "**Change:** "+changeOf(k))
-	}
+	all = append(all, "**Change:** "+changeOf(k))
 	var parents []string
 	for _, in := range k.Inherits {
 		if in.Name == k.Name {
@@ -146,10 +159,12 @@ func factsOf(k *Key) string {
 
 func changeOf(k *Key) string {
 	switch {
+	case k.Scope != ScopeBroker:
+		return "at run time"
 	case k.Update == ReadOnly, IsProviderKey(k.Name):
 		return "restart"
-	case readOnlyAtStart[k.Name] != "":
-		return readOnlyAtStart[k.Name]
+	case limitedChanges[k.Name] != "":
+		return limitedChanges[k.Name]
 	case k.Update == ClusterWide:
 		return "at run time, for one broker or all"
 	case strings.HasPrefix(k.Name, "ssl.") && k.Name != "ssl.client.auth", k.Name == "sasl.jaas.config":

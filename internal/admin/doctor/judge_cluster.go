@@ -31,7 +31,7 @@ func judgeFenced(f *facts) (found findings) {
 			found.addNaming(Targets{Brokers: []int32{b.ID}}, StatusWarning,
 				fmt.Sprintf("Broker %d is fenced: it leads no partitions, and clients do not see it.", b.ID),
 				"Start it. If it runs, read its log: it may be recovering, or cannot reach the controllers. "+
-					"If it is gone for good, move its replicas, then run kafka-cluster.sh unregister.")
+					"If it is gone for good, remove it with gregor decommission.")
 		}
 	}
 	return found
@@ -63,8 +63,8 @@ func judgeQuorum(f *facts) (found findings) {
 		fmt.Sprintf("Only %d of %d controllers are up to date, and the quorum needs %d.", n-len(behind), n, n/2+1),
 		"Start those that are behind, or check their network and disks. Stop no other controller until they have caught up.")
 	if n > 0 && n%2 == 0 {
-		found.add(StatusNote, fmt.Sprintf("%d controllers survive no more failures than %d.", n, n-1),
-			"Add or remove one with kafka-metadata-quorum.sh.")
+		found.add(StatusNote, fmt.Sprintf("The quorum has an even number of controllers: it stops without %d of the %d.", n/2, n),
+			"Add a controller with kafka-metadata-quorum.sh, so that the quorum survives one more failure.")
 	}
 	return found
 }

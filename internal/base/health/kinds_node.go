@@ -92,7 +92,7 @@ func membershipKinds() []Description {
 	}, {
 		Kind: NodeStateNotStored, Severity: Warning,
 		Summary: "A node cannot store what it knows of the metadata, which protects it against the loss of the controllers or of ZooKeeper.",
-		Advice:  "Make room in the directory, or correct its permissions.",
+		Advice:  "Make room in the directory, or correct its permissions. If its disk has failed, replace the disk.",
 	}, {
 		Kind: ClockSkew, Severity: Warning,
 		Summary: "The clocks of two nodes differ by more than a minute, so records get wrong timestamps and are deleted too early or too late.",

@@ -13,7 +13,8 @@ import (
 )
 
 // Forms lists the accepted forms of a time, for help texts and errors.
-const Forms = "15m or 7d (ago), 2030-01-31, 2030-01-31T18:00 (UTC, unless a zone such as +01:00 follows), or milliseconds since 1970"
+const Forms = "15m or 7d (ago), today, yesterday, 2030-01-31, 2030-01-31T18:00 (UTC, unless a zone such as +01:00 follows), " +
+	"or milliseconds since 1970"
 
 // A number is taken for milliseconds only within these limits, which are in the years 1973 and
 // 2286. Other numbers are probably seconds, microseconds, a date or a duration without its unit.

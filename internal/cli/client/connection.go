@@ -45,7 +45,8 @@ type Connection struct {
 // other names for --command-config, which some of Kafka's tools accept.
 func NewConnection(f *tool.Flags, configAliases ...string) *Connection {
 	c := newConnection(f, f.String("bootstrap-server", "host:port,...",
-		"The brokers to connect to first. Without this option: "+BootstrapVariable+", or those of the profile."))
+		"The brokers to connect to first. Without this option: "+BootstrapKey+" in the client's settings, "+BootstrapVariable+
+			", or those of the profile."))
 	f.Alias(c.Config, configAliases...)
 	return c
 }

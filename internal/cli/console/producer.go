@@ -235,6 +235,8 @@ func sendError(r *kgo.Record, err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
 		return "The record is larger than max.request.size (--command-property max.request.size=...) or than the topic's max.message.bytes allows."
+	case errors.Is(err, kgo.ErrRecordTimeout):
+		return "The record was not acknowledged within delivery.timeout.ms. If a broker has refused it, gregor doctor shows why."
 	case errors.Is(err, kerr.InvalidRecord):
 		text := tool.KafkaMessage(err, nil)
 		if r.Key == nil {

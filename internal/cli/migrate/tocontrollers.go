@@ -43,8 +43,7 @@ func buildToControllers(f *tool.Flags) tool.Action {
 	outputDir := f.String("output-dir", "directory", "Where the new files NAME-controllers.properties are. Default: beside the old ones.")
 	rollback := f.Switch("rollback", "Return to ZooKeeper, with all that has changed since the move.")
 	execute := f.Switch("execute",
-		"Carry the plan out, and accept the losses that it lists. Without this option nothing is changed. If the command "+
-			"is interrupted, run it again.")
+		"Carry the plan out. Without this option nothing is changed. If the command is interrupted, run it again.")
 	return func(ctx context.Context, io tool.IO) error {
 		o := tocontrollers.Options{
 			Files: slices.Concat(files.Values(), f.Rest), Overrides: overrides.Values(), Java: jvm.Read(jvm.Broker, os.Getenv),

@@ -44,7 +44,8 @@ func build(flags *tool.Flags) tool.Action {
 	f.renew = f.Switch("renew", "Let a token expire later: --hmac, --renew-time-period.")
 	f.expire = f.Switch("expire", "Let a token expire earlier: --hmac, --expiry-time-period.")
 	f.describe = f.Switch("describe", "List the tokens that you own, may renew or may describe, or those of --owner-principal.")
-	f.owner = f.String("owner-principal", "principal", "Whose token it is, as User:ann.").Repeatable()
+	f.owner = f.String("owner-principal", "principal", "Whose token it is, as User:ann. With --describe it may be repeated.").
+		Repeatable()
 	f.renewer = f.String("renewer-principal", "principal", "Who may renew the new token, as User:bob.").Repeatable()
 	f.lifetime = f.Long("max-life-time-period",
 		"ms", "How long the new token can be renewed, in milliseconds. -1: delegation.token.max.lifetime.ms of the brokers.")

@@ -80,7 +80,8 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	})
 	if len(s.topics) == 0 && (len(o.flags.Rest) > 0 || o.id.Seen()) {
 		return fmt.Errorf(
-			"the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space; gregor trash list shows what it has",
+			"the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space. "+
+				"With the default of 0 the trash is off; gregor trash list shows what it has",
 			o.wanted(), metadata.TrashRetentionKey)
 	}
 	if err := do(s); err != nil {
@@ -120,7 +121,7 @@ func buildList(f *tool.Flags) tool.Action {
 
 func (s *session) printTopics() {
 	if len(s.topics) == 0 {
-		s.say("The trash is empty. It keeps deleted topics only while %s is above 0.", metadata.TrashRetentionKey)
+		s.say("The trash is empty. Deleted topics go into it only if %s is above 0, which is not the default.", metadata.TrashRetentionKey)
 		return
 	}
 	rows := [][]string{{"TOPIC", "ID", "PARTITIONS", "DELETED", "EXPIRES", "STATE"}}

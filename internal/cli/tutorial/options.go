@@ -20,7 +20,7 @@ func Command(scripts func() []string) tool.Command {
 }
 
 func buildTutorial(f *tool.Flags, scripts func() []string) tool.Action {
-	f.About = "Plays the whole tutorial with real processes and Kafka's commands, on ports and in a directory of its own, and checks every outcome.\nIt takes about ten seconds, ends every process that it started, and leaves nothing behind unless --keep is given or a step fails."
+	f.About = "Plays the whole tutorial with real processes and Kafka's commands, on ports and in a directory of its own, and checks every outcome.\nIt takes under half a minute, ends every process that it started, and leaves nothing behind unless --keep is given or a step fails."
 	zookeeper := f.String("zookeeper", "ours|HOST:PORT",
 		"The ZooKeeper server that the brokers use: one of ours, which the tutorial starts, or one that runs.").Default("ours")
 	port := f.Int("port", "PORT", "The port of broker 0; brokers 1 and 2 take the next two. By default free ports are chosen.")

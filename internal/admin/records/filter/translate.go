@@ -217,7 +217,8 @@ func (t *translator) field(node ast.Node) field {
 		}
 	case *ast.IdentifierNode:
 		if !slices.Contains(roots, n.Value) {
-			t.fail(n, "%s is unknown: a record has %s; write value.%[1]s for a field, or %[1]q for a text",
+			t.fail(n, "%s is unknown: a record has %s; write value.%[1]s for a field, or %[1]q for a text; "+
+				`a name with a hyphen needs brackets, as in value["order-id"]`,
 				n.Value, strings.Join(roots, ", "))
 		}
 		t.reads.parts[n.Value] = true
