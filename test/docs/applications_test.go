@@ -15,7 +15,7 @@ import (
 // languages, and the errors of their clients, are tested in test/interop.
 func TestConnectAnApplicationPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, "docs/applications/connect.md")
+	p := page.Open(t, "docs/applications/connect.md", "kcat")
 	p.Start("gregor up").PrintsAsShown()
 	p.Rest()
 	const shop = " --bootstrap-server $BROKER --command-config $SECURE/clients/shop.properties"
@@ -55,8 +55,10 @@ func TestPagesShowWholeExamples(t *testing.T) {
 		}
 	}
 	install := "pip install " + page.Read(t, "examples/python/requirements.txt")
-	if !strings.Contains(page.Read(t, "docs/applications/python.md"), install) {
-		t.Errorf("docs/applications/python.md lacks the command %q", install)
+	for _, name := range []string{"docs/applications/python.md", "docs/applications/test.md"} {
+		if !strings.Contains(page.Read(t, name), install) {
+			t.Errorf("%s lacks the command %q", name, install)
+		}
 	}
 }
 

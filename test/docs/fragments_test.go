@@ -24,6 +24,7 @@ var (
 // subcommands, options and make targets that they name exist.
 func TestFragments(t *testing.T) {
 	makefile, checked := page.Read(t, "Makefile")+page.Read(t, "bench/bench.mk"), 0
+	help := helpTexts{}
 	for name, commands := range manual(t) {
 		run := page.ToRun(t, name)
 		for _, c := range commands {
@@ -32,7 +33,7 @@ func TestFragments(t *testing.T) {
 			}
 			for _, call := range toolCall.FindAllStringSubmatch(c.Text, -1) {
 				checked++
-				if unknown := unknownWords(t, strings.TrimSpace(call[1]+call[2]), strings.Fields(call[3])); unknown != nil {
+				if unknown := help.unknownWords(t, strings.TrimSpace(call[1]+call[2]), strings.Fields(call[3])); unknown != nil {
 					t.Errorf("%s:%d: the program's help does not know %q in: %s", name, c.Line, unknown, c.Text)
 				}
 			}
@@ -48,9 +49,12 @@ func TestFragments(t *testing.T) {
 	}
 }
 
+// helpTexts has the words that each call of a tool's help has printed.
+type helpTexts map[string][]string
+
 // unknownWords returns the subcommand or options in args that the tool's help does not mention. If
 // the tool itself does not exist, it returns the tool's name.
-func unknownWords(t *testing.T, name string, args []string) (unknown []string) {
+func (h helpTexts) unknownWords(t *testing.T, name string, args []string) (unknown []string) {
 	command, exists := tool.Lookup(append(cli.ServerCommands(nil), cli.Commands()...), name)
 	switch {
 	case name == "help" || name == "completion":
@@ -60,12 +64,12 @@ func unknownWords(t *testing.T, name string, args []string) (unknown []string) {
 	case len(args) == 0 || command.Name == "zookeeper-shell": // the shell would take --help for an address
 		return nil
 	}
-	known := helpWords(t, command.Name, "--help")
+	known := h.words(t, command.Name, "--help")
 	if subcommand.MatchString(args[0]) {
 		if !slices.Contains(known, args[0]) {
 			return args[:1]
 		}
-		known = append(known, helpWords(t, command.Name, args[0], "--help")...)
+		known = slices.Concat(known, h.words(t, command.Name, args[0], "--help"))
 	}
 	for _, arg := range args {
 		option, _, _ := strings.Cut(arg, "=")
@@ -76,7 +80,11 @@ func unknownWords(t *testing.T, name string, args []string) (unknown []string) {
 	return unknown
 }
 
-func helpWords(t *testing.T, name string, args ...string) []string {
-	help := kit.Tool(kit.Context(t), t, "", name, args...)
-	return helpWord.FindAllString(help.Stdout+help.Stderr, -1)
+func (h helpTexts) words(t *testing.T, name string, args ...string) []string {
+	call := name + " " + strings.Join(args, " ")
+	if h[call] == nil {
+		help := kit.Tool(kit.Context(t), t, "", name, args...)
+		h[call] = helpWord.FindAllString(help.Stdout+help.Stderr, -1)
+	}
+	return h[call]
 }

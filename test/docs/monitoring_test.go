@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"strings"
 	"testing"
 
 	"gregor/test/docs/page"
@@ -9,9 +10,19 @@ import (
 func TestMonitoringPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/monitoring.md", "curl", "prometheus")
-	p.Broker(p.Block("web.listener="))
+	plain := p.Broker(p.Block("web.listener="))
 	p.Await("/ready")
 	p.Await("/metrics", "kafka_brokers 1")
+	plain.Interrupt()
+
+	p.Sh("gregor secure --brokers 1 --dir " + secureDir + " --data /var/lib/kafka")
+	secured := securedNode(p, 1, p.Block("web.listener=https"))
+	p.Await("--cacert")
+	p.Write("config/secured.yml", strings.Replace(page.Read(t, "config/prometheus.yml"),
+		"    static_configs:", p.Block("tls_config")+"\n    static_configs:", 1))
+	p.Sh("promtool check config config/secured.yml")
+	secured.Interrupt()
+	plain.Again().Serves()
 
 	// Prometheus begins to scrape only after several seconds. TestPrometheus in
 	// test/features/monitoring waits for that.

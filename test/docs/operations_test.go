@@ -121,8 +121,10 @@ func TestControllersPage(t *testing.T) {
 
 	p.Replace("OLD_ID", p.Sh(describeVoters).Find(`\n3\s+(\S+)`))
 	nodes[2].Interrupt()
-	p.Sh("rm -r /tmp/kraft-combined-logs-3")
-	nodes[2].Again().Serves().Prints("the other voters do not count this node as a voter")
+	p.Sh("rm -r /tmp/kraft-combined-logs-3 && sed -i /^controller.quorum.voters=/d config/kraft/server3.properties")
+	p.Append("config/kraft/server3.properties", p.Block("controller.quorum.bootstrap.servers="))
+	nodes[2].Again().Serves()
+	p.Background(describeVoters+" | grep '^3 '").Until("Follower", "Observer")
 	p.Await("OLD_ID")
 	added := p.Await("add-controller", "Added controller 3").Find(`directory id (\S+)`)
 	p.Background(describeVoters + " | grep -v Observer").Until(added)

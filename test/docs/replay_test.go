@@ -67,6 +67,11 @@ func TestReplayPage(t *testing.T) {
 	broker.Interrupt()
 
 	replayOnSecuredCluster(t, p)
+	p.KillAll()
+
+	p.Broker("log.dirs=/tmp/practice")
+	p.Run("--max-messages 6", "order of 72 hours ago")
+	p.Sh(resetBilling+"--all-topics --dry-run --export --to-datetime 30h", "orders,0,3\n")
 }
 
 // replayOnSecuredCluster checks that Describe is enough for a preview, and that a reset needs the

@@ -75,9 +75,13 @@ func TestReplaceBrokerPage(t *testing.T) {
 	p.Sh("rm -r /tmp/kraft-combined-logs-3")
 	p.Await("creating it again")
 	awaitInSync(p.Site, 9094)
-	p.Rest()
+	p.Before("add-controller")
 	p.Background("cmp /tmp/kraft-combined-logs-1/orders-0/*.log /tmp/kraft-combined-logs-3/orders-0/*.log").Until()
 	p.Sh("cat logs/kafkaServer-3.out", "a log directory of the last start is empty", "has caught up with the leader and votes again")
+
+	p.Write("broker4.properties", page.Block(t, "docs/operate/add-broker.md", "node.id=4"), p.Block("process.roles="))
+	p.Node("broker4.properties").Serves()
+	p.Await("add-controller")
 }
 
 // TestReplaceDiskPage replaces a failed disk, the disk with the metadata and a working disk of

@@ -9,7 +9,6 @@ import (
 )
 
 const (
-	secureRunningPage = "docs/operate/security/running-cluster.md"
 
 	// Each of these selects a block of settings on that page.
 	openSecuredPorts = "User:ANONYMOUS"
@@ -60,7 +59,7 @@ func checkSecuredCluster(p *page.Page) {
 // plain ports until the last of these restarts.
 func TestSecureARunningClusterPage(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, secureRunningPage, "ss")
+	p := page.Open(t, "docs/operate/security/running-cluster.md", "ss")
 	nodes := openClusterInUse(p)
 	restartEachWith := func(block string) {
 		for i, node := range nodes {
@@ -94,7 +93,7 @@ func TestSecureARunningClusterPage(t *testing.T) {
 
 func TestSecureARunningClusterWithAStop(t *testing.T) {
 	t.Parallel()
-	p := page.Open(t, secureRunningPage, "ss")
+	p := page.Open(t, "docs/operate/security/running-cluster.md", "ss")
 	nodes := openClusterInUse(p)
 	p.Run("ADMIN=")
 	p.Sh("kafka-server-stop.sh --wait")

@@ -35,8 +35,8 @@ func TestTrashPage(t *testing.T) {
 		t.Errorf("got %s in the second row, want the old topic %s", second, id)
 	}
 	p.Run("--as")
-	p.Sh("gregor consume orders --key-as text --value-as text"+at, "first order", "second order")
-	p.Sh("gregor consume orders-interim --key-as text --value-as text"+at, "interim order")
+	p.Run("--ignore partition")
+	p.Sh("gregor consume orders --key-as text --value-as text"+at, "first order", "second order", "interim order")
 	p.Background(hasOffsets).Until()
 
 	p.Sh("kafka-topics.sh --delete --topic orders-interim" + at)

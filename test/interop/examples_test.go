@@ -67,10 +67,13 @@ func TestPythonExamplePage(t *testing.T) {
 func TestPageAboutTestingAnApplication(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/applications/test.md", "python3")
-	installExamples(t, p)
+	useBuildTools(p)
+	p.Write("with-broker.sh", p.Block("gregor up"))
+	p.Write("test_orders.py", p.Block("unittest.TestCase"))
+	p.Write("orders.py", page.Block(t, "docs/applications/python.md", "def produce"))
 	p.Run("unittest", "read eve: 3 cakes")
 
-	p.Background(`sh examples/with-broker.sh sh -c 'exit 7'`).Exits(7)
+	p.Background(`sh with-broker.sh sh -c 'exit 7'`).Exits(7)
 	p.Write("three-brokers.sh", strings.Replace(p.Block("gregor up"), "--port 0", "--port 0 --brokers 3", 1))
 	p.Sh(`sh three-brokers.sh sh -c 'gregor topics --bootstrap-server $KAFKA_BOOTSTRAP_SERVERS --describe --topic orders'`,
 		"ReplicationFactor: 3")
