@@ -9,7 +9,6 @@ import (
 )
 
 const (
-
 	// Each of these selects a block of settings on that page.
 	openSecuredPorts = "User:ANONYMOUS"
 	moveNodeTraffic  = "inter.broker.listener.name="

@@ -40,7 +40,8 @@ func addTieredEvents(t *testing.T, p *page.Page) {
 	t.Helper()
 	end := eventsOffset(t, p, "latest")
 	p.Sh("kafka-producer-perf-test.sh --num-records 2500 --record-size 1000 --throughput -1" + tieredEvents)
-	kit.Until(t, "two more segments are only remote", func() bool { return eventsOffset(t, p, "earliest-local") > end+1500 })
+	// The active segment stays local, and has at most 1,048 of these records.
+	kit.Until(t, "two more segments are only remote", func() bool { return eventsOffset(t, p, "earliest-local") >= end+2500-1048 })
 }
 
 func eventsOffset(t *testing.T, p *page.Page, which string) int {
