@@ -51,16 +51,14 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	}
 	// Limit the wait for the first broker connection to max.block.ms.
 	props["default.api.timeout.ms"] = strconv.FormatInt(maxBlock.Milliseconds(), 10)
-	cl, err := client.New(io, f.connection.Bootstrap.Value(), props, opts...)
-	if err != nil {
+	p := &consoleProducer{
+		io: io, sync: f.sync.Seen(), maxBlock: maxBlock, bootstrap: f.connection.Bootstrap.Value(), props: props, opts: opts,
+	}
+	p.unsent.arrived = make(chan struct{}, 1)
+	if err := p.connect(ctx); err != nil {
 		return err
 	}
-	sender, err := client.NewSender(ctx, cl, props)
-	if err != nil {
-		return err
-	}
-	defer sender.Close()
-	p := &consoleProducer{client: cl, sender: sender, io: io, sync: f.sync.Seen(), maxBlock: maxBlock}
+	defer func() { p.sender.Close() }()
 	return p.run(ctx, f.topic.Value(), reader)
 }
 
@@ -111,13 +109,31 @@ func prompter(io tool.IO) func() {
 }
 
 type consoleProducer struct {
-	client   *kgo.Client
-	sender   *client.Sender
-	io       tool.IO
-	sync     bool
-	maxBlock time.Duration
+	io        tool.IO
+	sync      bool
+	maxBlock  time.Duration
+	bootstrap string
+	props     map[string]string
+	opts      []kgo.Opt
+
+	client *kgo.Client
+	sender *client.Sender
+	unsent unsentRecords
 
 	mu sync.Mutex // guards io.Err
+}
+
+func (p *consoleProducer) connect(ctx context.Context) error {
+	cl, err := client.New(p.io, p.bootstrap, p.props, p.opts...)
+	if err != nil {
+		return err
+	}
+	sender, err := client.NewSender(ctx, cl, p.props)
+	if err != nil {
+		return err
+	}
+	p.client, p.sender = cl, sender
+	return nil
 }
 
 func (p *consoleProducer) run(ctx context.Context, topic string, reader recordReader) error {
@@ -149,6 +165,11 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 		select {
 		case <-ctx.Done():
 			return p.finish(ctx, nil)
+		case <-p.unsent.arrived:
+			if err := p.flush(ctx); err != nil {
+				return tool.OrInterrupted(ctx, err)
+			}
+			continue
 		case next = <-lines:
 		}
 		if next.err == io.EOF {
@@ -164,7 +185,7 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 			known = true
 		}
 		if !p.sync {
-			p.sender.Send(next.record, p.log)
+			p.sender.Send(next.record, p.keepOrLog)
 			continue
 		}
 		err := p.sender.Wait(func(ctx context.Context) error { return p.client.ProduceSync(ctx, next.record).FirstErr() })
@@ -182,7 +203,7 @@ func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
 	if ctx.Err() != nil {
 		readErr = nil // The read failed only because of the interruption.
 	}
-	return tool.OrInterrupted(ctx, errors.Join(readErr, p.sender.Flush()))
+	return tool.OrInterrupted(ctx, errors.Join(readErr, p.flush(ctx)))
 }
 
 // waitForTopic waits up to max.block.ms for the topic to exist. The brokers create it if
