@@ -43,6 +43,9 @@ type dirSpace struct {
 	fullLoggedMs atomic.Int64              // fullLoggedMs is when a full disk was last logged; 0 once it has space.
 
 	noSpace atomic.Pointer[error] // noSpace is the error for clients' appends, or nil if there is space.
+	// hasRefused is true if a write has failed for lack of space since retentionIfFull last ran. A
+	// write that is larger than the reserve can fail before noSpace is set.
+	hasRefused atomic.Bool
 	// lastPart is true if the disk is so full that it only accepts writes that help to free space,
 	// such as metadata records; see lastPartBytes.
 	lastPart atomic.Bool
@@ -93,6 +96,7 @@ func (d *Dirs) mayLogFull(dir *logDir) bool {
 // error, at most once per fullInterval.
 func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 	d.refusals.Note(health.DiskFull, dir.path, cause.Error())
+	dir.hasRefused.Store(true)
 	if d.mayLogFull(dir) {
 		d.slog.Error("disk full: appends are refused until there is space", "dir", dir.path, "error", cause)
 	}
@@ -252,7 +256,8 @@ func (dir *logDir) whyFull() error {
 const fullRetentionInterval = 5 * time.Second
 
 func (b *background) retentionIfFull(dir *logDir) {
-	if dir.whyFull() == nil {
+	hasRefused := dir.hasRefused.Swap(false)
+	if !hasRefused && dir.whyFull() == nil {
 		return
 	}
 	b.eachLog(dir, func(l *log.Log) {

@@ -122,3 +122,34 @@ func TestBallastIsFreedOnAFullDiskAndRecreated(t *testing.T) {
 		f.close(d)
 	})
 }
+
+// With a small reserve, a batch may not fit although more than the reserve is free. Its producer
+// must not wait for the usual interval of the retention either.
+func TestRetentionRunsSoonAfterABatchDidNotFit(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newDirsFixture(t)
+		f.o.Paths, f.o.RetentionCheckInterval, f.o.InitialTaskDelay = []string{"/a"}, time.Hour, time.Hour
+		f.o.Reserve = func() int64 { return 100 }
+		d := f.open()
+		l := f.create(d, "t", 0)
+		add := func(bytes int) error {
+			_, err := appendLeader(l, logtest.BatchAt(time.Now().UnixMilli(), strings.Repeat("x", bytes)), 0, log.Client)
+			return err
+		}
+		kit.Must(t, add(9000))
+		l.SetHighWatermark(1)
+		synctest.Wait()
+		f.disk.SetLimit(f.disk.Used() + 5000)
+		c := log.DefaultConfig()
+		c.RetentionMs = 1
+		l.SetConfig(c)
+		if err := add(8000); err == nil {
+			t.Fatal("a batch of 8,000 bytes was stored in 5,000")
+		}
+		time.Sleep(2 * fullRetentionInterval)
+		if got := l.StartOffset(); got != 1 {
+			t.Errorf("got the start offset %d, want 1, because the first record has expired", got)
+		}
+		f.close(d)
+	})
+}
