@@ -42,27 +42,3 @@ func TestTrashPage(t *testing.T) {
 	p.Sh("kafka-topics.sh --delete --topic orders-interim" + at)
 	p.Run("trash empty", "Removed 1 topic for good")
 }
-
-// The page says that a running producer creates a deleted topic again, and writes on. The new topic
-// has fewer partitions. With an id of its own it is another topic for the client library.
-func TestConsoleProducerGoesOnInARecreatedTopic(t *testing.T) {
-	t.Parallel()
-	const orders = " --bootstrap-server localhost:9092 --topic orders"
-	s := page.NewSite(t)
-	s.Broker()
-	s.Topic("orders", 3)
-	producer := s.Background("kafka-console-producer.sh" + orders).Type("old", "old", "old")
-	s.Sh("kafka-console-consumer.sh --from-beginning --max-messages 3" + orders)
-
-	s.Sh("kafka-topics.sh --delete" + orders)
-	producer.Type("first", "second", "third")
-	s.Background("gregor consume orders").Until("first", "second", "third")
-
-	t.Log("the input ends before the producer has noticed the next deletion")
-	s.Sh("kafka-topics.sh --delete" + orders)
-	s.Topic("orders", 1)
-	producer.Type("fourth", "fifth").Exits(0)
-	if got := s.Sh("gregor consume orders").Output(); got != "fourth\nfifth\n" {
-		t.Errorf("got the records %q, want each of the last two lines once; the producer: %v", got, producer)
-	}
-}

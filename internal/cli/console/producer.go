@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/words"
@@ -40,6 +41,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
+	opts = append(opts, deletionOptions(props)...)
 	maxBlock, err := client.Duration(props, "max.block.ms", time.Minute)
 	if err != nil {
 		return err
@@ -119,6 +121,8 @@ type consoleProducer struct {
 	client *kgo.Client
 	sender *client.Sender
 	unsent unsentRecords
+	// withoutTopic counts the records that were given up because their topic was missing.
+	withoutTopic atomic.Int64
 
 	mu sync.Mutex // guards io.Err
 }
@@ -203,7 +207,11 @@ func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
 	if ctx.Err() != nil {
 		readErr = nil // The read failed only because of the interruption.
 	}
-	return tool.OrInterrupted(ctx, errors.Join(readErr, p.flush(ctx)))
+	err := errors.Join(readErr, p.flush(ctx))
+	if lost := int(p.withoutTopic.Load()); lost > 0 {
+		err = errors.Join(err, fmt.Errorf("the topic was deleted, and lacks %s of the input", words.Count(lost, "record")))
+	}
+	return tool.OrInterrupted(ctx, err)
 }
 
 // waitForTopic waits up to max.block.ms for the topic to exist. The brokers create it if
@@ -240,6 +248,9 @@ func (p *consoleProducer) warn(format string, args ...any) {
 func (p *consoleProducer) log(r *kgo.Record, err error) {
 	if err == nil {
 		return
+	}
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
+		p.withoutTopic.Add(1)
 	}
 	size := func(b []byte) string {
 		if b == nil {

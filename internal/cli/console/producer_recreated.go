@@ -3,16 +3,30 @@ package console
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// deletionOptions returns the client's options for a topic that is deleted while the tool runs.
+func deletionOptions(props map[string]string) []kgo.Opt {
+	// Like Kafka's producer, retry for delivery.timeout.ms while the topic is missing.
+	opts := []kgo.Opt{kgo.UnknownTopicRetries(-1)}
+	// Without acknowledgements only the metadata shows a deletion, so read it more often.
+	if strings.TrimSpace(props["acks"]) == "0" && props["metadata.max.age.ms"] == "" {
+		opts = append(opts, kgo.MetadataMaxAge(time.Second))
+	}
+	return opts
+}
+
 // unsentRecords collects the records that have failed because their topic was deleted.
 //
 // Kafka's producer follows a topic's name, so it goes on in a topic that is created again. Our
-// client library follows the topic's id, and would fail every later record.
+// client library follows the topic's id. Once it sees another id, it fails every record, so no
+// later record can overtake these.
 type unsentRecords struct {
 	arrived chan struct{} // has a value when a record was added
 
@@ -53,14 +67,12 @@ func (p *consoleProducer) keepOrLog(r *kgo.Record, err error) {
 // the topic, but would then number its batches from 0 again. If the topic had not really changed,
 // the broker would take these batches for repetitions, and drop them.
 func (p *consoleProducer) flush(ctx context.Context) error {
-	// After Flush all earlier records have their result, so none of them can be overtaken.
 	err := p.sender.Flush()
 	records := p.unsent.take()
 	if len(records) == 0 {
 		return err
 	}
 	if err == nil {
-		p.warn("WARN The topic %s was deleted. The next records go to the new topic of that name.\n", records[0].Topic)
 		err = p.reconnect(ctx, records[0].Topic)
 	}
 	if err != nil {
@@ -76,6 +88,7 @@ func (p *consoleProducer) flush(ctx context.Context) error {
 }
 
 func (p *consoleProducer) reconnect(ctx context.Context, topic string) error {
+	p.warn("WARN The topic %s was deleted. The next records go to the topic that now has this name.\n", topic)
 	p.sender.Close()
 	if err := p.connect(ctx); err != nil {
 		return err
