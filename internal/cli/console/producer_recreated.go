@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/cli/client"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -16,7 +18,8 @@ func deletionOptions(props map[string]string) []kgo.Opt {
 	// Like Kafka's producer, retry for delivery.timeout.ms while the topic is missing.
 	opts := []kgo.Opt{kgo.UnknownTopicRetries(-1)}
 	// Without acknowledgements only the metadata shows a deletion, so read it more often.
-	if strings.TrimSpace(props["acks"]) == "0" && props["metadata.max.age.ms"] == "" {
+	maxAge, _ := client.Duration(props, "metadata.max.age.ms", time.Hour) // client.New reports an invalid value
+	if strings.TrimSpace(props["acks"]) == "0" && maxAge > time.Second {
 		opts = append(opts, kgo.MetadataMaxAge(time.Second))
 	}
 	return opts
