@@ -38,7 +38,7 @@ func readSource() (*source, error) {
 		return nil, err
 	}
 	s.time = time.Unix(seconds, 0).UTC()
-	names, err := output(nil, "git", append([]string{"ls-files", "-z", "bin", "packaging"}, shipped...)...)
+	names, err := output(nil, append([]string{"git", "ls-files", "-z", "bin", "packaging"}, shipped...)...)
 	if err != nil {
 		return nil, err
 	}
