@@ -15,7 +15,7 @@ func TestConsoleProducerGoesOnInARecreatedTopic(t *testing.T) {
 	s := page.NewSite(t)
 	s.Broker()
 	s.Topic("orders", 3)
-	producer := s.Background("kafka-console-producer.sh" + orders).Type("old", "old", "old")
+	producer := s.Background("kafka-console-producer.sh"+orders).Type("old", "old", "old")
 	s.Sh("kafka-console-consumer.sh --from-beginning --max-messages 3" + orders)
 
 	s.Sh("kafka-topics.sh --delete" + orders)
