@@ -165,6 +165,20 @@ func TestDecodedSizeIsForetold(t *testing.T) {
 	}
 }
 
+// hasLaterTags reports whether a later version of an API has more tagged fields than this one.
+func hasLaterTags(shapes *Shapes, key, version int16) bool {
+	own := 0
+	for _, line := range shapes.apis[key].lines {
+		tags := strings.Count(line.text, ": ")
+		if line.version <= version {
+			own = tags
+		} else if tags > own {
+			return true
+		}
+	}
+	return false
+}
+
 func FuzzRequest(f *testing.F) {
 	shapes := NewShapes()
 	r := rand.New(rand.NewPCG(3, 4))
@@ -180,7 +194,6 @@ func FuzzRequest(f *testing.F) {
 	// (null).
 	f.Add(int16(kmsg.DescribeTopicPartitions), int16(0), []byte("\x010000\xf4\x00"))
 	all := served(shapes)
-	laterTags := map[int16]bool{1: true, 62: true, 63: true} // APIs that got a tagged field after their first flexible version
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
 		versions, ok := all[key]
 		if !ok || version < versions[0] || version > versions[1] {
@@ -198,7 +211,7 @@ func FuzzRequest(f *testing.F) {
 		if err := req.ReadFrom(body); err != nil {
 			// Allow one mismatch. Check skips a tagged field that only a later version defines.
 			// kmsg decodes that field in any version, and can fail on it.
-			if !strings.Contains(err.Error(), "enough data") || !laterTags[key] {
+			if !strings.Contains(err.Error(), "enough data") || !hasLaterTags(shapes, key, version) {
 				t.Fatalf("%s version %d passes the check and does not decode: %v", kmsg.NameForKey(key), version, err)
 			}
 			return
