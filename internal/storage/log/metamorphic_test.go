@@ -103,6 +103,22 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (logtest.FileSt
 	return s, last
 }
 
+// enoughOperations returns how many operations of a seed leave a log that is worth comparing. A few
+// seeds need more than usual, because at first they abort no transaction, or leave one open that
+// hides the later records.
+func (by manner) enoughOperations(t *testing.T, seed uint64) int {
+	t.Helper()
+	for operations := 120; ; operations *= 2 {
+		state, last := by.play(t, seed, operations)
+		if len(state.Records) >= 60 && state.Aborted != "[]" && len(last) >= 4 {
+			return operations
+		}
+		if operations > 900 {
+			t.Fatalf("seed %d says too little: %d batches, %d keys, aborted %s", seed, len(state.Records), len(last), state.Aborted)
+		}
+	}
+}
+
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -131,13 +147,11 @@ func TestReadsDoNotDependOnSegmentsOrRestarts(t *testing.T) {
 		{name: "compacted and restarted", segmentBytes: 500, indexBytes: 100, compact: 7, restart: 13},
 		{name: "compacted and killed", segmentBytes: 500, indexBytes: 100, compact: 11, kill: 6, sweep: 4},
 	}
-	for seed := range kit.Seeds(kit.Size(2, 6)) {
-		want, wantLast := plain.play(t, seed, 120)
-		if len(want.Records) < 60 || want.Aborted == "[]" || len(wantLast) < 4 {
-			t.Fatalf("seed %d says too little: %d batches, %s", seed, len(want.Records), want.Aborted)
-		}
+	for seed := range kit.Seeds(kit.Size(2, 6), 733224151160) {
+		operations := plain.enoughOperations(t, seed)
+		want, wantLast := plain.play(t, seed, operations)
 		for _, by := range manners {
-			got, last := by.play(t, seed, 120)
+			got, last := by.play(t, seed, operations)
 			if by.compact > 0 {
 				// The remaining records may differ, but the last value of each key must not.
 				if got.End != want.End || got.Stable != want.Stable || got.Producers != want.Producers || !maps.Equal(last, wantLast) {
