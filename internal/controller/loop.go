@@ -145,7 +145,11 @@ func (c *Controller) decide(e event, d decision) {
 			// The state machine has applied the records, but they are not in the log. Later
 			// decisions would build on them, so the state machine must be discarded. The metadata
 			// log will next call Follow or Fail, which ends this node's leadership.
-			c.o.Logger.Error("cannot write to the metadata log; the request fails and clients retry it", "error", err)
+			if errors.Is(err, journal.ErrNotLeader) {
+				c.o.Logger.Info("this node no longer leads the metadata log, and leaves a change to the next active controller")
+			} else {
+				c.o.Logger.Error("cannot write to the metadata log; the request fails and clients retry it", "error", err)
+			}
 			if errors.Is(err, journal.ErrUnexpectedOffset) {
 				c.fail(err)
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -394,8 +395,10 @@ func TestUnsupportedFeatureLevelsAreLowered(t *testing.T) {
 // leads again at once. The timer must be set again, or broker sessions would never expire.
 func TestTicksGoOnWhenTheNodeLeadsAgainRightAfterAFailedTick(t *testing.T) {
 	j := &memJournal{}
+	var logged bytes.Buffer
 	c, err := Open(t.Context(), Options{
 		NodeID: 1, ClusterID: "test", Journal: j, Config: config.NewLive(newBenchCluster(t, 0).e.config), Stepped: true,
+		Logger: slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelError})),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -412,5 +415,8 @@ func TestTicksGoOnWhenTheNodeLeadsAgainRightAfterAFailedTick(t *testing.T) {
 	c.StepLoader()
 	if next, _ := c.Step(); next <= 0 || next >= time.Hour {
 		t.Errorf("the new machine sets the timer to %v, want a part of a session", next)
+	}
+	if logged.Len() > 0 {
+		t.Errorf("a change of the leader is part of each rolling restart, but the log has an error: %s", &logged)
 	}
 }
