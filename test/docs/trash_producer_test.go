@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"strings"
 	"testing"
 
 	"gregor/test/docs/page"
@@ -27,6 +28,21 @@ func TestConsoleProducerGoesOnInARecreatedTopic(t *testing.T) {
 	s.Topic("orders", 1)
 	producer.Type("fourth", "fifth").Exits(0)
 	if got := s.Sh("gregor consume orders").Output(); got != "fourth\nfifth\n" {
+		t.Errorf("got the records %q, want each of the last two lines once; the producer: %v", got, producer)
+	}
+}
+
+func TestSynchronousConsoleProducerGoesOnInARecreatedTopic(t *testing.T) {
+	t.Parallel()
+	const orders = " --bootstrap-server localhost:9092 --topic orders"
+	s := page.NewSite(t)
+	s.Broker()
+	s.Topic("orders", 1)
+	producer := s.Background("kafka-console-producer.sh --sync" + orders).Type("old")
+	s.Sh("kafka-console-consumer.sh --from-beginning --max-messages 1" + orders)
+	s.Sh("kafka-topics.sh --delete" + orders)
+	producer.Type("first", "second").Exits(0)
+	if got := s.Sh("gregor consume orders").Output(); got != "first\nsecond\n" {
 		t.Errorf("got the records %q, want each of the last two lines once; the producer: %v", got, producer)
 	}
 }
@@ -67,4 +83,23 @@ func TestConsoleProducerWithoutAcknowledgementsFindsARecreatedTopic(t *testing.T
 		producer.Type("new")
 		return s.Background("gregor consume orders").Until().Output() != ""
 	})
+}
+
+// Once the broker has closed the connection, the tool holds its input back, like Kafka's producer.
+func TestConsoleProducerWithoutAcknowledgementsWaitsForADeletedTopic(t *testing.T) {
+	t.Parallel()
+	const orders = " --bootstrap-server localhost:9092 --topic orders"
+	s := page.NewSite(t)
+	s.Broker("auto.create.topics.enable=false")
+	s.Topic("orders", 1)
+	producer := s.Background("kafka-console-producer.sh --command-property acks=0" + orders).Type("old")
+	s.Sh("kafka-console-consumer.sh --from-beginning --max-messages 1" + orders)
+	s.Sh("kafka-topics.sh --delete" + orders)
+	kit.Until(t, "the producer notices the deletion", func() bool {
+		return strings.Contains(producer.Type("early").String(), "The topic orders was deleted")
+	})
+	producer.Type("kept")
+	s.Topic("orders", 1)
+	producer.Exits(0)
+	s.Sh("gregor consume orders", "early\nkept\n")
 }

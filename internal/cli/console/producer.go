@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,7 +42,8 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	opts = append(opts, deletionOptions(props)...)
+	// Like Kafka's producer, retry for delivery.timeout.ms while the topic is missing.
+	opts = append(opts, kgo.UnknownTopicRetries(-1))
 	maxBlock, err := client.Duration(props, "max.block.ms", time.Minute)
 	if err != nil {
 		return err
@@ -120,6 +122,7 @@ type consoleProducer struct {
 
 	client *kgo.Client
 	sender *client.Sender
+	watch  *deletionWatch // runs only with acks=0
 	unsent unsentRecords
 	// withoutTopic counts the records that were given up because their topic was missing.
 	withoutTopic atomic.Int64
@@ -128,7 +131,8 @@ type consoleProducer struct {
 }
 
 func (p *consoleProducer) connect(ctx context.Context) error {
-	cl, err := client.New(p.io, p.bootstrap, p.props, p.opts...)
+	p.watch = newDeletionWatch()
+	cl, err := client.New(p.io, p.bootstrap, p.props, append([]kgo.Opt{kgo.WithHooks(p.watch)}, p.opts...)...)
 	if err != nil {
 		return err
 	}
@@ -188,12 +192,14 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 			}
 			known = true
 		}
+		if err := p.followDeletion(ctx, topic); err != nil {
+			return tool.OrInterrupted(ctx, err)
+		}
 		if !p.sync {
 			p.sender.Send(next.record, p.keepOrLog)
 			continue
 		}
-		err := p.sender.Wait(func(ctx context.Context) error { return p.client.ProduceSync(ctx, next.record).FirstErr() })
-		if err != nil {
+		if err := p.sendAndWait(ctx, next.record); err != nil {
 			//nolint:staticcheck // Kafka's words
 			return tool.OrInterrupted(ctx, fmt.Errorf("Error when sending message to topic %s: %s", topic, sendError(next.record, err)))
 		}
@@ -215,12 +221,15 @@ func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
 }
 
 // waitForTopic waits up to max.block.ms for the topic to exist. The brokers create it if
-// auto.create.topics.enable is set.
+// auto.create.topics.enable is set. With acks=0 it then starts the watch for a deletion.
 func (p *consoleProducer) waitForTopic(ctx context.Context, topic string) error {
 	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
 	defer cancel()
 	defer client.EndWith(limited, p.client)()
-	_, err := awaitTopic(limited, p.client, topic, true, p.io)
+	found, err := awaitTopic(limited, p.client, topic, true, p.io)
+	if err == nil && strings.TrimSpace(p.props["acks"]) == "0" {
+		go p.watch.run(p.client, topic, found.TopicID)
+	}
 	switch {
 	case ctx.Err() != nil:
 		//nolint:staticcheck // a sentence for the user

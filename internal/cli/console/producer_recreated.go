@@ -3,65 +3,89 @@ package console
 import (
 	"context"
 	"errors"
-	"strings"
+	"maps"
+	"slices"
 	"sync"
-	"time"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/base/wake"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// deletionOptions returns the client's options for a topic that is deleted while the tool runs.
-func deletionOptions(props map[string]string) []kgo.Opt {
-	// Like Kafka's producer, retry for delivery.timeout.ms while the topic is missing.
-	opts := []kgo.Opt{kgo.UnknownTopicRetries(-1)}
-	// Without acknowledgements only the metadata shows a deletion, so read it more often.
-	maxAge, _ := client.Duration(props, "metadata.max.age.ms", time.Hour) // client.New reports an invalid value
-	if strings.TrimSpace(props["acks"]) == "0" && maxAge > time.Second {
-		opts = append(opts, kgo.MetadataMaxAge(time.Second))
-	}
-	return opts
-}
-
 // unsentRecords collects the records that have failed because their topic was deleted.
 //
 // Kafka's producer follows a topic's name, so it goes on in a topic that is created again. Our
 // client library follows the topic's id. Once it sees another id, it fails every record, so no
-// later record can overtake these.
+// later record can overtake these. A record also fails in this way if it runs out of retries at a
+// broker that does not know the id yet. Later records may then succeed; see takeOvertaken.
 type unsentRecords struct {
 	arrived chan struct{} // has a value when a record was added
 
 	mu      sync.Mutex
-	records []*kgo.Record
+	records map[int32][]*kgo.Record // by partition of the old topic
 }
 
 func (u *unsentRecords) add(r *kgo.Record) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.records = append(u.records, &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp})
-	select {
-	case u.arrived <- struct{}{}:
-	default:
+	if u.records == nil {
+		u.records = map[int32][]*kgo.Record{}
 	}
+	u.records[r.Partition] = append(u.records[r.Partition], r)
+	wake.Up(u.arrived)
 }
 
 func (u *unsentRecords) take() []*kgo.Record {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	records := u.records
+	records := slices.Concat(slices.Collect(maps.Values(u.records))...)
 	u.records = nil
 	return records
 }
 
-// keepOrLog receives the result of a record's first attempt.
+// takeOvertaken removes the records of a partition to which a later record was written. They cannot
+// be sent again without changing the order.
+func (u *unsentRecords) takeOvertaken(partition int32) []*kgo.Record {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	overtaken := u.records[partition]
+	delete(u.records, partition)
+	return overtaken
+}
+
+// forNewClient copies a record without the state that the old client has stored in it.
+func forNewClient(r *kgo.Record) *kgo.Record {
+	return &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
+}
+
+// keepOrLog receives the result of a record's first attempt. The results of one partition arrive in
+// the order of its records.
 func (p *consoleProducer) keepOrLog(r *kgo.Record, err error) {
-	if errors.Is(err, kerr.UnknownTopicID) {
+	switch {
+	case err == nil:
+		for _, overtaken := range p.unsent.takeOvertaken(r.Partition) {
+			p.log(overtaken, kerr.UnknownTopicID)
+		}
+	case errors.Is(err, kerr.UnknownTopicID):
 		p.unsent.add(r)
-		return
+	default:
+		p.log(r, err)
 	}
-	p.log(r, err)
+}
+
+// sendAndWait sends a record for --sync, and sends it once more if its topic was deleted.
+func (p *consoleProducer) sendAndWait(ctx context.Context, r *kgo.Record) error {
+	send := func(r *kgo.Record) error {
+		return p.sender.Wait(func(ctx context.Context) error { return p.client.ProduceSync(ctx, r).FirstErr() })
+	}
+	if err := send(r); !errors.Is(err, kerr.UnknownTopicID) {
+		return err
+	}
+	if err := p.reconnect(ctx, r.Topic); err != nil {
+		return err
+	}
+	return send(forNewClient(r))
 }
 
 // flush waits for the results of all records. It sends those whose topic was deleted once more.
@@ -85,13 +109,27 @@ func (p *consoleProducer) flush(ctx context.Context) error {
 		return err
 	}
 	for _, r := range records {
-		p.sender.Send(r, p.log)
+		p.sender.Send(forNewClient(r), p.log)
 	}
 	return p.sender.Flush()
 }
 
+// followDeletion changes to the topic that now has the name, if the watch has seen a deletion.
+func (p *consoleProducer) followDeletion(ctx context.Context, topic string) error {
+	if !p.watch.deleted.Load() {
+		return nil
+	}
+	if err := p.flush(ctx); err != nil {
+		return err
+	}
+	if !p.watch.deleted.Load() {
+		return nil // The flush has reconnected, so this is a new watch.
+	}
+	return p.reconnect(ctx, topic)
+}
+
 func (p *consoleProducer) reconnect(ctx context.Context, topic string) error {
-	p.warn("WARN The topic %s was deleted. The next records go to the topic that now has this name.\n", topic)
+	p.warn("WARN The topic %s was deleted. The next records go to the new topic of this name.\n", topic)
 	p.sender.Close()
 	if err := p.connect(ctx); err != nil {
 		return err
