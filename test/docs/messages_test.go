@@ -8,9 +8,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // messageJoint matches the places where a quoted message is not one string of the program: variable
@@ -143,26 +144,10 @@ func programText(t *testing.T) string {
 			literal, isLiteral := node.(*ast.BasicLit)
 			_, isSum := node.(*ast.BinaryExpr)
 			if isSum || isLiteral && strings.Contains(literal.Value, `\"`) {
-				program.WriteString(literalText(node))
+				program.WriteString(kit.LiteralText(node, "\n"))
 			}
 			return true
 		})
 	})
 	return program.String()
-}
-
-// literalText returns the value of a string literal, or of a sum of literals. A line break stands
-// for any other node.
-func literalText(node ast.Node) string {
-	switch node := node.(type) {
-	case *ast.BasicLit:
-		if value, err := strconv.Unquote(node.Value); err == nil {
-			return value
-		}
-	case *ast.BinaryExpr:
-		if node.Op == token.ADD {
-			return literalText(node.X) + literalText(node.Y)
-		}
-	}
-	return "\n"
 }

@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"gregor/internal/base/health"
+	"gregor/test/kit"
 )
 
 // serverSource is the directory with the packages of the servers.
@@ -141,10 +141,10 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 		ast.Inspect(file, func(n ast.Node) bool {
 			switch n.(type) {
 			case *ast.BasicLit, *ast.BinaryExpr:
-				literals[warning{pkg, textOf(n.(ast.Expr))}] = true
+				literals[warning{pkg, kit.LiteralText(n, "*")}] = true
 			}
 			if message := messageOf(n, file); message != nil {
-				warnings[warning{pkg, textOf(message)}] = files.Position(n.Pos()).String()
+				warnings[warning{pkg, kit.LiteralText(message, "*")}] = files.Position(n.Pos()).String()
 			}
 			return true
 		})
@@ -209,19 +209,4 @@ func isOtherPackage(x ast.Expr, file *ast.File) bool {
 func isBelowWarn(level ast.Expr) bool {
 	s, ok := level.(*ast.SelectorExpr)
 	return ok && (s.Sel.Name == "LevelInfo" || s.Sel.Name == "LevelDebug")
-}
-
-// textOf evaluates a string concatenation. Each operand that is not a literal becomes "*".
-func textOf(e ast.Expr) string {
-	switch e := e.(type) {
-	case *ast.BasicLit:
-		if text, err := strconv.Unquote(e.Value); err == nil {
-			return text
-		}
-	case *ast.BinaryExpr:
-		if e.Op == token.ADD {
-			return textOf(e.X) + textOf(e.Y)
-		}
-	}
-	return "*"
 }
