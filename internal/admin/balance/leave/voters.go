@@ -148,8 +148,8 @@ func (d *decommission) removeVoters(ctx context.Context) error {
 		}
 	}
 	for _, id := range asked {
-		d.say("Node %d no longer votes. Before the next start of the other nodes, take it out of their controller.quorum.voters "+
-			"and controller.quorum.bootstrap.servers.", id)
+		d.say("Node %d no longer votes. Before the next start of each other node, list the present controllers in its "+
+			"controller.quorum.bootstrap.servers, and remove its controller.quorum.voters.", id)
 	}
 	return nil
 }
