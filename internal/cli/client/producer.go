@@ -41,7 +41,7 @@ func ProducerOptions(props map[string]string) ([]kgo.Opt, error) {
 	case "1":
 		opts, idempotent = append(opts, kgo.RequiredAcks(kgo.LeaderAck())), false
 	case "0":
-		opts, idempotent = append(opts, kgo.RequiredAcks(kgo.NoAck())), false
+		opts, idempotent = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.WithHooks(new(leaderFinder))), false
 	default:
 		return nil, BadValue("acks", acks, "all, -1, 0, 1")
 	}
