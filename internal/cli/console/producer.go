@@ -122,7 +122,7 @@ type consoleProducer struct {
 
 	client *kgo.Client
 	sender *client.Sender
-	watch  *deletionWatch // runs only with acks=0
+	watch  *deletionWatch // waitForTopic starts it if acks is 0
 	unsent unsentRecords
 	// withoutTopic counts the records that were given up because their topic was missing.
 	withoutTopic atomic.Int64

@@ -3,8 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 
 	"gregor/internal/base/wake"
@@ -23,34 +21,38 @@ type unsentRecords struct {
 	arrived chan struct{} // has a value when a record was added
 
 	mu      sync.Mutex
-	records map[int32][]*kgo.Record // by partition of the old topic
+	records []*kgo.Record // in the order of their failures, which keeps the order of each key
 }
 
 func (u *unsentRecords) add(r *kgo.Record) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.records == nil {
-		u.records = map[int32][]*kgo.Record{}
-	}
-	u.records[r.Partition] = append(u.records[r.Partition], r)
+	u.records = append(u.records, r)
 	wake.Up(u.arrived)
 }
 
 func (u *unsentRecords) take() []*kgo.Record {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	records := slices.Concat(slices.Collect(maps.Values(u.records))...)
+	records := u.records
 	u.records = nil
 	return records
 }
 
 // takeOvertaken removes the records of a partition to which a later record was written. They cannot
 // be sent again without changing the order.
-func (u *unsentRecords) takeOvertaken(partition int32) []*kgo.Record {
+func (u *unsentRecords) takeOvertaken(partition int32) (overtaken []*kgo.Record) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	overtaken := u.records[partition]
-	delete(u.records, partition)
+	kept := u.records[:0]
+	for _, r := range u.records {
+		if r.Partition == partition {
+			overtaken = append(overtaken, r)
+		} else {
+			kept = append(kept, r)
+		}
+	}
+	u.records = kept
 	return overtaken
 }
 
@@ -129,7 +131,7 @@ func (p *consoleProducer) followDeletion(ctx context.Context, topic string) erro
 }
 
 func (p *consoleProducer) reconnect(ctx context.Context, topic string) error {
-	p.warn("WARN The topic %s was deleted. The next records go to the new topic of this name.\n", topic)
+	p.warn("WARN The topic %s was deleted. The next records go to the topic of this name, once it exists again.\n", topic)
 	p.sender.Close()
 	if err := p.connect(ctx); err != nil {
 		return err

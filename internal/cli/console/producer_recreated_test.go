@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,5 +25,20 @@ func TestProducerDoesNotSendAnOvertakenRecordAgain(t *testing.T) {
 	}
 	if lost := p.withoutTopic.Load(); lost != 1 || !strings.Contains(warnings.String(), "value: 9 bytes") {
 		t.Errorf("%d records count as lost, with the errors %q; want the overtaken one", lost, warnings.String())
+	}
+}
+
+// Once the client has seen the new topic, it partitions by the new number of partitions. So the
+// records of one key can fail in two partitions.
+func TestProducerSendsRecordsAgainInTheOrderOfTheirFailures(t *testing.T) {
+	p := &consoleProducer{}
+	var want []*kgo.Record
+	for partition := int32(20); partition > 0; partition-- {
+		r := &kgo.Record{Partition: partition, Key: []byte("key")}
+		want = append(want, r)
+		p.keepOrLog(r, kerr.UnknownTopicID)
+	}
+	if !slices.Equal(p.unsent.take(), want) {
+		t.Error("the order of the records has changed")
 	}
 }

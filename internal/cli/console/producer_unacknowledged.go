@@ -3,6 +3,7 @@ package console
 import (
 	"net"
 	"sync/atomic"
+	"time"
 
 	"gregor/internal/base/wake"
 	"gregor/internal/protocol/request"
@@ -12,8 +13,9 @@ import (
 )
 
 // deletionWatch notices that the topic of a producer with acks=0 was deleted. Such a producer gets
-// no errors. Instead, a broker that refuses its records closes the connection. Kafka's producer
-// then reads the metadata again, and so does the watch. Each client needs a watch of its own.
+// no errors. Instead, a broker that refuses its records closes the connection, so the watch then
+// looks the topic up. It also looks once a second, because the client library notices the end of an
+// old connection only after some more records. Each client needs a watch of its own.
 type deletionWatch struct {
 	disconnected chan struct{}
 	deleted      atomic.Bool
@@ -29,15 +31,18 @@ func (w *deletionWatch) OnBrokerDisconnect(kgo.BrokerMetadata, net.Conn) { wake.
 // run returns when the topic with this id is gone, or when the client is closed. It runs beside the
 // producer, so that a slow or stopped broker does not hold up the input.
 func (w *deletionWatch) run(cl *kgo.Client, topic string, id [16]byte) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
 	for {
 		select {
 		case <-cl.Context().Done():
 			return
 		case <-w.disconnected:
+		case <-tick.C:
 		}
 		resp, err := request.Metadata(cl.Context(), cl, topic)
 		if err != nil || len(resp.Topics) == 0 {
-			continue // If the topic is gone, the next record ends a connection again.
+			continue
 		}
 		found := resp.Topics[0]
 		if found.ErrorCode == kerr.UnknownTopicOrPartition.Code || found.ErrorCode == 0 && found.TopicID != id {
