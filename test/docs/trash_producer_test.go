@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"strings"
 	"testing"
 
 	"gregor/test/docs/page"
@@ -85,21 +84,26 @@ func TestConsoleProducerWithoutAcknowledgementsFindsARecreatedTopic(t *testing.T
 	})
 }
 
-// Once the broker has closed the connection, the tool holds its input back, like Kafka's producer.
+// Once the broker has closed the connection, the tool keeps its records, like Kafka's producer.
+// Here a restart closes the connection, so that no line is lost before.
 func TestConsoleProducerWithoutAcknowledgementsWaitsForADeletedTopic(t *testing.T) {
 	t.Parallel()
 	const orders = " --bootstrap-server localhost:9092 --topic orders"
 	s := page.NewSite(t)
-	s.Broker("auto.create.topics.enable=false")
+	broker := s.Broker("auto.create.topics.enable=false")
 	s.Topic("orders", 1)
-	producer := s.Background("kafka-console-producer.sh --command-property acks=0" + orders).Type("old")
-	s.Sh("kafka-console-consumer.sh --from-beginning --max-messages 1" + orders)
+	const produce = "kafka-console-producer.sh --command-property acks=0" + orders
+	patient := s.Background(produce).Type("old")
+	impatient := s.Background(produce + " --command-property delivery.timeout.ms=3000").Type("old")
+	s.Sh("kafka-console-consumer.sh --from-beginning --max-messages 2" + orders)
 	s.Sh("kafka-topics.sh --delete" + orders)
-	kit.Until(t, "the producer notices the deletion", func() bool {
-		return strings.Contains(producer.Type("early").String(), "The topic orders was deleted")
-	})
-	producer.Type("kept")
+	broker.Interrupt().Again().Serves()
+
+	patient.Type("first", "second")
+	impatient.Type("lost").Exits(1).Prints("1 record of the input")
 	s.Topic("orders", 1)
-	producer.Exits(0)
-	s.Sh("gregor consume orders", "early\nkept\n")
+	patient.Exits(0).Prints("The topic orders was deleted")
+	if got := s.Background("gregor consume orders").Until("second").Output(); got != "first\nsecond\n" {
+		t.Errorf("got the records %q, want each of the last two lines once; the producer: %v", got, patient)
+	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -187,6 +188,10 @@ func newWith(io tool.IO, dial *dialer, bootstrap string, props map[string]string
 	dial.timeout = timeout
 	dial.setup = setup
 	connect := observed(dial.DialContext, newWaitReporter(io.Err).observe)
+	if IsUnacknowledged(props) {
+		limit, _ := Duration(props, "request.timeout.ms", defaultRequestTimeout) // clientOptions checks it.
+		connect = toLeadersOnly(connect, cmp.Or(limit, defaultRequestTimeout))
+	}
 	if io.DryRun {
 		connect = readOnly(connect)
 	} else if io.HasOrigin() {

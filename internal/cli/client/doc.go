@@ -10,9 +10,10 @@
 // applies, and [Connection.ForRegistry] whether a registry gets a profile's login. [Target] and
 // [RegistryTarget] add the options for a registry.
 //
-// The package adds three things to the client library:
+// The package adds four things to the client library:
 //   - Where the library would retry silently, the tool reports the cause or gives up. Close clients
 //     with [Close], which has a time limit.
 //   - In a dry run, the connections refuse every request that could change the cluster.
+//   - With acks=0, the connections send records only to the leaders of their partitions.
 //   - A security setting that the tools cannot apply causes an error or a warning.
 package client

@@ -41,7 +41,7 @@ func ProducerOptions(props map[string]string) ([]kgo.Opt, error) {
 	case "1":
 		opts, idempotent = append(opts, kgo.RequiredAcks(kgo.LeaderAck())), false
 	case "0":
-		opts, idempotent = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.WithHooks(new(leaderFinder))), false
+		opts, idempotent = append(opts, kgo.RequiredAcks(kgo.NoAck())), false
 	default:
 		return nil, BadValue("acks", acks, "all, -1, 0, 1")
 	}
@@ -70,10 +70,17 @@ func ProducerOptions(props map[string]string) ([]kgo.Opt, error) {
 		if err != nil || n < 0 {
 			return nil, BadValue(key, text, "a number, 0 or more")
 		}
-		opts = append(opts, use(n))
+		// As in Kafka, retries has no effect with acks=0. The client library would count each
+		// attempt to find a leader, although it has not sent the records yet.
+		if key != "retries" || !IsUnacknowledged(props) {
+			opts = append(opts, use(n))
+		}
 	}
 	return opts, nil
 }
+
+// IsUnacknowledged reports whether a producer has acks=0, so that no broker answers its records.
+func IsUnacknowledged(props map[string]string) bool { return strings.TrimSpace(props["acks"]) == "0" }
 
 func BadValue(key, value, valid string) error {
 	//nolint:staticcheck // Kafka's words

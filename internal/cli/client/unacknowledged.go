@@ -1,27 +1,188 @@
 package client
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"net"
-	"sync/atomic"
+	"strconv"
+	"sync"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leaderFinder makes a producer with acks=0 follow a partition to its new leader.
-//
-// Such a producer gets no errors. Instead, a broker that refuses its records closes the connection,
-// and Kafka's producer then reads the metadata again. By itself, our client library would reconnect
-// to the same broker, and lose all records until metadata.max.age.ms has passed.
-type leaderFinder struct {
-	client atomic.Pointer[kgo.Client]
+// errNotLeader is the cause of a Produce request that a leaderOnlyConn has kept back.
+var errNotLeader = errors.New("the broker does not lead the partition")
+
+// toLeadersOnly wraps dial for a producer with acks=0. The timeout limits each wait for an answer.
+func toLeadersOnly(dial dialFunc, timeout time.Duration) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return newLeaderOnlyConn(conn, address, timeout), nil
+	}
 }
 
-// OnNewClient implements kgo.HookNewClient.
-func (f *leaderFinder) OnNewClient(cl *kgo.Client) { f.client.Store(cl) }
+// leaderOnlyConn sends the records of a partition only after its broker has said, on this
+// connection, that it leads the partition.
+//
+// A producer with acks=0 gets no errors. Instead, a broker that refuses records closes the
+// connection. Kafka's producer then reads the metadata again, and keeps the records of a partition
+// that has no leader. By itself, our client library would reconnect to the last leader that it
+// knows, and lose all records there.
+//
+// If Write fails, the library keeps the request's batches in their order, and reads the metadata.
+// It sends those of each partition again once that partition has a leader. It also closes the
+// connection, which loses nothing: a broker handles the requests of a connection in order, so its
+// answer shows that it has handled all earlier records.
+type leaderOnlyConn struct {
+	net.Conn
+	address string
+	timeout time.Duration
 
-// OnBrokerDisconnect implements kgo.HookBrokerDisconnect.
-func (f *leaderFinder) OnBrokerDisconnect(kgo.BrokerMetadata, net.Conn) {
-	if cl := f.client.Load(); cl != nil {
-		cl.ForceMetadataRefresh()
+	// observer sends the questions and decodes the answers. The library reads these from the
+	// connection, and drops them, as it drops all that arrives at a producer with acks=0.
+	observer *observedConn
+	answers  chan *kmsg.MetadataResponse
+	closed   chan struct{}
+	closing  sync.Once
+
+	// Only Write uses the remaining fields.
+	produce kmsg.ProduceRequest
+	led     map[producedPartition]bool
+}
+
+// producedPartition identifies a partition as a Produce request does: by the id of its topic from
+// version 13, and by the name before.
+type producedPartition struct {
+	topic string
+	id    [16]byte
+	index int32
+}
+
+func newLeaderOnlyConn(conn net.Conn, address string, timeout time.Duration) *leaderOnlyConn {
+	c := &leaderOnlyConn{
+		Conn:    conn,
+		address: address,
+		timeout: timeout,
+		answers: make(chan *kmsg.MetadataResponse, 1),
+		closed:  make(chan struct{}),
+		led:     map[producedPartition]bool{},
+	}
+	c.observer = &observedConn{Conn: conn, maxBytes: maxResponseBytes, observe: func(resp kmsg.Response) {
+		// This never blocks: each question gets one answer, and no question follows a missed one.
+		c.answers <- resp.(*kmsg.MetadataResponse)
+	}}
+	return c
+}
+
+func (c *leaderOnlyConn) Read(b []byte) (int, error) { return c.observer.Read(b) }
+
+func (c *leaderOnlyConn) Close() error {
+	c.closing.Do(func() { close(c.closed) })
+	return c.Conn.Close()
+}
+
+// Write sends a request. The client library writes exactly one request per call.
+func (c *leaderOnlyConn) Write(frame []byte) (int, error) {
+	header, body, err := wire.ReadRequestHeader(frame[min(sizeBytes, len(frame)):])
+	if err == nil && c.decodeProduce(header, body) && !c.leadsAll() {
+		answer, err := c.ask(header)
+		if err != nil {
+			return 0, err
+		}
+		c.learn(answer)
+		if !c.leadsAll() {
+			return 0, errNotLeader
+		}
+	}
+	return c.Conn.Write(frame)
+}
+
+// decodeProduce reports whether a request is a Produce, and decodes it into c.produce. It leaves
+// out the versions before Kafka 0.11, because a question could make such a broker create the topic.
+func (c *leaderOnlyConn) decodeProduce(header wire.RequestHeader, body []byte) bool {
+	if kmsg.Key(header.Key) != kmsg.Produce || header.Version < 3 {
+		return false
+	}
+	c.produce.Version = header.Version
+	var err error
+	if c.produce.IsFlexible() {
+		if body, err = wire.SkipTags(body); err != nil {
+			return false
+		}
+	}
+	_, err = wire.DecodeProduce(&c.produce, body)
+	return err == nil
+}
+
+func (c *leaderOnlyConn) usesTopicIDs() bool { return c.produce.Version >= 13 }
+
+func (c *leaderOnlyConn) partition(topic string, id [16]byte, index int32) producedPartition {
+	if c.usesTopicIDs() {
+		return producedPartition{id: id, index: index}
+	}
+	return producedPartition{topic: topic, index: index}
+}
+
+// leadsAll reports whether the broker has said that it leads each partition of c.produce.
+func (c *leaderOnlyConn) leadsAll() bool {
+	for _, t := range c.produce.Topics {
+		for _, p := range t.Partitions {
+			if !c.led[c.partition(t.Topic, t.TopicID, p.Partition)] {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// ask gets the broker's metadata of the topics of c.produce. It borrows the correlation id of that
+// request, which no answer will carry.
+func (c *leaderOnlyConn) ask(produce wire.RequestHeader) (*kmsg.MetadataResponse, error) {
+	// Every broker that knows the version of the Produce request also knows this version.
+	question := &kmsg.MetadataRequest{Version: 4}
+	for _, t := range c.produce.Topics {
+		topic := kmsg.MetadataRequestTopic{Topic: &t.Topic}
+		if c.usesTopicIDs() {
+			question.Version = 12
+			topic = kmsg.MetadataRequestTopic{TopicID: t.TopicID}
+		}
+		question.Topics = append(question.Topics, topic)
+	}
+	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID(produce.ClientID))
+	if _, err := c.observer.Write(format.AppendRequest(nil, question, produce.CorrelationID)); err != nil {
+		return nil, err
+	}
+	select {
+	case answer := <-c.answers:
+		return answer, nil
+	case <-c.closed:
+		return nil, net.ErrClosed
+	case <-time.After(c.timeout):
+		_ = c.Close() // A late answer must not be taken for that of another question.
+		return nil, fmt.Errorf("the broker at %s did not answer within %v", c.address, c.timeout)
+	}
+}
+
+// learn records which partitions the broker leads.
+func (c *leaderOnlyConn) learn(answer *kmsg.MetadataResponse) {
+	isThisBroker := map[int32]bool{}
+	for _, b := range answer.Brokers {
+		isThisBroker[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) == c.address
+	}
+	for _, t := range answer.Topics {
+		var name string
+		if t.Topic != nil {
+			name = *t.Topic
+		}
+		for _, p := range t.Partitions {
+			c.led[c.partition(name, t.TopicID, p.Partition)] = isThisBroker[p.Leader]
+		}
 	}
 }

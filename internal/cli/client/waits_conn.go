@@ -27,7 +27,7 @@ func observed(dial dialFunc, observe func(kmsg.Response)) dialFunc {
 		if err != nil {
 			return nil, err
 		}
-		return &observedConn{Conn: conn, observe: observe}, nil
+		return &observedConn{Conn: conn, observe: observe, maxBytes: maxObservedBytes}, nil
 	}
 }
 
@@ -36,6 +36,8 @@ func observed(dial dialFunc, observe func(kmsg.Response)) dialFunc {
 type observedConn struct {
 	net.Conn
 	observe func(kmsg.Response)
+	// maxBytes is the size of the largest response that is observed.
+	maxBytes int
 	// expected maps the correlation id of an observed request to an empty response of the matching
 	// version.
 	expected sync.Map
@@ -80,7 +82,7 @@ func (c *observedConn) takeHead(b []byte) (rest []byte) {
 	}
 	c.left = max(0, sizeBytes+int(binary.BigEndian.Uint32(c.head))-responseHeadBytes)
 	resp, isExpected := c.expected.LoadAndDelete(int32(binary.BigEndian.Uint32(c.head[sizeBytes:])))
-	if isExpected && c.left <= maxObservedBytes {
+	if isExpected && c.left <= c.maxBytes {
 		c.resp = resp.(kmsg.Response)
 	}
 	return b[n:]

@@ -222,11 +222,11 @@ func (c *consoleConsumer) awaitTopic(ctx context.Context) error {
 	if c.topic == "" {
 		return client.CheckAccess(ctx, c.client, c.io.Err)
 	}
-	found, err := awaitTopic(ctx, c.client, c.topic, c.createTopic, c.io)
+	partitions, err := awaitTopic(ctx, c.client, c.topic, c.createTopic, c.io)
 	if err == nil && c.shareGroup != "" {
 		err = client.CheckShareGroup(ctx, c.client, c.shareGroup)
 	}
-	if partitions := len(found.Partitions); err == nil && c.partition >= partitions {
+	if err == nil && c.partition >= partitions {
 		fmt.Fprintf(c.io.Err, "WARN Topic %s has no partition %d yet: it has %d, counted from 0. Waiting for it.\n",
 			c.topic, c.partition, partitions)
 	}

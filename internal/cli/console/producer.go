@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -122,7 +121,6 @@ type consoleProducer struct {
 
 	client *kgo.Client
 	sender *client.Sender
-	watch  *deletionWatch // waitForTopic starts it if acks is 0
 	unsent unsentRecords
 	// withoutTopic counts the records that were given up because their topic was missing.
 	withoutTopic atomic.Int64
@@ -131,8 +129,7 @@ type consoleProducer struct {
 }
 
 func (p *consoleProducer) connect(ctx context.Context) error {
-	p.watch = newDeletionWatch()
-	cl, err := client.New(p.io, p.bootstrap, p.props, append([]kgo.Opt{kgo.WithHooks(p.watch)}, p.opts...)...)
+	cl, err := client.New(p.io, p.bootstrap, p.props, p.opts...)
 	if err != nil {
 		return err
 	}
@@ -192,9 +189,6 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 			}
 			known = true
 		}
-		if err := p.followDeletion(ctx, topic); err != nil {
-			return tool.OrInterrupted(ctx, err)
-		}
 		if !p.sync {
 			p.sender.Send(next.record, p.keepOrLog)
 			continue
@@ -221,15 +215,12 @@ func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
 }
 
 // waitForTopic waits up to max.block.ms for the topic to exist. The brokers create it if
-// auto.create.topics.enable is set. With acks=0 it then starts the watch for a deletion.
+// auto.create.topics.enable is set.
 func (p *consoleProducer) waitForTopic(ctx context.Context, topic string) error {
 	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
 	defer cancel()
 	defer client.EndWith(limited, p.client)()
-	found, err := awaitTopic(limited, p.client, topic, true, p.io)
-	if err == nil && strings.TrimSpace(p.props["acks"]) == "0" {
-		go p.watch.run(p.client, topic, found.TopicID)
-	}
+	_, err := awaitTopic(limited, p.client, topic, true, p.io)
 	switch {
 	case ctx.Err() != nil:
 		//nolint:staticcheck // a sentence for the user

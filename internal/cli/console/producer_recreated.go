@@ -116,20 +116,6 @@ func (p *consoleProducer) flush(ctx context.Context) error {
 	return p.sender.Flush()
 }
 
-// followDeletion changes to the topic that now has the name, if the watch has seen a deletion.
-func (p *consoleProducer) followDeletion(ctx context.Context, topic string) error {
-	if !p.watch.deleted.Load() {
-		return nil
-	}
-	if err := p.flush(ctx); err != nil {
-		return err
-	}
-	if !p.watch.deleted.Load() {
-		return nil // The flush has reconnected, so this is a new watch.
-	}
-	return p.reconnect(ctx, topic)
-}
-
 func (p *consoleProducer) reconnect(ctx context.Context, topic string) error {
 	p.warn("WARN The topic %s was deleted. The next records go to the topic of this name, once it exists again.\n", topic)
 	p.sender.Close()

@@ -15,27 +15,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // maxClosing is how long a broker may keep closing new connections before the tool blames
 // mismatched security settings rather than a restart.
 const maxClosing = time.Second
 
-// awaitTopic polls the metadata until the topic exists, and returns its description. It warns once
-// on standard error while it waits. If ctx ends first, it returns the context's error.
-func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, io tool.IO) (found kmsg.MetadataResponseTopic, err error) {
+// awaitTopic polls the metadata until the topic exists, and returns its number of partitions. It
+// warns once on standard error while it waits. If ctx ends first, it returns the context's error.
+func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, io tool.IO) (partitions int, err error) {
 	warned, closingSince := false, time.Time{}
 	for {
 		req := request.NewMetadata(topic)
 		req.AllowAutoTopicCreation = create
 		resp, err := req.RequestWith(ctx, cl)
 		if ctx.Err() != nil {
-			return found, ctx.Err()
+			return 0, ctx.Err()
 		}
 		if err == nil && len(resp.Topics) > 0 {
-			found = resp.Topics[0]
-			err = kerr.ErrorForCode(found.ErrorCode)
+			partitions = len(resp.Topics[0].Partitions)
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 		}
 		var code *kerr.Error
 		_, closing := errors.AsType[*kgo.ErrFirstReadEOF](err)
@@ -46,18 +45,18 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 		}
 		switch {
 		case err == nil:
-			return found, nil
+			return partitions, nil
 		case errors.Is(err, kerr.InvalidReplicationFactor), errors.Is(err, kerr.InvalidTopicException):
-			return found, whyNotCreated(ctx, cl, topic, err)
+			return 0, whyNotCreated(ctx, cl, topic, err)
 		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closing && time.Since(closingSince) >= maxClosing:
-			return found, err
+			return 0, err
 		}
 		if !warned && !closing && (closingSince.IsZero() || time.Since(closingSince) >= maxClosing) {
 			warned = true
 			fmt.Fprintf(io.Err, "WARN Topic %s is not available yet: %s Trying again.\n", topic, whyNotAvailable(err))
 		}
 		if !clock.Sleep(ctx, 100*time.Millisecond) {
-			return found, ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
 }

@@ -73,7 +73,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	defer stopWatching()
 	p := &producer{
 		topicSettled: watchTopic(watching, cl, f.topic.Value(), io.Err), maxBlock: maxBlock,
-		flags: f, events: newPrinter(io.Out), sender: sender, hasOffsets: strings.TrimSpace(props["acks"]) != "0",
+		flags: f, events: newPrinter(io.Out), sender: sender, hasOffsets: !client.IsUnacknowledged(props),
 		start: time.Now(), pending: map[int64]*kgo.Record{},
 	}
 	p.events.print(newEvent("startup_complete"))

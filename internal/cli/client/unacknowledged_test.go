@@ -1,0 +1,126 @@
+package client
+
+import (
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/protocol/wire"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// askedBroker is the other end of a leaderOnlyConn. It is the broker 1.
+type askedBroker struct {
+	t        *testing.T
+	producer *leaderOnlyConn
+	// leaders has the leader of each partition of the topic. Without any, the broker is silent.
+	leaders  []int32
+	requests []string
+}
+
+var ordersID = [16]byte{7}
+
+func newAskedBroker(t *testing.T, leaders ...int32) *askedBroker {
+	near, far := net.Pipe()
+	b := &askedBroker{t: t, producer: newLeaderOnlyConn(near, "[::1]:9092", time.Second), leaders: leaders}
+	t.Cleanup(func() { b.producer.Close() })
+	go b.serve(far)
+	go func() { _, _ = io.Copy(io.Discard, b.producer) }() // This is what the client library does.
+	return b
+}
+
+func (b *askedBroker) serve(conn net.Conn) {
+	frames := wire.NewFrameReader(conn, new(wire.Pool), nil)
+	for {
+		frame, err := frames.Read(1 << 20)
+		if err != nil {
+			return
+		}
+		header, body, _ := wire.ReadRequestHeader(frame.Bytes)
+		b.requests = append(b.requests, kmsg.NameForKey(header.Key))
+		if kmsg.Key(header.Key) == kmsg.Metadata && len(b.leaders) > 0 {
+			_, _ = conn.Write(wire.AppendResponse(nil, header.CorrelationID, b.answer(header.Version, body)))
+		}
+	}
+}
+
+func (b *askedBroker) answer(version int16, body []byte) kmsg.Response {
+	question := kmsg.MetadataRequest{Version: version}
+	if !decodes(&question, body) || question.AllowAutoTopicCreation || len(question.Topics) != 1 {
+		b.t.Errorf("got the question %+v, want one about one topic, which does not create it", question)
+	} else if asked := question.Topics[0]; asked.TopicID != ordersID && (asked.Topic == nil || *asked.Topic != "orders") {
+		b.t.Errorf("got a question about the topic %+v, want orders", asked)
+	}
+	topic := kmsg.MetadataResponseTopic{Topic: new("orders"), TopicID: ordersID}
+	for index, leader := range b.leaders {
+		topic.Partitions = append(topic.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(index), Leader: leader})
+	}
+	return &kmsg.MetadataResponse{
+		Version: version,
+		Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "::1", Port: 9092}, {NodeID: 2, Host: "::1", Port: 9093}},
+		Topics:  []kmsg.MetadataResponseTopic{topic},
+	}
+}
+
+// produce writes a Produce request, and checks its result and which requests reach the broker.
+func (b *askedBroker) produce(version int16, partitions []int32, wantErr error, want ...string) {
+	b.t.Helper()
+	if err := b.write(version, partitions); !errors.Is(err, wantErr) {
+		b.t.Errorf("partitions %v: got the error %v, want %v", partitions, err, wantErr)
+	}
+	synctest.Wait()
+	if !slices.Equal(b.requests, want) {
+		b.t.Errorf("partitions %v: the broker got %v, want %v", partitions, b.requests, want)
+	}
+	b.requests = nil
+}
+
+func (b *askedBroker) write(version int16, partitions []int32) error {
+	topic := kmsg.ProduceRequestTopic{Topic: "orders", TopicID: ordersID}
+	for _, index := range partitions {
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: index, Records: []byte("records")})
+	}
+	req := &kmsg.ProduceRequest{Version: version, Topics: []kmsg.ProduceRequestTopic{topic}}
+	_, err := b.producer.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 5))
+	return err
+}
+
+func TestRecordsWithoutAcknowledgementsGoOnlyToTheirLeader(t *testing.T) {
+	for _, version := range []int16{3, 8, 9, 12, 13} {
+		kit.Bubble(t, func(t *testing.T) {
+			b := newAskedBroker(t, 1, 1, 2, -1)
+			b.produce(version, []int32{0}, nil, "Metadata", "Produce")
+			b.produce(version, []int32{0, 1}, nil, "Produce")
+			b.produce(version, []int32{2}, errNotLeader, "Metadata")
+			b.produce(version, []int32{0, 3}, errNotLeader, "Metadata")
+			b.produce(version, []int32{4}, errNotLeader, "Metadata")
+			b.leaders[3] = 1
+			b.produce(version, []int32{0, 3}, nil, "Metadata", "Produce")
+		})
+	}
+}
+
+func TestTheLeadersOfAVeryLargeTopicAreFound(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		b := newAskedBroker(t, slices.Repeat([]int32{1}, maxObservedBytes/10)...)
+		b.produce(13, []int32{100_000}, nil, "Metadata", "Produce")
+	})
+}
+
+func TestASilentBrokerGetsNoRecordsWithoutAcknowledgements(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		if err := newAskedBroker(t).write(13, []int32{0}); err == nil || !strings.Contains(err.Error(), "did not answer within 1s") {
+			t.Errorf("got the error %v, want the timeout", err)
+		}
+		b := newAskedBroker(t)
+		time.AfterFunc(time.Millisecond, func() { b.producer.Close() })
+		b.produce(13, []int32{0}, net.ErrClosed, "Metadata")
+	})
+}
