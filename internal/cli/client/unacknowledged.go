@@ -17,7 +17,19 @@ import (
 // errNotLeader is the cause of a Produce request that a leaderOnlyConn has kept back.
 var errNotLeader = errors.New("the broker does not lead the partition")
 
-// toLeadersOnly wraps dial for a producer with acks=0. The timeout limits each wait for an answer.
+const (
+	// maxPause is the longest pause between records after which a broker's answer still counts. A
+	// busy connection does not ask again, because the wait would slow it down. It learns of a
+	// change when the broker refuses records, which are then lost.
+	maxPause = time.Second
+	// backlogTimeout is how long an answer may take on a connection that has carried records. Under
+	// a quota the broker may still be reading those, and records on a new connection would overtake
+	// them. If the broker is silent instead, half of the default delivery.timeout.ms is left for a
+	// new leader.
+	backlogTimeout = time.Minute
+)
+
+// toLeadersOnly wraps dial for a producer with acks=0. The timeout is that of a request.
 func toLeadersOnly(dial dialFunc, timeout time.Duration) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -38,8 +50,8 @@ func toLeadersOnly(dial dialFunc, timeout time.Duration) dialFunc {
 //
 // If Write fails, the library keeps the request's batches in their order, and reads the metadata.
 // It sends those of each partition again once that partition has a leader. It also closes the
-// connection, which loses nothing: a broker handles the requests of a connection in order, so its
-// answer shows that it has handled all earlier records.
+// connection. After an answer that keeps the order too: a broker handles the requests of a
+// connection in order, so its answer shows that it has handled all earlier records.
 type leaderOnlyConn struct {
 	net.Conn
 	address string
@@ -53,8 +65,9 @@ type leaderOnlyConn struct {
 	closing  sync.Once
 
 	// Only Write uses the remaining fields.
-	produce kmsg.ProduceRequest
-	led     map[producedPartition]bool
+	produce     kmsg.ProduceRequest
+	led         map[producedPartition]bool
+	lastProduce time.Time // when the last Produce request was written
 }
 
 // producedPartition identifies a partition as a Produce request does: by the id of its topic from
@@ -75,7 +88,7 @@ func newLeaderOnlyConn(conn net.Conn, address string, timeout time.Duration) *le
 		led:     map[producedPartition]bool{},
 	}
 	c.observer = &observedConn{Conn: conn, maxBytes: maxResponseBytes, observe: func(resp kmsg.Response) {
-		// This never blocks: each question gets one answer, and no question follows a missed one.
+		// This never blocks: each question gets one answer, and only one question is open.
 		c.answers <- resp.(*kmsg.MetadataResponse)
 	}}
 	return c
@@ -91,17 +104,57 @@ func (c *leaderOnlyConn) Close() error {
 // Write sends a request. The client library writes exactly one request per call.
 func (c *leaderOnlyConn) Write(frame []byte) (int, error) {
 	header, body, err := wire.ReadRequestHeader(frame[min(sizeBytes, len(frame)):])
-	if err == nil && c.decodeProduce(header, body) && !c.leadsAll() {
-		answer, err := c.ask(header)
-		if err != nil {
-			return 0, err
-		}
-		c.learn(answer)
-		if !c.leadsAll() {
-			return 0, errNotLeader
-		}
+	if err != nil || !c.decodeProduce(header, body) {
+		return c.Conn.Write(frame)
 	}
-	return c.Conn.Write(frame)
+	if err := c.confirmLeader(header); err != nil {
+		return 0, err
+	}
+	n, err := c.Conn.Write(frame)
+	c.lastProduce = time.Now()
+	return n, err
+}
+
+// confirmLeader returns an error if the records of c.produce must be kept back.
+func (c *leaderOnlyConn) confirmLeader(produce wire.RequestHeader) error {
+	if time.Since(c.lastProduce) > maxPause {
+		clear(c.led)
+	}
+	if c.leadsAll() {
+		return nil
+	}
+	if err := c.ask(produce); err != nil {
+		return err
+	}
+	if err := c.awaitAnswer(); err != nil {
+		return err
+	}
+	if !c.leadsAll() {
+		return errNotLeader
+	}
+	// The wait has used up time that the library has allowed for the write.
+	return c.SetWriteDeadline(time.Now().Add(c.timeout))
+}
+
+// awaitAnswer learns from the answer to the open question.
+//
+// No records may follow a question without an answer. If the tool ended meanwhile, the answer would
+// reset the closed connection, and the broker would never read these records.
+func (c *leaderOnlyConn) awaitAnswer() error {
+	timeout := c.timeout
+	if !c.lastProduce.IsZero() {
+		timeout = max(timeout, backlogTimeout)
+	}
+	select {
+	case answer := <-c.answers:
+		c.learn(answer)
+		return nil
+	case <-c.closed:
+		return net.ErrClosed
+	case <-time.After(timeout):
+		_ = c.Close() // A late answer must not be taken for that of another question.
+		return fmt.Errorf("the broker at %s did not answer within %v", c.address, timeout)
+	}
 }
 
 // decodeProduce reports whether a request is a Produce, and decodes it into c.produce. It leaves
@@ -142,9 +195,9 @@ func (c *leaderOnlyConn) leadsAll() bool {
 	return true
 }
 
-// ask gets the broker's metadata of the topics of c.produce. It borrows the correlation id of that
-// request, which no answer will carry.
-func (c *leaderOnlyConn) ask(produce wire.RequestHeader) (*kmsg.MetadataResponse, error) {
+// ask requests the broker's metadata of the topics of c.produce. It borrows the correlation id of
+// that request, which no answer will carry.
+func (c *leaderOnlyConn) ask(produce wire.RequestHeader) error {
 	// Every broker that knows the version of the Produce request also knows this version.
 	question := &kmsg.MetadataRequest{Version: 4}
 	for _, t := range c.produce.Topics {
@@ -156,18 +209,8 @@ func (c *leaderOnlyConn) ask(produce wire.RequestHeader) (*kmsg.MetadataResponse
 		question.Topics = append(question.Topics, topic)
 	}
 	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID(produce.ClientID))
-	if _, err := c.observer.Write(format.AppendRequest(nil, question, produce.CorrelationID)); err != nil {
-		return nil, err
-	}
-	select {
-	case answer := <-c.answers:
-		return answer, nil
-	case <-c.closed:
-		return nil, net.ErrClosed
-	case <-time.After(c.timeout):
-		_ = c.Close() // A late answer must not be taken for that of another question.
-		return nil, fmt.Errorf("the broker at %s did not answer within %v", c.address, c.timeout)
-	}
+	_, err := c.observer.Write(format.AppendRequest(nil, question, produce.CorrelationID))
+	return err
 }
 
 // learn records which partitions the broker leads.

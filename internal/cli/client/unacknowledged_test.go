@@ -21,7 +21,9 @@ type askedBroker struct {
 	t        *testing.T
 	producer *leaderOnlyConn
 	// leaders has the leader of each partition of the topic. Without any, the broker is silent.
-	leaders  []int32
+	leaders []int32
+	// delay is how long the broker takes for an answer.
+	delay    time.Duration
 	requests []string
 }
 
@@ -46,7 +48,8 @@ func (b *askedBroker) serve(conn net.Conn) {
 		header, body, _ := wire.ReadRequestHeader(frame.Bytes)
 		b.requests = append(b.requests, kmsg.NameForKey(header.Key))
 		if kmsg.Key(header.Key) == kmsg.Metadata && len(b.leaders) > 0 {
-			_, _ = conn.Write(wire.AppendResponse(nil, header.CorrelationID, b.answer(header.Version, body)))
+			answer := wire.AppendResponse(nil, header.CorrelationID, b.answer(header.Version, body))
+			time.AfterFunc(b.delay, func() { _, _ = conn.Write(answer) })
 		}
 	}
 }
@@ -88,6 +91,7 @@ func (b *askedBroker) write(version int16, partitions []int32) error {
 		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: index, Records: []byte("records")})
 	}
 	req := &kmsg.ProduceRequest{Version: version, Topics: []kmsg.ProduceRequestTopic{topic}}
+	_ = b.producer.SetWriteDeadline(time.Now().Add(time.Second)) // The client library does so too.
 	_, err := b.producer.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 5))
 	return err
 }
@@ -105,6 +109,35 @@ func TestRecordsWithoutAcknowledgementsGoOnlyToTheirLeader(t *testing.T) {
 			b.produce(version, []int32{0, 3}, nil, "Metadata", "Produce")
 		})
 	}
+}
+
+func TestAfterAPauseTheBrokerIsAskedAgain(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		b := newAskedBroker(t, 1)
+		b.produce(13, []int32{0}, nil, "Metadata", "Produce")
+		for range 5 {
+			time.Sleep(maxPause / 2)
+			b.produce(13, []int32{0}, nil, "Produce")
+		}
+		b.leaders[0] = 2
+		time.Sleep(2 * maxPause)
+		b.produce(13, []int32{0}, errNotLeader, "Metadata")
+	})
+}
+
+// An error would make the library reconnect, and later records would overtake earlier ones.
+func TestRecordsStayOnTheirConnectionIfAnAnswerIsLate(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		b := newAskedBroker(t, 1, 2)
+		b.produce(13, []int32{0}, nil, "Metadata", "Produce")
+		b.leaders[1] = 1
+		b.delay = backlogTimeout / 2
+		b.produce(13, []int32{1}, nil, "Metadata", "Produce")
+		b.leaders = nil
+		if err := b.write(13, []int32{2}); err == nil || !strings.Contains(err.Error(), "did not answer within 1m") {
+			t.Errorf("got the error %v from a silent broker, want the timeout", err)
+		}
+	})
 }
 
 func TestTheLeadersOfAVeryLargeTopicAreFound(t *testing.T) {
