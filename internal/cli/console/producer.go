@@ -165,7 +165,7 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 		}
 	}()
 	known := false
-	for !p.sender.Ended() {
+	for position := int64(0); !p.sender.Ended(); position++ {
 		var next line
 		select {
 		case <-ctx.Done():
@@ -190,7 +190,7 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 			known = true
 		}
 		if !p.sync {
-			p.sender.Send(next.record, p.keepOrLog)
+			p.sender.Send(next.record, func(r *kgo.Record, err error) { p.keepOrLog(position, r, err) })
 			continue
 		}
 		if err := p.sendAndWait(ctx, next.record); err != nil {

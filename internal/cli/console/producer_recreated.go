@@ -1,8 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"gregor/internal/base/wake"
@@ -21,20 +23,30 @@ type unsentRecords struct {
 	arrived chan struct{} // has a value when a record was added
 
 	mu      sync.Mutex
-	records []*kgo.Record // in the order of their failures, which keeps the order of each key
+	records []unsentRecord
 }
 
-func (u *unsentRecords) add(r *kgo.Record) {
+type unsentRecord struct {
+	*kgo.Record
+	position int64 // in the input
+}
+
+func (u *unsentRecords) add(r unsentRecord) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.records = append(u.records, r)
 	wake.Up(u.arrived)
 }
 
-func (u *unsentRecords) take() []*kgo.Record {
+// take removes all records, and returns them in the order of the input. They do not fail in that
+// order: the library starts to fail new records a moment before it fails the buffered ones.
+func (u *unsentRecords) take() (records []*kgo.Record) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	records := u.records
+	slices.SortFunc(u.records, func(a, b unsentRecord) int { return cmp.Compare(a.position, b.position) })
+	for _, r := range u.records {
+		records = append(records, r.Record)
+	}
 	u.records = nil
 	return records
 }
@@ -47,7 +59,7 @@ func (u *unsentRecords) takeOvertaken(partition int32) (overtaken []*kgo.Record)
 	kept := u.records[:0]
 	for _, r := range u.records {
 		if r.Partition == partition {
-			overtaken = append(overtaken, r)
+			overtaken = append(overtaken, r.Record)
 		} else {
 			kept = append(kept, r)
 		}
@@ -61,16 +73,16 @@ func forNewClient(r *kgo.Record) *kgo.Record {
 	return &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
 }
 
-// keepOrLog receives the result of a record's first attempt. The results of one partition arrive in
-// the order of its records.
-func (p *consoleProducer) keepOrLog(r *kgo.Record, err error) {
+// keepOrLog receives the result of the first attempt for the record at a position of the input. A
+// success arrives after the results of the earlier records of its partition.
+func (p *consoleProducer) keepOrLog(position int64, r *kgo.Record, err error) {
 	switch {
 	case err == nil:
 		for _, overtaken := range p.unsent.takeOvertaken(r.Partition) {
 			p.log(overtaken, kerr.UnknownTopicID)
 		}
 	case errors.Is(err, kerr.UnknownTopicID):
-		p.unsent.add(r)
+		p.unsent.add(unsentRecord{r, position})
 	default:
 		p.log(r, err)
 	}

@@ -16,9 +16,9 @@ import (
 func TestProducerDoesNotSendAnOvertakenRecordAgain(t *testing.T) {
 	var warnings strings.Builder
 	p := &consoleProducer{io: tool.IO{Err: &warnings}}
-	p.keepOrLog(&kgo.Record{Partition: 0, Value: []byte("overtaken")}, kerr.UnknownTopicID)
-	p.keepOrLog(&kgo.Record{Partition: 1, Value: []byte("kept")}, kerr.UnknownTopicID)
-	p.keepOrLog(&kgo.Record{Partition: 0, Value: []byte("later")}, nil)
+	p.keepOrLog(0, &kgo.Record{Partition: 0, Value: []byte("overtaken")}, kerr.UnknownTopicID)
+	p.keepOrLog(1, &kgo.Record{Partition: 1, Value: []byte("kept")}, kerr.UnknownTopicID)
+	p.keepOrLog(2, &kgo.Record{Partition: 0, Value: []byte("later")}, nil)
 
 	if kept := p.unsent.take(); len(kept) != 1 || string(kept[0].Value) != "kept" {
 		t.Errorf("the producer would send %d records again, want only that of the other partition", len(kept))
@@ -28,17 +28,15 @@ func TestProducerDoesNotSendAnOvertakenRecordAgain(t *testing.T) {
 	}
 }
 
-// Once the client has seen the new topic, it partitions by the new number of partitions. So the
-// records of one key can fail in two partitions.
-func TestProducerSendsRecordsAgainInTheOrderOfTheirFailures(t *testing.T) {
+// Once the client has seen the new topic, it may fail new records before the buffered ones.
+// It also partitions by the new number of partitions, so one key can fail in two partitions.
+func TestProducerSendsRecordsAgainInTheOrderOfTheInput(t *testing.T) {
 	p := &consoleProducer{}
-	var want []*kgo.Record
-	for partition := int32(20); partition > 0; partition-- {
-		r := &kgo.Record{Partition: partition, Key: []byte("key")}
-		want = append(want, r)
-		p.keepOrLog(r, kerr.UnknownTopicID)
+	input := []*kgo.Record{{Partition: 2}, {Partition: 2}, {Partition: 0}, {Partition: 0}}
+	for _, position := range []int64{2, 0, 1, 3} {
+		p.keepOrLog(position, input[position], kerr.UnknownTopicID)
 	}
-	if !slices.Equal(p.unsent.take(), want) {
+	if !slices.Equal(p.unsent.take(), input) {
 		t.Error("the order of the records has changed")
 	}
 }
