@@ -207,6 +207,9 @@ func newWith(io tool.IO, dial *dialer, bootstrap string, props map[string]string
 		kgo.MetadataMinAge(50 * time.Millisecond), abortable(),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 	}
+	if IsUnacknowledged(props) {
+		all = append(all, kgo.ConnIdleTimeout(maxIdleWithoutAcks))
+	}
 	fromProps, err := clientOptions(props)
 	if err != nil {
 		return nil, err

@@ -18,15 +18,18 @@ import (
 var errNotLeader = errors.New("the broker does not lead the partition")
 
 const (
-	// maxPause is the longest pause between records after which a broker's answer still counts. A
-	// busy connection does not ask again, because the wait would slow it down. It learns of a
-	// change when the broker refuses records, which are then lost.
+	// maxPause is how long a broker's answer counts on an idle connection. A connection that is
+	// busy or may have a backlog does not ask again, because the records would have to wait. It
+	// learns of a change when the broker refuses records, which are then lost, as in Kafka.
 	maxPause = time.Second
-	// backlogTimeout is how long an answer may take on a connection that has carried records. Under
-	// a quota the broker may still be reading those, and records on a new connection would overtake
-	// them. If the broker is silent instead, half of the default delivery.timeout.ms is left for a
-	// new leader.
+	// timePerByte estimates how long a backlog may last. It stands for a quota of only 1 kB/s.
+	timePerByte = time.Millisecond
+	// backlogTimeout is how long an answer may take behind a backlog. Giving up means a new
+	// connection, whose records would overtake the backlog.
 	backlogTimeout = time.Minute
+	// maxIdleWithoutAcks is Kafka's default of connections.max.idle.ms. The client library's own
+	// default is so short that it would replace connections that still have a backlog.
+	maxIdleWithoutAcks = 9 * time.Minute
 )
 
 // toLeadersOnly wraps dial for a producer with acks=0. The timeout is that of a request.
@@ -65,9 +68,10 @@ type leaderOnlyConn struct {
 	closing  sync.Once
 
 	// Only Write uses the remaining fields.
-	produce     kmsg.ProduceRequest
-	led         map[producedPartition]bool
-	lastProduce time.Time // when the last Produce request was written
+	produce kmsg.ProduceRequest
+	led     map[producedPartition]bool
+	// idleFrom is the time by which the broker has probably read all records.
+	idleFrom time.Time
 }
 
 // producedPartition identifies a partition as a Produce request does: by the id of its topic from
@@ -111,13 +115,14 @@ func (c *leaderOnlyConn) Write(frame []byte) (int, error) {
 		return 0, err
 	}
 	n, err := c.Conn.Write(frame)
-	c.lastProduce = time.Now()
+	backlog := max(0, time.Until(c.idleFrom)) + time.Duration(n)*timePerByte
+	c.idleFrom = time.Now().Add(min(backlog, maxIdleWithoutAcks))
 	return n, err
 }
 
 // confirmLeader returns an error if the records of c.produce must be kept back.
 func (c *leaderOnlyConn) confirmLeader(produce wire.RequestHeader) error {
-	if time.Since(c.lastProduce) > maxPause {
+	if time.Since(c.idleFrom) > maxPause {
 		clear(c.led)
 	}
 	if c.leadsAll() {
@@ -142,11 +147,12 @@ func (c *leaderOnlyConn) confirmLeader(produce wire.RequestHeader) error {
 // reset the closed connection, and the broker would never read these records.
 func (c *leaderOnlyConn) awaitAnswer() error {
 	timeout := c.timeout
-	if !c.lastProduce.IsZero() {
+	if time.Until(c.idleFrom) > 0 {
 		timeout = max(timeout, backlogTimeout)
 	}
 	select {
 	case answer := <-c.answers:
+		c.idleFrom = time.Now()
 		c.learn(answer)
 		return nil
 	case <-c.closed:

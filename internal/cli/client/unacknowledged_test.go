@@ -24,6 +24,7 @@ type askedBroker struct {
 	leaders []int32
 	// delay is how long the broker takes for an answer.
 	delay    time.Duration
+	records  []byte // of each partition in a Produce request
 	requests []string
 }
 
@@ -88,7 +89,7 @@ func (b *askedBroker) produce(version int16, partitions []int32, wantErr error, 
 func (b *askedBroker) write(version int16, partitions []int32) error {
 	topic := kmsg.ProduceRequestTopic{Topic: "orders", TopicID: ordersID}
 	for _, index := range partitions {
-		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: index, Records: []byte("records")})
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: index, Records: b.records})
 	}
 	req := &kmsg.ProduceRequest{Version: version, Topics: []kmsg.ProduceRequestTopic{topic}}
 	_ = b.producer.SetWriteDeadline(time.Now().Add(time.Second)) // The client library does so too.
@@ -122,6 +123,22 @@ func TestAfterAPauseTheBrokerIsAskedAgain(t *testing.T) {
 		b.leaders[0] = 2
 		time.Sleep(2 * maxPause)
 		b.produce(13, []int32{0}, errNotLeader, "Metadata")
+	})
+}
+
+// Under a quota, a question would wait behind the earlier records, and hold up the later ones.
+func TestAPauseAfterManyRecordsBringsNoQuestion(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		b := newAskedBroker(t, 1)
+		b.records = make([]byte, 100_000)
+		b.produce(13, []int32{0}, nil, "Metadata", "Produce")
+		time.Sleep(time.Minute)
+		b.produce(13, []int32{0}, nil, "Produce")
+		time.Sleep(time.Hour)
+		b.leaders = nil
+		if err := b.write(13, []int32{0}); err == nil || !strings.Contains(err.Error(), "did not answer within 1s") {
+			t.Errorf("got the error %v from a silent broker, want the timeout of a request", err)
+		}
 	})
 }
 
