@@ -51,14 +51,14 @@ func (u *unsentRecords) take() (records []*kgo.Record) {
 	return records
 }
 
-// takeOvertaken removes the records of a partition to which a later record was written. They cannot
-// be sent again without changing the order.
-func (u *unsentRecords) takeOvertaken(partition int32) (overtaken []*kgo.Record) {
+// takeOvertaken removes the records that precede a written record in its partition. They cannot be
+// sent again without changing the order.
+func (u *unsentRecords) takeOvertaken(partition int32, position int64) (overtaken []*kgo.Record) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	kept := u.records[:0]
 	for _, r := range u.records {
-		if r.Partition == partition {
+		if r.Partition == partition && r.position < position {
 			overtaken = append(overtaken, r.Record)
 		} else {
 			kept = append(kept, r)
@@ -78,7 +78,7 @@ func forNewClient(r *kgo.Record) *kgo.Record {
 func (p *consoleProducer) keepOrLog(position int64, r *kgo.Record, err error) {
 	switch {
 	case err == nil:
-		for _, overtaken := range p.unsent.takeOvertaken(r.Partition) {
+		for _, overtaken := range p.unsent.takeOvertaken(r.Partition, position) {
 			p.log(overtaken, kerr.UnknownTopicID)
 		}
 	case errors.Is(err, kerr.UnknownTopicID):

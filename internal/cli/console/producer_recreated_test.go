@@ -18,10 +18,11 @@ func TestProducerDoesNotSendAnOvertakenRecordAgain(t *testing.T) {
 	p := &consoleProducer{io: tool.IO{Err: &warnings}}
 	p.keepOrLog(0, &kgo.Record{Partition: 0, Value: []byte("overtaken")}, kerr.UnknownTopicID)
 	p.keepOrLog(1, &kgo.Record{Partition: 1, Value: []byte("kept")}, kerr.UnknownTopicID)
+	p.keepOrLog(3, &kgo.Record{Partition: 0, Value: []byte("last")}, kerr.UnknownTopicID)
 	p.keepOrLog(2, &kgo.Record{Partition: 0, Value: []byte("later")}, nil)
 
-	if kept := p.unsent.take(); len(kept) != 1 || string(kept[0].Value) != "kept" {
-		t.Errorf("the producer would send %d records again, want only that of the other partition", len(kept))
+	if kept := p.unsent.take(); len(kept) != 2 || string(kept[0].Value) != "kept" || string(kept[1].Value) != "last" {
+		t.Errorf("the producer would send %d records again, want the two that nothing has overtaken", len(kept))
 	}
 	if lost := p.withoutTopic.Load(); lost != 1 || !strings.Contains(warnings.String(), "value: 9 bytes") {
 		t.Errorf("%d records count as lost, with the errors %q; want the overtaken one", lost, warnings.String())
