@@ -3,6 +3,10 @@ package plan
 const (
 	// maxRounds limits the rounds of a search. Nearly every search ends after one or two.
 	maxRounds = 8
+	// maxShortcutRounds limits the rounds that end with a search for a cheaper placement. The
+	// cheaper placement can be one that the next round leaves again, so that the search goes in
+	// circles. The remaining rounds then bring it to an end.
+	maxShortcutRounds = 4
 	// maxRepairs limits the repairs in one iteration of the search. A repair adds moves to satisfy
 	// the balancing rules that are still violated, and then optimizes the plan again.
 	maxRepairs = 4
@@ -60,7 +64,7 @@ func (m *model) search() {
 		if !m.hasBudget() {
 			return
 		}
-		if round > 0 {
+		if round > 0 && round < maxShortcutRounds {
 			// Each iteration builds on the moves of the earlier ones, so together they may copy
 			// more data than necessary. Look for a placement that is cheaper to reach from the
 			// original cluster. For that search, restore the original bounds on each broker's
