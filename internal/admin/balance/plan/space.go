@@ -21,6 +21,7 @@ type fileSystem struct {
 	used     float64 // used is the used space after the plan.
 	incoming float64 // incoming is the number of bytes that the plan copies here.
 	limit    float64 // limit is the used space above which the file system counts as too full.
+	ceiling  float64 // ceiling is the used space that the optional moves of a round may reach.
 	disks    []*disk
 }
 
@@ -92,9 +93,10 @@ func (m *model) addFileSystems(disks []*disk) {
 }
 
 func (f *fileSystem) setLimit(relieve bool) {
-	f.limit = relieved * f.total
-	if !relieve || !f.isNearlyFull() {
-		f.limit = max(f.limit, f.used)
+	f.ceiling = max(relieved*f.total, f.used)
+	f.limit = f.ceiling
+	if relieve && f.isNearlyFull() {
+		f.limit = relieved * f.total
 	}
 }
 
@@ -136,6 +138,12 @@ func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
 		return f.incoming+bytes <= max(f.free-(1-demandedFull)*f.total, f.free/10)
 	}
 	return f.used+bytes <= relieved*f.total
+}
+
+// canTakeBack reports whether a replica that the round has moved off f may return from a disk. The
+// return copies nothing, but other replicas may have taken the space meanwhile.
+func (f *fileSystem) canTakeBack(bytes float64, from *disk) bool {
+	return f.total == 0 || from.fileSystem == f || f.used+bytes <= f.ceiling
 }
 
 // capacity returns the number of bytes that a broker or disk can hold within its space limit. It

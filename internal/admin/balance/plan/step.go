@@ -68,7 +68,7 @@ func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
 	case to == from || to.leaving || to.offline:
 		return false
 	case !m.needsCopy(p, to):
-		return from == nil || m.mayLeave(r, to)
+		return from == nil || m.mayLeave(r, to) && to.fileSystem.canTakeBack(m.partitions[p].bytes, from)
 	case !to.open || !m.canCopyWithin(p, to.broker):
 		return false
 	case from == nil:
