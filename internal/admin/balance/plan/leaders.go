@@ -144,15 +144,29 @@ func (l *leaderSearch) even(mayTake func(*broker) bool, beyondAverage bool) {
 	if len(l.open) == 0 {
 		return
 	}
+	for {
+		total := l.totalOfOpen()
+		l.fillUpTo(total/len(l.open), mayTake)
+		l.fillUpTo((total+len(l.open)-1)/len(l.open), mayTake)
+		if beyondAverage {
+			l.fillUpTo(math.MaxInt, mayTake)
+			return
+		}
+		// Leaderships from a cordoned broker raise the average. The next plan would start from the
+		// new average, so go on until it stays the same.
+		if l.totalOfOpen() == total {
+			return
+		}
+	}
+}
+
+// totalOfOpen counts the preferred leaderships of the brokers that may receive replicas.
+func (l *leaderSearch) totalOfOpen() int {
 	total := 0
 	for _, b := range l.open {
 		total += l.counts[b.index]
 	}
-	l.fillUpTo(total/len(l.open), mayTake)
-	l.fillUpTo((total+len(l.open)-1)/len(l.open), mayTake)
-	if beyondAverage {
-		l.fillUpTo(math.MaxInt, mayTake)
-	}
+	return total
 }
 
 // fillUpTo moves preferred leaderships from the brokers that have the most to the brokers whose
