@@ -53,15 +53,16 @@ func toLeadersOnly(dial dialFunc, timeout time.Duration) dialFunc {
 //
 // If Write fails, the library keeps the request's batches in their order, and reads the metadata.
 // It sends those of each partition again once that partition has a leader. It also closes the
-// connection. After an answer that keeps the order too: a broker handles the requests of a
-// connection in order, so its answer shows that it has handled all earlier records.
+// connection. If the broker has answered, the next connection cannot overtake this one: a broker
+// handles the requests of a connection in order, so it has handled all earlier records.
 type leaderOnlyConn struct {
 	net.Conn
 	address string
 	timeout time.Duration
 
-	// observer sends the questions and decodes the answers. The library reads these from the
-	// connection, and drops them, as it drops all that arrives at a producer with acks=0.
+	// observer sends the questions, which are Metadata requests, and decodes the answers. The
+	// library reads the answers from the connection, and drops them, as it drops all that arrives
+	// at a producer with acks=0.
 	observer *observedConn
 	answers  chan *kmsg.MetadataResponse
 	closed   chan struct{}
@@ -116,6 +117,7 @@ func (c *leaderOnlyConn) Write(frame []byte) (int, error) {
 	}
 	n, err := c.Conn.Write(frame)
 	backlog := max(0, time.Until(c.idleFrom)) + time.Duration(n)*timePerByte
+	// A longer estimate is of no use, because the library replaces an idle connection by then.
 	c.idleFrom = time.Now().Add(min(backlog, maxIdleWithoutAcks))
 	return n, err
 }

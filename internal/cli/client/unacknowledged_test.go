@@ -10,9 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/wire"
 	"gregor/test/kit"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -173,4 +175,18 @@ func TestASilentBrokerGetsNoRecordsWithoutAcknowledgements(t *testing.T) {
 		time.AfterFunc(time.Millisecond, func() { b.producer.Close() })
 		b.produce(13, []int32{0}, net.ErrClosed, "Metadata")
 	})
+}
+
+// Under a quota, the records on a new connection would overtake those on the idle one.
+func TestAProducerWithoutAcknowledgementsKeepsIdleConnectionsLikeKafka(t *testing.T) {
+	for setting, want := range map[string]time.Duration{"": 9 * time.Minute, "5000": 5 * time.Second} {
+		cl, err := New(tool.IO{Err: io.Discard}, "localhost:9092", map[string]string{"acks": "0", "connections.max.idle.ms": setting})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := cl.OptValue(kgo.ConnIdleTimeout); got != want {
+			t.Errorf("with connections.max.idle.ms=%s, the idle timeout is %v, want %v", setting, got, want)
+		}
+		cl.Close()
+	}
 }
