@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"gregor/internal/protocol/request"
@@ -47,7 +48,7 @@ func (c *collector) topicSettings(ctx context.Context, conn *connection) error {
 }
 
 // readSettings converts described configs to settings. It redacts secrets immediately, so that they
-// cannot reach any output.
+// cannot reach any output. It leaves out the sizes of socket buffers that nobody has set.
 func readSettings(configs []request.Config) settings {
 	s := settings{}
 	for _, c := range configs {
@@ -55,6 +56,7 @@ func readSettings(configs []request.Config) settings {
 		case c.IsSensitive && c.Source != kmsg.ConfigSourceDefaultConfig:
 			s[c.Name] = hidden
 		case c.Value == nil:
+		case c.Source == kmsg.ConfigSourceDefaultConfig && slices.Contains(socketBufferKeys, c.Name):
 		case c.IsSensitive || looksSecret(c.Name, *c.Value):
 			s[c.Name] = hidden
 		default:

@@ -11,7 +11,7 @@ import (
 
 func judgeSettings(f *facts) findings {
 	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f),
-		cleanupDifferences(f), brokerDifferences(f), missingAuditLogs(f), topicContradictions(f))
+		cleanupDifferences(f), brokerDifferences(f), missingAuditLogs(f), smallSocketBuffers(f), topicContradictions(f))
 }
 
 // above takes the names of two settings, and reports whether the first has the larger value. It
@@ -141,6 +141,23 @@ func missingAuditLogs(f *facts) (found findings) {
 			found.addFor(f.brokersWith(func(s settings) bool { return s[key] == "" }), StatusWarning,
 				"Some brokers have no "+key+": that audit log lacks what clients do there.", "Set "+key+" on all brokers, or on none.")
 		}
+	}
+	return found
+}
+
+// socketBufferKeys are the settings whose described defaults gregor does not apply.
+var socketBufferKeys = []string{"socket.send.buffer.bytes", "socket.receive.buffer.bytes"}
+
+// smallSocketBuffers reports buffers that are set to a small size, as in Kafka's sample file.
+func smallSocketBuffers(f *facts) (found findings) {
+	for _, key := range socketBufferKeys {
+		affected := f.brokersWith(func(s settings) bool {
+			size, _ := s.number(key)
+			return size > 0 && size < 1<<20
+		})
+		found.addFor(affected, StatusNote,
+			key+" is below 1 MiB: a connection carries only one buffer in a round trip, which slows distant followers and clients.",
+			"Set "+key+"=-1, so that the kernel chooses the size.")
 	}
 	return found
 }

@@ -142,6 +142,7 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 		}, "settings warning", "fenced between"},
 		{"too few brokers", func() { b.settings["offsets.topic.replication.factor"] = "4" }, "settings warning", "groups will fail"},
 		{"difference", func() { b.settings["num.partitions"] = "4" }, "settings warning", "num.partitions differs"},
+		{"small buffer", func() { b.settings["socket.send.buffer.bytes"] = "102400" }, "settings note", "round trip"},
 		{"one audit log", func() { b.settings["audit.log.file"] = "a" }, "settings warning", "no audit.log.file"},
 		{"audit logs at different paths", func() {
 			for _, each := range f.Brokers {

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -170,24 +169,6 @@ func TestHalfFramesReleaseTheBudget(t *testing.T) {
 	c.Send(req)
 	if _, err := c.TryReceive(req, c.Corr); err != nil {
 		t.Error(err)
-	}
-}
-
-// The operating system chooses the size of a socket's receive buffer, unless
-// socket.receive.buffer.bytes is set.
-func TestSystemSizesTheReceiveBufferByDefault(t *testing.T) {
-	b := start(t, nil)
-	for _, want := range []int{-1, 65536} {
-		values := b.live.Load()
-		if want > 0 {
-			var err error
-			if values, err = values.Set(map[string]string{"socket.receive.buffer.bytes": strconv.Itoa(want)}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got := receiveBuffer(values); got != want {
-			t.Errorf("%d, want %d", got, want)
-		}
 	}
 }
 

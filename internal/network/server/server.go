@@ -143,8 +143,8 @@ func (s *Server) configure(v *config.Values) {
 		queuedMaxBytes:  v.Int64("queued.max.request.bytes"),
 		idle:            v.Millis("connections.max.idle.ms"),
 		frameGrace:      frameGrace,
-		sendBuffer:      v.Int("socket.send.buffer.bytes"),
-		receiveBuffer:   receiveBuffer(v),
+		sendBuffer:      socketBuffer(v, "socket.send.buffer.bytes"),
+		receiveBuffer:   socketBuffer(v, "socket.receive.buffer.bytes"),
 
 		failedLoginDelay: v.Millis("connection.failed.authentication.delay.ms"),
 	}
@@ -160,11 +160,13 @@ func (s *Server) configure(v *config.Values) {
 	s.limitConnections(newConnLimits(v, s.maxConnections))
 }
 
-// receiveBuffer returns socket.receive.buffer.bytes if it is configured, otherwise -1. Kafka's
-// default of 100 KB is too small for a large batch: the reader wakes up several times for each
-// batch, which costs a tenth of the CPU time. Without a setting the system adapts the size.
-func receiveBuffer(v *config.Values) int {
-	const key = "socket.receive.buffer.bytes"
+// socketBuffer returns the value of a setting for a socket's buffer if it is configured, and
+// otherwise -1, so that the system adapts the size to each connection.
+//
+// Kafka's default of 100 KB is too small in both directions. A connection carries at most one
+// buffer in a round trip, which is about 8 MB/s at 30 ms. And the reader wakes up several times for
+// a large batch, which costs a tenth of the CPU time.
+func socketBuffer(v *config.Values, key string) int {
 	if v.Source(key) == config.SourceDefault {
 		return -1
 	}
