@@ -43,6 +43,9 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 			})...)
 		}
 	}
+	if peer.AcceptsAnyOrder(req) {
+		r.Conn.AnswerInAnyOrder()
+	}
 	resp.ApiKeys = n.apiKeys
 	if n.server.ServesOld() {
 		resp.ApiKeys = n.apiKeysWithOld

@@ -4,7 +4,8 @@
 // If this node is the active controller, requests go to it directly. Otherwise they go over one
 // connection to the leader's controller listener. The request of a client is wrapped in an
 // Envelope, which identifies the client (KIP-590). A broker's own requests (registration,
-// heartbeat, AlterPartition and others) are sent as they are.
+// heartbeat, AlterPartition and others) are sent as they are. A controller of gregor answers in any
+// order, so no heartbeat waits for the response to a slow request.
 //
 // If a controller loses the leadership, stops or does not answer, the request is retried at the
 // next controller until it times out. So a request may be executed by one controller, and then

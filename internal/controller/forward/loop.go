@@ -108,7 +108,7 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	err := errors.New("the address of its controller listener is unknown")
 	if ok {
 		// An Envelope names no cluster, so the controller of another cluster would carry it out.
-		options := peer.Options{Addr: addr, ClientID: clientID, Dial: f.o.Dial, Logger: f.o.Logger}
+		options := peer.Options{Addr: addr, ClientID: clientID, Dial: f.o.Dial, AnyOrder: true, Logger: f.o.Logger}
 		conn, err = peer.DialNode(ctx, f.o.ClusterID, leader, options)
 	}
 	if f.o.WrongEndpoint != nil && errors.Is(err, peer.ErrWrongNode) {

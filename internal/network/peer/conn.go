@@ -58,11 +58,14 @@ type Options struct {
 	// MaxResponseBytes is the maximum size of a response; 0: DefaultMaxResponseBytes. Memory is
 	// allocated only as the response arrives.
 	MaxResponseBytes int
-	// Timeout closes the connection if requests are pending and no response comes for this long.
+	// Timeout closes the connection if a request has been the oldest pending one for this long.
 	// Zero means DefaultTimeout. It must exceed any wait that a request asks for, such as the
 	// MaxWaitMillis of a Fetch.
 	Timeout time.Duration
-	Logger  *slog.Logger
+	// AnyOrder lets the peer send each response as soon as it is ready, so that a slow request
+	// holds up no other. The peer still begins to handle the requests in order.
+	AnyOrder bool
+	Logger   *slog.Logger
 }
 
 // Conn is a connection to another node. Its methods can be called from any goroutine.
@@ -205,10 +208,10 @@ func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, err
 
 // Send queues a request and returns without waiting. It does not retain req.
 //
-// The callback is called exactly once, with the response or an error. Callbacks run in request
-// order on the connection's reader goroutine, so they must not block. If the request cannot be
-// sent, Send runs the callback itself. [wire.ErrTooLong] fails only this request, not the
-// connection.
+// The callback is called exactly once, with the response or an error. Callbacks run on the
+// connection's reader goroutine, so they must not block. They run in request order, unless
+// Options.AnyOrder is set. If the request cannot be sent, Send runs the callback itself.
+// [wire.ErrTooLong] fails only this request, not the connection.
 func (c *Conn) Send(req kmsg.Request, done func(kmsg.Response, error)) {
 	c.send(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
 }

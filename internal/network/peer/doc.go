@@ -1,7 +1,7 @@
 // Package peer implements a connection to another node. A [Conn] pipelines Kafka requests: it sends
-// a request without waiting for earlier responses, and delivers the responses in order. Raft,
-// observers of the metadata log, request forwarding, follower fetchers and the check for dead
-// brokers use it.
+// a request without waiting for earlier responses, and delivers the responses in order, unless
+// [Options.AnyOrder] is set. Raft, observers of the metadata log, request forwarding, follower
+// fetchers and the check for dead brokers use it.
 //
 // A connection ends at its first error, and all pending requests fail. The caller must then [Dial]
 // again, and must Close each connection.

@@ -72,7 +72,7 @@ func (c *Conn) writeAll(v net.Buffers) error {
 }
 
 // read is the reader goroutine. Only this goroutine passes results to requests, so they come in
-// order.
+// the order of the responses.
 func (c *Conn) read() {
 	frames := wire.NewFrameReader(c.net, &c.pool, nil)
 	frames.FewSizes = true
@@ -99,7 +99,7 @@ func (c *Conn) read() {
 	close(c.done)
 }
 
-// answer passes a response to the oldest pending request, to which it must belong.
+// answer passes a response to its pending request.
 func (c *Conn) answer(frame *wire.Frame) error {
 	if len(frame.Bytes) < 4 {
 		frame.Release()
@@ -107,19 +107,23 @@ func (c *Conn) answer(frame *wire.Frame) error {
 	}
 	id := int32(binary.BigEndian.Uint32(frame.Bytes))
 	c.mu.Lock()
-	if len(c.pending) == 0 || c.pending[0].id != id {
+	i, found := c.findPending(id)
+	if !found {
 		n := len(c.pending)
 		c.mu.Unlock()
 		frame.Release()
-		return fmt.Errorf("%w: response with correlation id %d, which does not match the oldest of %d pending requests", ErrProtocol, id, n)
+		return fmt.Errorf("%w: response with correlation id %d, which is not due among the %d pending requests", ErrProtocol, id, n)
 	}
-	p := c.pending[0]
+	p := c.pending[i]
+	copy(c.pending[1:], c.pending[:i])
 	c.pending[0] = pending{}
 	c.pending = c.pending[1:]
 	if len(c.pending) == 0 {
 		c.pending = nil
 		_ = c.net.SetReadDeadline(time.Time{})
-	} else {
+	} else if i == 0 {
+		// Only a response to the oldest request extends the deadline. Otherwise a request could
+		// stay unanswered for ever on a busy connection.
 		_ = c.net.SetReadDeadline(time.Now().Add(c.o.Timeout))
 	}
 	c.mu.Unlock()
@@ -163,7 +167,7 @@ func decode(p pending, body []byte) (err error) {
 func (c *Conn) explain(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("%w: %s sent nothing for %s", ErrTimeout, c.o.Addr, c.o.Timeout)
+		return fmt.Errorf("%w: %s has not answered a request for %s", ErrTimeout, c.o.Addr, c.o.Timeout)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, wire.ErrFrameTruncated), neterr.IsReset(err):
 		return fmt.Errorf("%w: %s: %w", ErrPeerClosed, c.o.Addr, err)
 	case errors.Is(err, wire.ErrFrameSize):

@@ -87,6 +87,9 @@ func (c *Conn) negotiate(ctx context.Context) error {
 func (c *Conn) askVersions(ctx context.Context, version int16) (*kmsg.ApiVersionsResponse, error) {
 	req := versionsRequest{kmsg.NewPtrApiVersionsRequest()}
 	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, softwareVersion
+	if c.o.AnyOrder {
+		req.UnknownTags.Set(anyOrderTag, nil)
+	}
 	req.SetVersion(version)
 	resp, err := c.doAs(ctx, req)
 	if err != nil {

@@ -11,7 +11,8 @@
 // A handler answers immediately or later, from any goroutine, with [Request.Reply]. Responses are
 // sent in request order, because the reader reserves a slot in a queue for each request. Only one
 // goroutine at a time may write to the socket. The reader writes the ready responses before it
-// waits for more requests. A worker writes all other responses.
+// waits for more requests. A worker writes all other responses. Only another node may get its
+// responses in any order, after [Conn.AnswerInAnyOrder].
 //
 // # Memory
 //

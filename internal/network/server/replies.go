@@ -39,7 +39,7 @@ type slotID uint64
 
 // replyQueue sends the responses of a connection in the order of the requests. The goroutine that
 // reads the requests adds a slot for each. Any goroutine may put a response into its slot, in any
-// order.
+// order. Another node may waive the order of the responses; see replies_any_order.go.
 //
 // One goroutine at a time writes the finished responses at the front of the queue:
 //   - The reading goroutine does so before it waits for more requests.
@@ -52,6 +52,10 @@ type replyQueue struct {
 	bytes       int
 	taken       int // bytes of the responses that are being written
 	closed      bool
+	// unplaced has the slots of the unanswered requests if responses may leave in any order.
+	// Otherwise it is nil.
+	unplaced     map[slotID]*slot
+	lastUnplaced slotID
 	// These flags track the connection's activity:
 	//   - corked: the reading goroutine is processing requests. It will write the finished
 	//     responses itself before it waits for more.
@@ -78,14 +82,22 @@ func (q *replyQueue) at(id slotID) *slot { return &q.slots[id&slotID(len(q.slots
 func (q *replyQueue) add(parks bool) slotID {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	id := q.next
 	if q.closed {
-		return id
+		return q.next
 	}
 	q.corked = true
+	if q.unplaced != nil {
+		return q.addUnplaced(parks)
+	}
+	return q.push(parks)
+}
+
+// push adds a slot at the end of the queue. The caller holds mu.
+func (q *replyQueue) push(parks bool) slotID {
 	if int(q.next-q.first) == len(q.slots) {
 		q.grow()
 	}
+	id := q.next
 	q.next++
 	*q.at(id) = slot{parks: parks}
 	return id
@@ -117,8 +129,12 @@ func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
 	if q.closed {
 		return false, false
 	}
-	if id < q.first || q.at(id).done {
+	if q.unanswered(id) == nil {
 		panic("server: a request was answered twice")
+	}
+	if id.isUnplaced() {
+		delete(q.unplaced, id)
+		id = q.push(false)
 	}
 	s := q.at(id)
 	s.done, s.out = true, out
@@ -207,14 +223,14 @@ func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
 func (q *replyQueue) onEnd(id slotID, close, drain func()) {
 	q.mu.Lock()
 	var now func()
-	switch {
+	switch s := q.unanswered(id); {
 	case q.closed:
 		now = close
-	case id < q.first || q.at(id).done:
+	case s == nil:
 	case q.draining && drain != nil:
-		q.at(id).onClose, now = close, drain
+		s.onClose, now = close, drain
 	default:
-		q.at(id).onClose, q.at(id).onDrain = close, drain
+		s.onClose, s.onDrain = close, drain
 	}
 	q.mu.Unlock()
 	if now != nil {
@@ -226,6 +242,13 @@ func (q *replyQueue) onEnd(id slotID, close, drain func()) {
 func (q *replyQueue) ahead(id slotID) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	return q.countAhead(id)
+}
+
+func (q *replyQueue) countAhead(id slotID) int {
+	if id.isUnplaced() {
+		return int(q.next-q.first) + q.unplacedBefore(id)
+	}
 	return int(id - min(id, q.first))
 }
 
@@ -234,13 +257,13 @@ func (q *replyQueue) ahead(id slotID) int {
 func (q *replyQueue) awaitTurn(id slotID) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for !q.closed && (q.first < id || q.writing) {
+	for !q.closed && (q.countAhead(id) > 0 || q.writing) {
 		q.idle.Wait()
 	}
 }
 
 func (q *replyQueue) full() bool {
-	return int(q.next-q.first) >= maxPending || q.bytes > maxPendingBytes
+	return q.countPending() >= maxPending || q.bytes > maxPendingBytes
 }
 
 // waitForRoom blocks the reader while too many responses are pending. It returns false if the
@@ -263,8 +286,8 @@ func (q *replyQueue) drain() {
 	q.mu.Lock()
 	q.draining = true
 	var callbacks []func()
-	for id := q.first; id < q.next; id++ {
-		if s := q.at(id); !s.done && s.onDrain != nil {
+	for s := range q.pending() {
+		if !s.done && s.onDrain != nil {
 			callbacks = append(callbacks, s.onDrain)
 			s.onDrain = nil
 		}
@@ -287,8 +310,8 @@ func (q *replyQueue) busy() bool {
 	if q.corked || q.writing || q.frontDone() {
 		return true
 	}
-	for id := q.first; id < q.next; id++ {
-		if s := q.at(id); !s.done && !s.parks {
+	for s := range q.pending() {
+		if !s.done && !s.parks {
 			return true
 		}
 	}
@@ -308,7 +331,7 @@ func (q *replyQueue) waitUntilClosed() {
 func (q *replyQueue) allSent() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.first == q.next && !q.writing
+	return q.countPending() == 0 && !q.writing
 }
 
 // close wakes all waiting goroutines, calls the onClose callbacks of unanswered requests, and frees
@@ -317,14 +340,15 @@ func (q *replyQueue) allSent() bool {
 func (q *replyQueue) close() {
 	q.mu.Lock()
 	var callbacks []func()
-	for id := q.first; id < q.next; id++ {
-		if s := q.at(id); s.done {
+	for s := range q.pending() {
+		if s.done {
 			s.out.free(nil)
 		} else if s.onClose != nil {
 			callbacks = append(callbacks, s.onClose)
 		}
 	}
 	q.closed, q.slots, q.first = true, nil, q.next
+	clear(q.unplaced)
 	q.room.Broadcast()
 	q.idle.Broadcast()
 	q.mu.Unlock()

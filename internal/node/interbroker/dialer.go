@@ -32,24 +32,28 @@ func (d Dialer) Addr(id int32) (string, error) {
 	return e.Addr(), nil
 }
 
-// Connect opens a connection to a broker. The purpose string becomes part of the client id. The
-// timeout applies to each request; 0 selects the default of [peer.Options].
+// Connect opens a connection to a broker, on which responses come in order. The purpose string
+// becomes part of the client id. The timeout applies to each request; 0 selects the default of
+// [peer.Options].
 func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout time.Duration, logger *slog.Logger) (*peer.Conn, error) {
-	addr, err := d.Addr(id)
-	if err != nil {
-		return nil, err
-	}
-	return peer.DialNode(ctx, d.ClusterID, id, peer.Options{
-		Addr:     addr,
-		Dial:     d.Dial,
-		ClientID: fmt.Sprintf("broker-%d-%s", d.NodeID, purpose),
-		Timeout:  timeout,
-		Logger:   logger,
-	})
+	return d.connect(ctx, id, purpose, peer.Options{Timeout: timeout, Logger: logger})
 }
 
 // Links returns a new set of on-demand connections to all brokers. purpose becomes part of the
 // client id.
 func (d Dialer) Links(purpose string, logger *slog.Logger) *Links {
-	return newLinks(func(ctx context.Context, id int32) (*peer.Conn, error) { return d.Connect(ctx, id, purpose, 0, logger) })
+	return newLinks(func(ctx context.Context, id int32) (*peer.Conn, error) {
+		return d.connect(ctx, id, purpose, peer.Options{AnyOrder: true, Logger: logger})
+	})
+}
+
+func (d Dialer) connect(ctx context.Context, id int32, purpose string, o peer.Options) (*peer.Conn, error) {
+	addr, err := d.Addr(id)
+	if err != nil {
+		return nil, err
+	}
+	o.Addr = addr
+	o.Dial = d.Dial
+	o.ClientID = fmt.Sprintf("broker-%d-%s", d.NodeID, purpose)
+	return peer.DialNode(ctx, d.ClusterID, id, o)
 }
