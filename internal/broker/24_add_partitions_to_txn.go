@@ -18,7 +18,12 @@ import (
 // either adds partitions, or only verifies that they are already in the transaction.
 func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AddPartitionsToTxnRequest)
-	b.AddPartitionsToTxn(r.Version, req, func(resp *kmsg.AddPartitionsToTxnResponse) {
+	// The coordinator may delay its response, unless that would hold up the requests of other
+	// producers. A broker sends requests for many producers on one connection, and sometimes in one
+	// request.
+	mayWait := r.Version <= response.LastProducerVersion ||
+		len(req.Transactions) == 1 && (r.Conn.AnswersInAnyOrder() || txn.HasOwnConnection(req))
+	b.addPartitions(r.Version, req, mayWait, func(resp *kmsg.AddPartitionsToTxnResponse) {
 		// Only the response to a producer has Topics. The coordinator's error is in each partition.
 		if len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {
 			noteTxnRefusal(r, req.TransactionalID, kerr.TypedErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
@@ -28,7 +33,15 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 }
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
-func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
+func (b *Broker) AddPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
+	b.addPartitions(req.MaxVersion(), req, true, done)
+}
+
+// addPartitions answers a request. If mayWait is set, the response may wait for the markers of the
+// producer's previous transaction.
+func (b *Broker) addPartitions(
+	version int16, req *kmsg.AddPartitionsToTxnRequest, mayWait bool, done func(*kmsg.AddPartitionsToTxnResponse),
+) {
 	// Only brokers can send a txn.Inquiry, because versions above LastProducerVersion require the
 	// ClusterAction permission.
 	if version > response.LastProducerVersion && txn.IsInquiry(req) {
@@ -64,11 +77,6 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 		done(resp)
 	})
 	image := b.image()
-	// Decide whether the coordinator may delay the response. A delay holds up all later responses
-	// on the same connection. That is harmless if the sender is a producer. But a broker may send
-	// requests for many producers on one connection, so a broker's request is delayed only if it
-	// explicitly allows waiting.
-	mayWait := version <= response.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()
 		b.addToTransaction(image, version, mayWait, &all[i], func(errs []*kerr.Error) {

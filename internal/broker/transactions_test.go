@@ -22,6 +22,8 @@ func (c oneBroker) Leader(p ident.TopicPartition) (int32, bool) {
 	return c.tb.b.nodeID, topic != nil && int(p.Partition) < len(topic.Partitions)
 }
 
+func (oneBroker) HandlesManyAtOnce(int32) bool { return true }
+
 func (c oneBroker) WriteMarkers(_ int32, req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse, error)) {
 	c.tb.b.WriteTxnMarkers(req, func(resp *kmsg.WriteTxnMarkersResponse) { done(resp, nil) })
 }

@@ -29,7 +29,7 @@ func (n *Node) openTransactions() {
 		NodeID:    n.NodeID(),
 		Live:      n.live,
 		Image:     n.Image(),
-		Links:     n.brokerDialer().Links("transactions", n.logs.Part("broker")),
+		Links:     func(purpose string) *interbroker.Links { return n.brokerDialer().Links(purpose, n.logs.Part("broker")) },
 		Broker:    func() interbroker.LocalBroker { return n.broker.server },
 		TellTrash: n.tellTrash,
 		WallClock: n.now,
@@ -44,7 +44,7 @@ type shares struct {
 	links       *interbroker.Links
 	// settingsLinks are the connections on which this broker asks other brokers whether they have
 	// applied a group's settings. They are separate from the links field, so that these requests do
-	// not queue behind writes of the share state.
+	// not queue behind writes of the share state at a broker that answers in order.
 	settingsLinks *interbroker.Links
 }
 

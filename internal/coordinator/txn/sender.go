@@ -20,6 +20,9 @@ type Cluster interface {
 	// Leader returns the leader of a partition, or -1 if it has none. exists is false if the
 	// partition was deleted. Leader must not block.
 	Leader(p ident.TopicPartition) (broker int32, exists bool)
+	// HandlesManyAtOnce reports whether a broker begins to handle a request before it has answered
+	// the earlier ones of the connection. Apache Kafka does not. HandlesManyAtOnce must not block.
+	HandlesManyAtOnce(broker int32) bool
 	// WriteMarkers sends a request to a broker. done is called once, in any goroutine, possibly
 	// before WriteMarkers returns.
 	WriteMarkers(broker int32, req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse, error))
@@ -28,16 +31,17 @@ type Cluster interface {
 const (
 	minRetry = 50 * time.Millisecond
 	maxRetry = 2 * time.Second
-	// maxMarkers is the maximum number of partitions in one request.
+	// maxMarkers is the maximum number of markers in flight to one broker.
 	maxMarkers = 5000
 )
 
-// sender delivers commit and abort markers to the leaders of the transactions' partitions. It has
-// at most one request in flight per broker, and each request carries all markers queued for that
-// broker. It retries until each partition has its marker or is deleted. It has no goroutine:
-// responses and a timer drive it.
+// sender delivers commit and abort markers to the leaders of the transactions' partitions. It sends
+// markers at once, without waiting for the responses to earlier requests. It retries until each
+// partition has its marker or is deleted. It has no goroutine: responses and a timer drive it.
 //
-// A marker is never sent again while the request that carries it is unanswered. In transaction
+// The order of requests and responses does not matter. The markers of one producer are ordered by
+// the coordinator, which begins no transaction until all markers of the previous one are answered.
+// And a marker is never sent again while the request that carries it is unanswered. In transaction
 // version 1, a duplicate marker that arrives late could end the producer's next transaction.
 type sender struct {
 	cluster Cluster
@@ -86,9 +90,9 @@ type marker struct {
 }
 
 type brokerQueue struct {
-	broker  int32
-	busy    bool
-	waiting []marker
+	broker   int32
+	inFlight int // the number of markers in unanswered requests
+	waiting  []marker
 }
 
 func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written func(int32, *markersWritten, func(error))) *sender {
@@ -209,13 +213,14 @@ func (s *sender) route(p marker) {
 	}
 }
 
-// flush sends up to maxMarkers queued markers to a broker, unless a request to it is already in
-// flight. The caller must hold mu.
+// flush sends as many queued markers to a broker as may be in flight. The caller must hold mu.
 func (s *sender) flush(q *brokerQueue) {
-	if q.busy {
+	n := min(len(q.waiting), maxMarkers-q.inFlight)
+	// A broker that handles one request at a time would commit pipelined markers one after the
+	// other. It is faster to collect them for one request.
+	if n == 0 || q.inFlight > 0 && !s.cluster.HandlesManyAtOnce(q.broker) {
 		return
 	}
-	n := min(len(q.waiting), maxMarkers)
 	batch := make([]marker, 0, n)
 	for _, p := range q.waiting[:n] {
 		if !p.delivery.dropped {
@@ -224,17 +229,15 @@ func (s *sender) flush(q *brokerQueue) {
 	}
 	q.waiting = append([]marker(nil), q.waiting[n:]...)
 	if len(batch) == 0 {
-		if len(q.waiting) > 0 {
-			s.flush(q)
-		}
+		s.flush(q)
 		return
 	}
-	q.busy = true
+	q.inFlight += len(batch)
 	req := markersRequest(batch)
 	s.calls = append(s.calls, func() {
 		s.cluster.WriteMarkers(q.broker, req, func(resp *kmsg.WriteTxnMarkersResponse, err error) {
 			s.do(func() {
-				q.busy = false
+				q.inFlight -= len(batch)
 				s.handleResponse(q, batch, resp, err)
 				s.flush(q)
 			})

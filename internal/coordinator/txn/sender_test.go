@@ -25,6 +25,8 @@ type brokers struct {
 	mu      sync.Mutex
 	leaders map[ident.TopicPartition]int32 // the leader of each existing partition
 	asked   []*markersAsked
+
+	handleManyAtOnce bool // false: the brokers behave like Apache Kafka
 }
 
 type markersAsked struct {
@@ -39,6 +41,8 @@ func (b *brokers) Leader(p ident.TopicPartition) (int32, bool) {
 	leader, ok := b.leaders[p]
 	return leader, ok
 }
+
+func (b *brokers) HandlesManyAtOnce(int32) bool { return b.handleManyAtOnce }
 
 func (b *brokers) lead(leader int32, ps ...ident.TopicPartition) {
 	b.mu.Lock()
@@ -179,7 +183,24 @@ func markersOf(id string, producer int64, epoch int16, commit bool, ps ...ident.
 var t0, t1, t2, u0 = ident.TopicPartition{Topic: "t", Partition: 0}, ident.TopicPartition{Topic: "t", Partition: 1},
 	ident.TopicPartition{Topic: "t", Partition: 2}, ident.TopicPartition{Topic: "u", Partition: 0}
 
-func TestMarkersOfSeveralTransactionsGoTogether(t *testing.T) {
+func TestMarkersDoNotWaitForThoseOfOtherTransactions(t *testing.T) {
+	send(t, func(s *senderTest) {
+		s.handleManyAtOnce = true
+		s.send(0, 5, markersOf("a", 10, 1, true, t0))
+		first := s.expect("1: commit 10/1 by 5( t[0] )")
+		s.send(0, 5, markersOf("b", 20, 0, false, t0, t1))
+		s.expect("1: abort 20/0 by 5( t[0 1] )")[0].answer(allWritten)
+		s.expectWritten("b")
+		s.send(0, 5, markersOf("a", 10, 1, true, t0))
+		s.retryNow()
+		s.expect("") // a marker in flight is not sent again
+		first[0].answer(allWritten)
+		s.expectWritten("a")
+		s.expectIdle()
+	})
+}
+
+func TestMarkersGoTogetherToABrokerThatHandlesOneRequestAtATime(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.send(0, 5, markersOf("a", 10, 1, true, t0, t2))
 		first := s.expect("1: commit 10/1 by 5( t[0] ); 2: commit 10/1 by 5( t[2] )")
@@ -356,6 +377,7 @@ func TestManyMarkersGoInParts(t *testing.T) {
 			ps = append(ps, ident.TopicPartition{Topic: "many", Partition: i})
 		}
 		s.lead(1, ps...)
+		s.handleManyAtOnce = true
 		s.send(0, 5, markersOf("a", 10, 1, true, ps...))
 		asked, _ := s.take()
 		if len(asked) != 1 || len(asked[0].req.Markers[0].Topics[0].Partitions) != maxMarkers {

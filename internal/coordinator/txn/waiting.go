@@ -13,18 +13,13 @@ import (
 // take. So the coordinator postpones the producer's request until the markers are written, for at
 // most Config.MarkerWaitMs. To the producer, the wait looks like network latency.
 
-// waitTag is the empty, gregor-specific tagged field that AllowWaiting sets. Apache Kafka ignores
-// it.
-const waitTag = 26492
+// ownConnectionTag is an empty tagged field of AddPartitionsToTxn, which only older releases send.
+const ownConnectionTag = 26492
 
-// AllowWaiting allows the coordinator to hold a broker's request until pending markers are written.
-// A held request blocks all later responses on its connection, so the caller must not use that
-// connection for markers or for other producers' requests.
-func AllowWaiting(req *kmsg.AddPartitionsToTxnRequest) { req.UnknownTags.Set(waitTag, nil) }
-
-// AllowsWaiting reports whether AllowWaiting has marked a request.
-func AllowsWaiting(req *kmsg.AddPartitionsToTxnRequest) bool {
-	return tagged.Has(&req.UnknownTags, waitTag)
+// HasOwnConnection reports whether a broker has sent the request on a connection that carries
+// nothing else, so that the coordinator may hold the request.
+func HasOwnConnection(req *kmsg.AddPartitionsToTxnRequest) bool {
+	return tagged.Has(&req.UnknownTags, ownConnectionTag)
 }
 
 // waiter is a request that the coordinator holds until a transaction's markers have been written.

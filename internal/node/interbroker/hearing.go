@@ -1,6 +1,7 @@
 package interbroker
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -8,6 +9,9 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // hearingTimeout limits the wait for all coordinators to report on open transactions, so that an
@@ -113,14 +117,11 @@ func (t *Transactions) inquire(broker int32, q txn.Inquiry, answers chan<- txn.A
 }
 
 // awaitAnswer asks the transaction coordinator on a broker about open transactions, and waits for
-// the response. It uses a dedicated connection, because the coordinator may be slow.
+// the response.
 func (t *Transactions) awaitAnswer(broker int32, q txn.Inquiry) (answer txn.Answer) {
-	links, release := t.lanes.take(broker, maxLanes)
-	if links == nil {
-		return answer
-	}
-	defer release()
-	resp, err := t.addPartitions(links, broker, q.Request())
+	resp, err := request.Await(context.Background(), func(done func(*kmsg.AddPartitionsToTxnResponse, error)) {
+		t.addPartitions(t.inquiries, broker, q.Request(), done)
+	})
 	if err == nil {
 		answer, err = txn.AnswerIn(resp)
 	}

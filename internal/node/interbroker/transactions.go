@@ -25,12 +25,16 @@ type Transactions struct {
 	*txn.Service
 	nodeID int32
 	live   *config.Live
-	links  *Links
-	lanes  *lanes
 	broker func() LocalBroker
 	image  atomic.Pointer[metadata.Image]
 	trash  *trashEnds
 	logger *slog.Logger
+
+	// Each kind of request has its own connections. A verification may wait for markers, so markers
+	// must never wait behind verifications, not even at the limit of a connection's pending
+	// requests. An older release answers in order, and may be slow to answer an inquiry.
+	markers, verifications, inquiries *Links
+	batches                           *verifyBatches
 
 	// calls tracks the goroutines that verify transactions or serve this broker's requests to
 	// itself. That work is started by event loops, which must not block.
@@ -43,7 +47,7 @@ type Transactions struct {
 type LocalBroker interface {
 	NextProducerID(ctx context.Context, done func(int64, error))
 	WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse))
-	AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse))
+	AddPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse))
 }
 
 // TransactionsOptions are the arguments of NewTransactions.
@@ -51,7 +55,7 @@ type TransactionsOptions struct {
 	NodeID int32
 	Live   *config.Live
 	Image  *metadata.Image
-	Links  *Links // closed by Close
+	Links  func(purpose string) *Links // returns new Links, which Close closes
 	// Broker returns the local broker, which need not exist yet when these options are set. The
 	// function is first called when the transaction coordinator leads a partition, or when a
 	// producer's records arrive.
@@ -65,7 +69,11 @@ type TransactionsOptions struct {
 
 // NewTransactions starts the transaction coordinator.
 func NewTransactions(o TransactionsOptions) *Transactions {
-	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker, logger: o.Logger}
+	t := &Transactions{nodeID: o.NodeID, live: o.Live, broker: o.Broker, logger: o.Logger}
+	t.markers = o.Links("markers")
+	t.verifications = o.Links("transactions")
+	t.inquiries = o.Links("inquiries")
+	t.batches = newVerifyBatches(t.verifications)
 	t.image.Store(o.Image)
 	t.trash = newTrashEnds(o.NodeID, o.Image, func(news logreport.TrashNews, done func(error)) {
 		t.goCall(func() { o.TellTrash(news, done) })
@@ -111,8 +119,9 @@ func (t *Transactions) Close() {
 	t.closed = true
 	t.mu.Unlock()
 	t.Service.Close()
-	t.links.Close()
-	t.lanes.close()
+	t.markers.Close()
+	t.verifications.Close()
+	t.inquiries.Close()
 	t.calls.Wait()
 }
 
@@ -136,10 +145,17 @@ func (t *Transactions) Leader(p ident.TopicPartition) (broker int32, exists bool
 	return partition.Leader, true
 }
 
+// HandlesManyAtOnce implements txn.Cluster. Every release of gregor does, but the oldest ones are
+// not recognized. A wrong result only costs time.
+func (t *Transactions) HandlesManyAtOnce(id int32) bool {
+	b := t.image.Load().Broker(id)
+	return id == t.nodeID || b != nil && metadata.HasTrash(b.Features)
+}
+
 // WriteMarkers implements txn.Cluster.
 func (t *Transactions) WriteMarkers(id int32, req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse, error)) {
 	if id != t.nodeID {
-		askOver(t.links, id, req, done)
+		askOver(t.markers, id, req, done)
 		return
 	}
 	if !t.goCall(func() {

@@ -4,13 +4,16 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"maps"
 	"net"
+	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
@@ -22,12 +25,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerer is a fake transaction coordinator. It returns the error code for a request, and may
-// block to delay the responses on that connection.
-type answerer func(*kmsg.AddPartitionsToTxnRequest) int16
+// fakeCoordinator is the transaction coordinator on another broker.
+type fakeCoordinator struct {
+	// isApache makes it handle one request at a time. Otherwise it answers in any order.
+	isApache bool
+	// answer returns the error code for a transactional id. It may block.
+	answer   func(id string) int16
+	commit   time.Duration // how long each request takes
+	requests atomic.Int32
+}
 
-// serve answers the requests of a connection in order.
-func (answer answerer) serve(conn net.Conn) {
+func (c *fakeCoordinator) serve(conn net.Conn) {
 	defer conn.Close()
 	var size int32
 	for binary.Read(conn, binary.BigEndian, &size) == nil {
@@ -35,32 +43,50 @@ func (answer answerer) serve(conn net.Conn) {
 		if _, err := io.ReadFull(conn, frame); err != nil {
 			return
 		}
-		h, body, _ := wire.ReadRequestHeader(frame)
-		body, _ = wire.SkipTags(body)
-		req := &kmsg.AddPartitionsToTxnRequest{Version: h.Version}
-		var resp kmsg.Response = &kmsg.ApiVersionsResponse{
-			ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: req.Key(), MaxVersion: verifyVersion}},
+		if c.isApache {
+			_, _ = conn.Write(c.respond(frame))
+		} else {
+			go func() { _, _ = conn.Write(c.respond(frame)) }()
 		}
-		if h.Key == req.Key() && req.ReadFrom(body) == nil {
-			partitions := []kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{{ErrorCode: answer(req)}}
-			topics := []kmsg.AddPartitionsToTxnResponseTransactionTopic{{Topic: "t", Partitions: partitions}}
-			resp = &kmsg.AddPartitionsToTxnResponse{Transactions: []kmsg.AddPartitionsToTxnResponseTransaction{{Topics: topics}}}
-		}
-		resp.SetVersion(h.Version)
-		_, _ = conn.Write(wire.AppendResponse(nil, h.CorrelationID, resp))
 	}
 }
 
-// verifyAt sets up a broker whose transaction coordinator is another, fake broker that replies with
-// answer. The returned function adds a partition to a transaction asynchronously.
-func verifyAt(t *testing.T, answer answerer) func(id string) <-chan error {
-	values, _, err := config.ParseBroker(map[string]string{"zookeeper.connect": "localhost:2181"})
+func (c *fakeCoordinator) respond(frame []byte) []byte {
+	h, body, _ := wire.ReadRequestHeader(frame)
+	body, _ = wire.SkipTags(body)
+	req := &kmsg.AddPartitionsToTxnRequest{Version: h.Version}
+	if h.Key != req.Key() || req.ReadFrom(body) != nil {
+		keys := []kmsg.ApiVersionsResponseApiKey{{ApiKey: req.Key(), MaxVersion: 5}}
+		return wire.AppendResponse(nil, h.CorrelationID, &kmsg.ApiVersionsResponse{Version: h.Version, ApiKeys: keys})
+	}
+	c.requests.Add(1)
+	time.Sleep(c.commit)
+	resp := &kmsg.AddPartitionsToTxnResponse{Version: h.Version}
+	for _, asked := range slices.Backward(req.Transactions) {
+		partitions := []kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{{ErrorCode: c.answer(asked.TransactionalID)}}
+		topics := []kmsg.AddPartitionsToTxnResponseTransactionTopic{{Topic: asked.Topics[0].Topic, Partitions: partitions}}
+		resp.Transactions = append(resp.Transactions,
+			kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: asked.TransactionalID, Topics: topics})
+	}
+	return wire.AppendResponse(nil, h.CorrelationID, resp)
+}
+
+// verifyAt sets up a broker whose transaction coordinator is c. The returned function adds
+// partition 0 of a topic to a transaction, and does not wait for the result.
+func verifyAt(t *testing.T, c *fakeCoordinator, settings map[string]string) func(id, topic string) <-chan error {
+	all := map[string]string{"zookeeper.connect": "localhost:2181"}
+	maps.Copy(all, settings)
+	values, _, err := config.ParseBroker(all)
 	if err != nil {
 		t.Fatal(err)
 	}
+	other := &metadata.RegisterBrokerRecord{BrokerID: 2}
+	if !c.isApache {
+		other.Features = append(other.Features, metadata.RecordFeature{Name: metadata.TrashFeature, MaxSupportedVersion: 1})
+	}
 	delta := metadata.NewDelta(metadata.NewImage("cluster"))
 	for _, r := range []metadata.Record{
-		&metadata.RegisterBrokerRecord{BrokerID: 2},
+		other,
 		&metadata.TopicRecord{Name: ident.TransactionsTopic, TopicID: metadata.UUID{1}},
 		&metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{2}, ISR: []int32{2}, Leader: 2},
 	} {
@@ -68,16 +94,21 @@ func verifyAt(t *testing.T, answer answerer) func(id string) <-chan error {
 			t.Fatal(err)
 		}
 	}
-	links := newLinks(func(ctx context.Context, _ int32) (*peer.Conn, error) {
+	dial := func(context.Context, string) (net.Conn, error) {
 		near, far := net.Pipe()
-		go answer.serve(far)
-		return peer.Dial(ctx, peer.Options{Addr: "pipe", Dial: func(context.Context, string) (net.Conn, error) { return near, nil }})
-	})
+		go c.serve(far)
+		return near, nil
+	}
+	links := func(string) *Links {
+		return newLinks(func(ctx context.Context, _ int32) (*peer.Conn, error) {
+			return peer.Dial(ctx, peer.Options{Addr: "pipe", Dial: dial, AnyOrder: true})
+		})
+	}
 	transactions := NewTransactions(TransactionsOptions{NodeID: 1, Live: config.NewLive(values), Image: delta.Image(3, 1), Links: links})
 	t.Cleanup(transactions.Close)
-	return func(id string) <-chan error {
+	return func(id, topic string) <-chan error {
 		done := make(chan error, 1)
-		v := replica.Verification{TransactionalID: id, Add: true, Partitions: []ident.TopicPartition{{Topic: "t"}}}
+		v := replica.Verification{TransactionalID: id, Add: true, Partitions: []ident.TopicPartition{{Topic: topic}}}
 		transactions.Verify(v, func(errs []error) { done <- errs[0] })
 		synctest.Wait()
 		return done
@@ -88,22 +119,17 @@ func TestWaitingForMarkersHoldsUpNobodyElse(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		markers, writeMarkers := context.WithCancel(t.Context())
 		defer writeMarkers()
-		verify := verifyAt(t, func(req *kmsg.AddPartitionsToTxnRequest) int16 {
-			switch {
-			case req.Transactions[0].TransactionalID == "other":
-			case txn.AllowsWaiting(req):
+		verify := verifyAt(t, &fakeCoordinator{answer: func(id string) int16 {
+			if id != "other" {
 				<-markers.Done()
-			case markers.Err() == nil:
-				return kerr.ConcurrentTransactions.Code
 			}
 			return 0
-		})
+		}}, nil)
 		var waiting []<-chan error
-		for range maxLanes {
-			waiting = append(waiting, verify("ending"))
+		for i := range 100 {
+			waiting = append(waiting, verify(strconv.Itoa(i), "t"))
 		}
-		withoutLane := verify("ending")
-		if len(verify("other")) == 0 {
+		if len(verify("other", "t")) == 0 {
 			t.Error("another producer was not answered at once")
 		}
 		writeMarkers()
@@ -113,21 +139,54 @@ func TestWaitingForMarkersHoldsUpNobodyElse(t *testing.T) {
 				t.Errorf("request %d did not succeed when the markers were written", i)
 			}
 		}
-		if err := <-withoutLane; err != nil {
-			t.Errorf("the request without a lane got %v, want success", err)
+	})
+}
+
+func TestVerificationsShareRequestsToApacheKafka(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c := &fakeCoordinator{isApache: true, commit: time.Second, answer: func(id string) int16 {
+			if id == "fenced" {
+				return kerr.ProducerFenced.Code
+			}
+			return 0
+		}}
+		verify := verifyAt(t, c, nil)
+		var accepted []<-chan error
+		for i := range 100 {
+			accepted = append(accepted, verify(strconv.Itoa(i), "t"))
+		}
+		fenced := verify("fenced", "t")
+		accepted = append(accepted, verify("7", "another"))
+		for i, done := range accepted {
+			if err := <-done; err != nil {
+				t.Errorf("verification %d got %v, want success", i, err)
+			}
+		}
+		if err := <-fenced; err != kerr.ProducerFenced {
+			t.Errorf("the fenced producer got %v, want PRODUCER_FENCED", err)
+		}
+		if got := c.requests.Load(); got != 3 {
+			t.Errorf("got %d requests, want 3: the first verification, the others, and the second one of a transaction", got)
 		}
 	})
 }
 
-func TestCoordinatorThatNeverWaitsIsAskedAfterPauses(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		var asked atomic.Int32
-		verify := verifyAt(t, func(*kmsg.AddPartitionsToTxnRequest) int16 {
-			asked.Add(1)
-			return kerr.ConcurrentTransactions.Code
+func TestCoordinatorThatNeverWaitsIsAskedAgainForALimitedTime(t *testing.T) {
+	for _, tc := range []struct {
+		settings map[string]string
+		want     int32
+	}{
+		{nil, 250},
+		{map[string]string{"queued.max.request.bytes": "200000000"}, 50},
+		{map[string]string{"add.partitions.to.txn.retry.backoff.max.ms": "100"}, 5},
+		{map[string]string{"add.partitions.to.txn.retry.backoff.max.ms": "0"}, 1},
+	} {
+		kit.Bubble(t, func(t *testing.T) {
+			c := &fakeCoordinator{isApache: true, answer: func(string) int16 { return kerr.ConcurrentTransactions.Code }}
+			err := <-verifyAt(t, c, tc.settings)("ending", "t")
+			if err != kerr.ConcurrentTransactions || c.requests.Load() != tc.want {
+				t.Errorf("%v: got %v after %d questions, want CONCURRENT_TRANSACTIONS after %d", tc.settings, err, c.requests.Load(), tc.want)
+			}
 		})
-		if err := <-verify("ending"); err != kerr.ConcurrentTransactions || asked.Load() != 6 {
-			t.Errorf("got %v after %d questions, want CONCURRENT_TRANSACTIONS after 6", err, asked.Load())
-		}
-	})
+	}
 }

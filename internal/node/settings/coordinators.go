@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+	"time"
 
 	"gregor/internal/config"
 	"gregor/internal/coordinator"
@@ -40,13 +41,29 @@ func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 	}
 }
 
+// MarkerWait returns how long a request may wait for the markers of the producer's previous
+// transaction. Markers take two round trips between brokers, so Kafka's default of 100 ms is too
+// short at a distance. Unless the operator has set a value, the wait is long enough for any healthy
+// cluster, and well below the request timeouts of clients.
+func MarkerWait(v *config.Values) time.Duration {
+	const key = "add.partitions.to.txn.retry.backoff.max.ms"
+	switch {
+	case v.Source(key) != config.SourceDefault:
+		return v.Millis(key)
+	case v.Int64("queued.max.request.bytes") > 0:
+		// A Produce request that waits holds memory, for which all other requests may be waiting.
+		return time.Second
+	}
+	return 5 * time.Second
+}
+
 // TransactionCoordinator returns a function that reads the current settings of the transaction
 // coordinator.
 func TransactionCoordinator(live *config.Live, image func() *metadata.Image) func() txn.Config {
 	current := cached(live, func(v *config.Values) txn.Config {
 		return txn.Config{
 			MaxTimeoutMs:     v.Int32("transaction.max.timeout.ms"),
-			MarkerWaitMs:     v.Int64("add.partitions.to.txn.retry.backoff.max.ms"),
+			MarkerWaitMs:     MarkerWait(v).Milliseconds(),
 			IDExpirationMs:   v.Int64("transactional.id.expiration.ms"),
 			AbortIntervalMs:  v.Int64("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
 			ExpireIntervalMs: v.Int64("transaction.remove.expired.transaction.cleanup.interval.ms"),

@@ -22,8 +22,8 @@ const (
 // Remote implements [Broker] over the network. All methods except Sequence use standard Kafka
 // requests, so the registry can read from Apache Kafka during a migration.
 type Remote struct {
-	// Reads and Writes are separate connections. Responses arrive in order, so on a shared
-	// connection a read would be stuck behind a write that waits for its turn or its commit.
+	// Reads and Writes are separate connections. If a broker answers in order, a read on a
+	// shared connection would be stuck behind a write that waits for its turn or its commit.
 	Reads, Writes kmsg.Requestor
 }
 
