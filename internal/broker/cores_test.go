@@ -1,0 +1,101 @@
+package broker
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// flow is a producer with acks=all and a consumer, which have a replicated topic for themselves.
+// So flows share only what all clients of a broker share. The clients allocate nothing.
+type flow struct {
+	producer, consumer net.Conn
+	produce, fetch     []byte
+	offsetAt           int // the position of the fetch offset in fetch
+	offset             uint64
+	answer             []byte
+}
+
+// startFlows starts three brokers, of which the first leads the topics of all flows.
+func startFlows(t testing.TB, count int) (flows []*flow) {
+	t.Helper()
+	c := startCluster(t, 3, 30*time.Second)
+	for i := range count {
+		topic := fmt.Sprint("topic-", i)
+		c.createTopic(topic, 1, 1, 2, 3)
+		producer, consumer := c.brokers[0].dial(), c.brokers[0].dial()
+		if got := producer.produce(12, topic, 0, -1, batch("first")); got.ErrorCode != 0 {
+			t.Fatalf("%+v", got)
+		}
+		poll := fetchRequest(12, topic, 0x0102030405060708)
+		poll.MaxWaitMillis, poll.MinBytes = 60_000, 1
+		f := &flow{producer: producer.Net, consumer: consumer.Net, fetch: consumer.Encode(poll), offset: 1, answer: make([]byte, 1<<10)}
+		f.produce = producer.Encode(produceRequest(12, topic, 0, -1, batch(flowValue)))
+		f.offsetAt = bytes.Index(f.fetch, []byte{1, 2, 3, 4, 5, 6, 7, 8})
+		flows = append(flows, f)
+	}
+	return flows
+}
+
+const flowValue = "a small record"
+
+// passBatch writes one batch, and waits until it is acknowledged and consumed.
+func (f *flow) passBatch() error {
+	binary.BigEndian.PutUint64(f.fetch[f.offsetAt:], f.offset)
+	f.offset++
+	if _, err := f.consumer.Write(f.fetch); err != nil {
+		return err
+	}
+	if _, err := f.producer.Write(f.produce); err != nil {
+		return err
+	}
+	if _, err := f.receive(f.producer); err != nil {
+		return err
+	}
+	fetched, err := f.receive(f.consumer)
+	if err == nil && !bytes.Contains(fetched, []byte(flowValue)) {
+		return fmt.Errorf("the consumer got %q instead of the record", fetched)
+	}
+	return err
+}
+
+func (f *flow) receive(c net.Conn) ([]byte, error) {
+	if _, err := io.ReadFull(c, f.answer[:4]); err != nil {
+		return nil, err
+	}
+	frame := f.answer[:binary.BigEndian.Uint32(f.answer)]
+	_, err := io.ReadFull(c, frame)
+	return frame, err
+}
+
+// passBatches lets the flows run side by side until they have passed count batches together.
+func passBatches(t testing.TB, flows []*flow, count int) {
+	var passed atomic.Int64
+	var running sync.WaitGroup
+	for _, f := range flows {
+		running.Go(func() {
+			for passed.Add(1) <= int64(count) {
+				if err := f.passBatch(); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	running.Wait()
+}
+
+// BenchmarkReplicatedBatches measures a small batch on its way from a producer over three brokers
+// to a consumer. With -cpu 32 and -mutexprofile it shows the locks that unrelated clients share.
+func BenchmarkReplicatedBatches(b *testing.B) {
+	flows := startFlows(b, 64)
+	b.ReportAllocs()
+	b.ResetTimer()
+	passBatches(b, flows, b.N)
+}
