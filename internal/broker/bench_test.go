@@ -132,3 +132,26 @@ func BenchmarkTail(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkFetchManyPartitions measures a Fetch response with one batch of each of 100 partitions.
+func BenchmarkFetchManyPartitions(b *testing.B) {
+	for _, size := range []int{100, 4000, 12_000, 24_000, 48_000} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			tb := startBroker(b, nil)
+			tb.createTopic("t", 100)
+			c := tb.dial()
+			for i := range int32(100) {
+				c.produce(9, "t", i, 1, batch(strings.Repeat("x", size)))
+			}
+			req := fetchRequest(17, "t", make([]int64, 100)...)
+			req.MaxBytes = 50 << 20
+			frame := c.Encode(req)
+			answer := make([]byte, 4+c.roundTrip(frame))
+			b.SetBytes(int64(len(answer)))
+			b.ReportAllocs()
+			for b.Loop() {
+				roundTripRaw(b, c.Net, frame, answer)
+			}
+		})
+	}
+}

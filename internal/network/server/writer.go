@@ -2,14 +2,10 @@ package server
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"net"
 	"os"
 	"syscall"
 	"time"
-
-	"gregor/internal/protocol/wire"
 )
 
 // One socket write sends at most maxReplies buffers, and about maxReplyBytes. Records that are
@@ -75,6 +71,7 @@ type progressConn struct {
 	copies  *copyBuffers
 	vectors net.Buffers
 	rawWriter
+	cork    cork
 
 	// attempt calls w.current, and renews the deadline if the write has to wait for the socket. The
 	// closure is created once per connection, to avoid an allocation per write.
@@ -113,31 +110,17 @@ func (w *progressConn) replies(batch []outgoing) error {
 		return w.copyReplies(batch)
 	}
 	last := &batch[len(batch)-1]
-	if len(last.parts) > 0 {
-		if err := w.heads(batch[:len(batch)-1]); err != nil {
-			return err
-		}
-		if handled, err := w.writeWithMore(last.head); err != nil {
-			return err
-		} else if handled {
-			batch = nil
-		} else {
-			batch = batch[len(batch)-1:]
-		}
+	if len(last.parts) == 0 {
+		return w.heads(batch)
 	}
-	if err := w.heads(batch); err != nil {
+	// The earlier responses leave first, so that they do not wait for a disk.
+	if err := w.heads(batch[:len(batch)-1]); err != nil {
 		return err
 	}
-	for i := range last.parts {
-		if err := writePart(w, &last.parts[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return w.sendRecords(last.head, last.parts)
 }
 
-// heads writes the encoded bytes of each response, up to the first records that must be sent from a
-// file. It uses writev where the system supports it.
+// heads writes responses that have no ranges. It uses writev where the system supports it.
 func (w *progressConn) heads(batch []outgoing) error {
 	switch len(batch) {
 	case 0:
@@ -162,18 +145,6 @@ func (w *progressConn) heads(batch []outgoing) error {
 		}
 	}
 	return nil
-}
-
-// writePart writes a file range with records, and the encoded response bytes that follow the range.
-func writePart(w io.Writer, p *wire.Part) error {
-	n, err := p.Range.WriteTo(w)
-	if err == nil && n != int64(p.Range.Len()) {
-		err = fmt.Errorf("range of a file gave %d of %d bytes: %w", n, p.Range.Len(), io.ErrUnexpectedEOF)
-	}
-	if err == nil {
-		_, err = w.Write(p.After)
-	}
-	return err
 }
 
 func (w *progressConn) Write(b []byte) (int, error) {

@@ -5,11 +5,13 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+
+	"gregor/internal/protocol/wire"
 )
 
-// These are the sizes of the write buffers for connections such as TLS. A large buffer saves a
-// sixth of the CPU time for serving a consumer. At most largeCopies of them are in use at once,
-// because slow clients hold on to theirs.
+// These are the sizes of the write buffers. A large buffer saves a sixth of the CPU time for
+// serving a consumer over TLS. At most largeCopies of them are in use at once, because slow clients
+// hold on to theirs. A connection has at most one buffer, and only while it writes.
 const (
 	smallCopy = 64 << 10
 	// largeCopy is chosen so that the encrypted buffer fits into four 64 KB packets, the largest
@@ -19,7 +21,7 @@ const (
 )
 
 // copyBuffers pools write buffers. Connections that cannot use writev and sendfile, such as TLS
-// connections, copy their responses into these buffers.
+// connections, copy their responses into these buffers. The others copy only small ranges.
 type copyBuffers struct {
 	small, large sync.Pool
 	used         atomic.Int32
@@ -51,12 +53,45 @@ func (w *progressConn) copyReplies(batch []outgoing) error {
 	out, pool := w.copies.get(w)
 	defer w.copies.put(out, pool)
 	for i := range batch {
-		_, _ = out.Write(batch[i].head) // Flush returns the error
-		for j := range batch[i].parts {
-			if err := writePart(out, &batch[i].parts[j]); err != nil {
-				return err
-			}
+		if err := copyResponse(out, batch[i].head, batch[i].parts); err != nil {
+			return err
 		}
 	}
 	return out.Flush()
+}
+
+// copyResponse writes encoded bytes, and then each of the parts. The caller must flush out.
+func copyResponse(out *bufio.Writer, encoded []byte, parts []wire.Part) error {
+	_, _ = out.Write(encoded) // Flush returns the error
+	for i := range parts {
+		if err := copyRange(out, parts[i].Range); err != nil {
+			return err
+		}
+		_, _ = out.Write(parts[i].After)
+	}
+	return nil
+}
+
+// copyRange reads a range directly into the buffer of out.
+func copyRange(out *bufio.Writer, r wire.Range) error {
+	if r.Len() > out.Size() && r.InMemory() {
+		return writeRange(out, r) // most of the bytes bypass the buffer
+	}
+	for at := 0; at < r.Len(); {
+		if out.Available() == 0 {
+			if err := out.Flush(); err != nil {
+				return err
+			}
+		}
+		room := out.AvailableBuffer()[:min(out.Available(), r.Len()-at)]
+		n, err := r.ReadAt(room, int64(at))
+		at += n
+		if n < len(room) {
+			return shortRange(r, int64(at), err)
+		}
+		if _, err := out.Write(room); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,37 +1,23 @@
 package server
 
-import (
-	"os"
-	"syscall"
-)
+import "syscall"
 
-// writeWithMore writes bytes and tells the kernel that a range of a file follows at once
-// (MSG_MORE). So the head of the response leaves in one packet with the first records. handled is
-// false if the connection does not support this.
-func (w *progressConn) writeWithMore(b []byte) (handled bool, err error) {
-	raw, err := w.SyscallConn()
-	if err != nil {
-		return false, nil
+// cork makes the kernel send only full packets (TCP_CORK). It holds the state of set, to avoid an
+// allocation per call.
+type cork struct {
+	value int
+	apply func(fd uintptr)
+}
+
+// set switches the cork on or off. Switching it off sends the bytes that were held back. Otherwise
+// they leave after 200 ms.
+func (c *cork) set(raw syscall.RawConn, on bool) {
+	if c.apply == nil {
+		c.apply = func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, c.value) }
 	}
-	var failure error
-	err = raw.Write(func(fd uintptr) (done bool) {
-		for len(b) > 0 {
-			n, err := syscall.SendmsgN(int(fd), b, nil, nil, syscall.MSG_MORE|syscall.MSG_NOSIGNAL)
-			switch err {
-			case nil:
-				b = b[n:]
-			case syscall.EINTR:
-			case syscall.EAGAIN:
-				return false
-			default:
-				failure = os.NewSyscallError("sendmsg", err)
-				return true
-			}
-		}
-		return true
-	})
-	if err == nil {
-		err = failure
+	c.value = 0
+	if on {
+		c.value = 1
 	}
-	return true, err
+	_ = raw.Control(c.apply)
 }

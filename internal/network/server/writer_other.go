@@ -2,4 +2,9 @@
 
 package server
 
-func (w *progressConn) writeWithMore([]byte) (handled bool, err error) { return false, nil }
+import "syscall"
+
+// cork does nothing, because TCP_CORK exists only on Linux.
+type cork struct{}
+
+func (cork) set(syscall.RawConn, bool) {}
