@@ -32,9 +32,8 @@ func (s *Server) Close(ctx context.Context) error {
 
 	s.end(ctx, conns)
 	s.unsubscribe()
-	s.mu.Lock()
-	s.cancel() // after this, Start and Do refuse new tasks
-	s.mu.Unlock()
+	s.cancel()
+	s.workers.close()
 	s.wg.Wait()
 	s.poller.close()
 	s.logLimit.Close()

@@ -45,6 +45,7 @@ type Conn struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	replies replyQueue
+	polled  pollState
 	out     *progressConn // used only by the goroutine that is currently writing responses
 
 	// Only the goroutine that reads the connection's requests, called the reader, uses the
@@ -119,8 +120,8 @@ func (c *Conn) close(reason string) {
 		c.cancel()
 		c.replies.close()
 		// Leave the poller before closing the socket. After Close, the system may reuse the
-		// descriptor, and remove would unregister another connection's socket.
-		suspended := c.server.poller.remove(c)
+		// descriptor, and forget would unregister another connection's socket.
+		suspended := c.server.poller.forget(c)
 		_ = c.net.Close()
 		if suspended {
 			c.resume()

@@ -11,63 +11,97 @@ import (
 // for that instance in Go's network poller, so it occupies no thread. The zero value is ready for
 // use.
 //
-// A reader is resumed exactly once, by the goroutine that removes it from p.suspended. No event is
+// A reader is resumed exactly once, by the goroutine that clears pollState.isSuspended. No event is
 // missed:
 //   - The registration is level-triggered, so it reports bytes that arrived between the reader's
 //     last read and the call of add.
-//   - Conn.close cancels the connection's context before it calls remove. So either add sees the
-//     cancellation and fails, or remove finds the connection.
+//   - Conn.close cancels the connection's context before it calls forget. So either add sees the
+//     cancellation and fails, or forget finds the connection suspended.
 //
-// A socket is closed only after remove, so a descriptor in p.suspended never belongs to another
-// file. A late event may name a descriptor that a newer connection has reused. That is harmless:
-// the new reader finds no bytes, and is suspended again.
+// A socket is closed only after forget, so a descriptor in p.conns never belongs to another file. A
+// late event may name a descriptor that a newer connection has reused. That is harmless: the new
+// reader finds no bytes, and is suspended again.
 type poller struct {
 	wg sync.WaitGroup
 
+	mu      sync.Mutex
+	epoll   *os.File // nil until the first add
+	epollFD int      // does not change once it is set
+	// conns has the open connections that have ever been suspended, by descriptor.
+	conns map[int]*Conn
+}
+
+// pollState is the poller's state for one connection. Its mutex is held during the system calls for
+// that socket, so that they hold up no other connection. Take it before poller.mu.
+type pollState struct {
 	mu          sync.Mutex
-	epoll       *os.File // nil until the first add
-	epollFD     int
-	suspended   map[int32]*Conn // by descriptor
-	descriptors map[*Conn]int32 // the inverse of suspended
+	isKnown     bool // the connection is in poller.conns
+	fd          int
+	isSuspended bool
 }
 
 // add registers c's socket with epoll, so that c's reader is resumed when data arrives. It reports
 // whether it succeeded.
 func (p *poller) add(c *Conn) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if c.ctx.Err() != nil || p.open() != nil {
+	state := &c.polled
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	if c.ctx.Err() != nil {
 		return false
 	}
-	fd := int32(c.socket.fd)
-	event := syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: fd}
-	if syscall.EpollCtl(p.epollFD, syscall.EPOLL_CTL_ADD, int(fd), &event) != nil {
-		return false
+	if !state.isKnown {
+		state.fd = int(c.socket.fd)
+		if p.remember(state.fd, c) != nil {
+			return false
+		}
+		state.isKnown = true
 	}
-	p.suspended[fd] = c
-	p.descriptors[c] = fd
-	return true
+	event := syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: int32(state.fd)}
+	state.isSuspended = syscall.EpollCtl(p.epollFD, syscall.EPOLL_CTL_ADD, state.fd, &event) == nil
+	return state.isSuspended
 }
 
 // remove stops watching c, and reports whether its reader was suspended. If so, the caller must
 // resume the reader.
 func (p *poller) remove(c *Conn) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fd, ok := p.descriptors[c]
-	if ok {
-		delete(p.descriptors, c)
-		delete(p.suspended, fd)
-		_ = syscall.EpollCtl(p.epollFD, syscall.EPOLL_CTL_DEL, int(fd), nil)
+	state := &c.polled
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	if !state.isSuspended {
+		return false
 	}
-	return ok
+	state.isSuspended = false
+	_ = syscall.EpollCtl(p.epollFD, syscall.EPOLL_CTL_DEL, state.fd, nil)
+	return true
 }
 
-// find returns the suspended connection whose file descriptor is fd, or nil.
-func (p *poller) find(fd int32) *Conn {
+// forget is remove for a connection whose context is canceled, and whose socket is still open.
+func (p *poller) forget(c *Conn) bool {
+	wasSuspended := p.remove(c)
+	// After remove, add no longer changes the state, because it sees the cancellation.
+	if c.polled.isKnown {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.conns, c.polled.fd)
+	}
+	return wasSuspended
+}
+
+func (p *poller) remember(fd int, c *Conn) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.suspended[fd]
+	if err := p.open(); err != nil {
+		return err
+	}
+	p.conns[fd] = c
+	return nil
+}
+
+// find returns the connection whose file descriptor is fd, or nil.
+func (p *poller) find(fd int) *Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.conns[fd]
 }
 
 // open starts the poller, unless it is already running. The caller holds p.mu.
@@ -91,8 +125,7 @@ func (p *poller) open() error {
 	}
 	p.epoll = epoll
 	p.epollFD = fd
-	p.suspended = make(map[int32]*Conn)
-	p.descriptors = make(map[*Conn]int32)
+	p.conns = make(map[int]*Conn)
 	p.wg.Go(func() { _ = raw.Read(p.resumeReadable) }) // returns when the file is closed
 	return nil
 }
@@ -107,7 +140,7 @@ func (p *poller) resumeReadable(epollFD uintptr) (done bool) {
 			continue
 		}
 		for i := range n {
-			if c := p.find(events[i].Fd); p.remove(c) {
+			if c := p.find(int(events[i].Fd)); c != nil && p.remove(c) {
 				c.resume()
 			}
 		}

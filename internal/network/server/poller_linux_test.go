@@ -4,8 +4,10 @@ import (
 	"bytes"
 	stdtls "crypto/tls"
 	"log/slog"
+	"maps"
 	"net"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,16 +21,25 @@ func (ts *testServer) awaitSuspended(readers int) {
 	ts.t.Helper()
 	kit.Until(ts.t, "the readers are suspended", func() bool {
 		ts.poller.mu.Lock()
-		defer ts.poller.mu.Unlock()
-		return len(ts.poller.suspended) == readers
+		known := slices.Collect(maps.Values(ts.poller.conns))
+		ts.poller.mu.Unlock()
+		suspended := 0
+		for _, c := range known {
+			c.polled.mu.Lock()
+			if c.polled.isSuspended {
+				suspended++
+			}
+			c.polled.mu.Unlock()
+		}
+		return suspended == readers && len(known) <= ts.connections()
 	})
 }
 
 // The server keeps no goroutine for an idle connection. It must still serve the next request on
 // such a connection, and must clean up when either side closes it.
 func TestIdleConnectionsHaveNoGoroutines(t *testing.T) {
-	const count = 4 * maxIdleWorkers
 	ts := start(t, nil)
+	count := 4 * maxIdleWorkers * len(ts.workers)
 	before := runtime.NumGoroutine()
 	var clients []*kit.Conn
 	for range count {

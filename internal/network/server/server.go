@@ -74,6 +74,7 @@ type Server struct {
 	hugeBudget  *budget // see budget_heap.go
 	loginBudget loginBudget
 	poller      poller
+	workers     workers
 
 	sendersWatched sync.Once // see watchSenders
 
@@ -83,7 +84,7 @@ type Server struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // connection readers, closeIdleLoop, and tasks of [Server.Start]
+	wg     sync.WaitGroup // connection readers, and the loops that watch connections
 
 	mu              sync.Mutex
 	closing         bool
@@ -97,7 +98,6 @@ type Server struct {
 	ipQuotaVersion int // number of calls of SetIPQuotas
 	// shedding counts the connections that are being closed to get down to max.connections.
 	shedding int
-	workers  workers
 }
 
 // limits are the current connection settings. A change of the configuration replaces them.
@@ -123,7 +123,7 @@ func New(o Options) *Server {
 		apis: o.APIs, ready: o.Ready, maxConnections: o.MaxConnections, newState: o.NewState, login: o.Login,
 		authorize: o.Authorize, quota: o.Quota, began: time.Now(), log: o.Logger, shapes: wire.NewShapes(),
 		listeners: make(map[net.Listener]string), conns: make(map[*Conn]struct{}), quotas: newConnQuotas(),
-		workers: workers{next: make(chan Task, maxIdleWorkers)},
+		workers: newWorkers(),
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)

@@ -1,15 +1,18 @@
 package server
 
 import (
+	"runtime"
 	"sync"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // All tasks run at the same time. Some of their goroutines are kept for later tasks. A closed
 // server refuses tasks.
 func TestWorkersRunEveryAcceptedTask(t *testing.T) {
 	s := start(t, nil)
-	const n = 3 * maxIdleWorkers
+	n := 3 * maxIdleWorkers * len(s.workers)
 	for range 3 {
 		var all, done sync.WaitGroup
 		all.Add(n)
@@ -21,11 +24,13 @@ func TestWorkersRunEveryAcceptedTask(t *testing.T) {
 		}
 		done.Wait() // each task waits for all others
 	}
-	s.mu.Lock()
-	idle := s.workers.idle
-	s.mu.Unlock()
-	if idle > maxIdleWorkers {
-		t.Errorf("%d workers are kept", idle)
+	for i := range s.workers {
+		g := &s.workers[i]
+		g.mu.Lock()
+		if g.idle > maxIdleWorkers {
+			t.Errorf("%d workers are kept", g.idle)
+		}
+		g.mu.Unlock()
 	}
 	// Accepted tasks run, even if the server closes at the same time.
 	ran, taken := make(chan bool, n), 0
@@ -43,4 +48,34 @@ func TestWorkersRunEveryAcceptedTask(t *testing.T) {
 	if s.Start(func() { t.Error("a task ran after Close") }) {
 		t.Error("a task was accepted after Close")
 	}
+}
+
+// One record can wake a thousand fetches. If none of them blocks, a few goroutines run them all.
+func TestShortTasksShareWorkers(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	s := start(t, nil)
+	before := runtime.NumGoroutine()
+	var done sync.WaitGroup
+	for range 1000 {
+		done.Add(1)
+		s.Start(done.Done)
+	}
+	if started := runtime.NumGoroutine() - before; started > maxIdleWorkers {
+		t.Errorf("%d goroutines were started", started)
+	}
+	done.Wait()
+}
+
+// Server.mu is held while all connections are visited, for example for the metrics. Requests and
+// tasks must not need it.
+func TestAnswersNeedNoLockOfTheServer(t *testing.T) {
+	s := start(t, nil)
+	c := s.dial()
+	ask(c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ran := make(chan struct{})
+	go s.Start(func() { close(ran) })
+	kit.Receive(t, "the task", ran)
+	ask(c)
 }

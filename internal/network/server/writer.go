@@ -71,7 +71,7 @@ type progressConn struct {
 	copies  *copyBuffers
 	vectors net.Buffers
 	rawWriter
-	cork    cork
+	cork cork
 
 	// attempt calls w.current, and renews the deadline if the write has to wait for the socket. The
 	// closure is created once per connection, to avoid an allocation per write.
