@@ -70,8 +70,8 @@ type TransactionsOptions struct {
 // NewTransactions starts the transaction coordinator.
 func NewTransactions(o TransactionsOptions) *Transactions {
 	t := &Transactions{nodeID: o.NodeID, live: o.Live, broker: o.Broker, logger: o.Logger}
-	t.markers = o.Links("markers")
-	t.verifications = o.Links("transactions")
+	t.markers = o.Links("transactions") // audit logs recognize a coordinator by this client id
+	t.verifications = o.Links("verifications")
 	t.inquiries = o.Links("inquiries")
 	t.batches = newVerifyBatches(t.verifications)
 	t.image.Store(o.Image)

@@ -185,7 +185,8 @@ func TestCoordinatorThatNeverWaitsIsAskedAgainForALimitedTime(t *testing.T) {
 			c := &fakeCoordinator{isApache: true, answer: func(string) int16 { return kerr.ConcurrentTransactions.Code }}
 			err := <-verifyAt(t, c, tc.settings)("ending", "t")
 			if err != kerr.ConcurrentTransactions || c.requests.Load() != tc.want {
-				t.Errorf("%v: got %v after %d questions, want CONCURRENT_TRANSACTIONS after %d", tc.settings, err, c.requests.Load(), tc.want)
+				t.Errorf("%v: got %v after %d questions, want CONCURRENT_TRANSACTIONS after %d",
+					tc.settings, err, c.requests.Load(), tc.want)
 			}
 		})
 	}
