@@ -152,7 +152,7 @@ func (w *brokerWatch) isConnected(broker int32) bool {
 }
 
 func (w *brokerWatch) dialBroker(addr string) error {
-	ctx, cancel := context.WithTimeout(w.server.Context(), probeTimeout)
+	ctx, cancel := clock.WithSilenceLimit(w.server.Context(), probeTimeout)
 	defer cancel()
 	dial := w.dial
 	if dial == nil {

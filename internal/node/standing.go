@@ -26,7 +26,10 @@ func (n *Node) standing() *membership.Standing {
 
 // askBroker sends one request to another broker, on a connection of its own.
 func (n *Node) askBroker(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error) {
-	links := n.brokerDialer().Links("standing", n.logs.Part("broker"))
-	defer links.Close()
-	return links.To(id).Request(ctx, req)
+	conn, err := n.brokerDialer().Connect(ctx, id, "standing", 0, n.logs.Part("broker"))
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.Do(ctx, req)
 }

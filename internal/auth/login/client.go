@@ -16,6 +16,7 @@ import (
 	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/clock"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 
@@ -113,7 +114,10 @@ func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session
 	_ = conn.SetDeadline(deadline)
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	r := &requests{conn: conn, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("login"))}
-	session, err = c.Exchange(ctx, host, r.ask)
+	session, err = c.Exchange(ctx, host, func(req kmsg.Request) (kmsg.Response, error) {
+		clock.NoteProgress(ctx) // the step before this request has succeeded
+		return r.ask(req)
+	})
 	if !stop() {
 		return 0, errors.Join(ctx.Err(), err)
 	}

@@ -26,8 +26,8 @@ const (
 	// appliedWithin limits how long a response waits until this node has applied the change. The
 	// limit allows for one slow disk, which can delay the change by 3 s.
 	appliedWithin = 4 * time.Second
-	// dialTimeout is short, so that a dead address does not delay the connection to the next
-	// leader.
+	// dialTimeout limits each step of opening a connection. It is short, so that a dead address
+	// does not delay the connection to the next leader.
 	dialTimeout = 3 * time.Second
 	redialAfter = 100 * time.Millisecond // pause after a failed connection attempt
 	// maxRefusal is how long a connection may answer only NOT_CONTROLLER before it is replaced.

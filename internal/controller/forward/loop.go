@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller"
@@ -72,7 +73,7 @@ func (f *Forwarder) step() bool {
 			return true
 		})
 	} else if leader >= 0 && (f.mustProbe || len(f.waiting) > 0) && f.dialing < 0 && !now.Before(f.redialAt) {
-		ctx, cancel := context.WithTimeout(f.ctx, dialTimeout)
+		ctx, cancel := clock.WithSilenceLimit(f.ctx, dialTimeout)
 		f.dialing, f.cancelDial = leader, cancel
 		f.wg.Go(func() { f.dial(ctx, leader) })
 	} else if leader >= 0 && f.dialing >= 0 && f.dialing != leader {

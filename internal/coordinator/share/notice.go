@@ -24,8 +24,9 @@ import (
 // detects the change with its next write, with the next new session, or after idleTime.
 const noticeEpoch = -2
 
-// noticeTimeout is how long StateChanged waits for the leaders to answer.
-const noticeTimeout = 2 * time.Second
+// noticeTimeout is how long StateChanged waits for the leaders to answer. It allows for opening a
+// connection to a distant broker.
+const noticeTimeout = 4 * time.Second
 
 // StateChanged notifies the leaders of the given partitions that a group's share state may have
 // been reset or deleted. It waits for their responses, for at most noticeTimeout. A leader that has

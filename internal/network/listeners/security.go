@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/clock"
 	"gregor/internal/config"
 	"gregor/internal/network/peer"
 )
@@ -242,6 +243,7 @@ func WithTLS(dial peer.Dialer, client *tls.Client) peer.Dialer {
 		if err != nil {
 			return nil, err
 		}
+		clock.NoteProgress(ctx)
 		host, _, _ := net.SplitHostPort(addr)
 		secured, err := client.Connect(ctx, conn, host)
 		if err != nil {

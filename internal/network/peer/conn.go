@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/wake"
 	"gregor/internal/protocol/wire"
 
@@ -111,8 +112,9 @@ type pending struct {
 	done   func(kmsg.Response, *wire.Frame, error)
 }
 
-// Dial connects to a node, and asks which API versions it supports. ctx applies to both steps. The
-// caller must call Close.
+// Dial connects to a node, and asks which API versions it supports. ctx applies to both steps. They
+// take several round trips, so a short timeout must come from [clock.WithSilenceLimit]. The caller
+// must call Close.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if o.Dial == nil {
 		o.Dial = DialTCP
@@ -133,6 +135,7 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to %s: %w", o.Addr, err)
 	}
+	clock.NoteProgress(ctx)
 	session, expires := nc.(Session)
 	if expires {
 		nc = session.Conn
@@ -200,6 +203,7 @@ func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, err
 	send(func(resp kmsg.Response, err error) { ch <- result{resp, err} })
 	select {
 	case r := <-ch:
+		clock.NoteProgress(ctx)
 		return r.resp, r.err
 	case <-ctx.Done():
 		return nil, ctx.Err()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/request"
 
@@ -13,7 +14,7 @@ import (
 )
 
 const (
-	helloTimeout    = 2 * time.Second        // the timeout of one Hello
+	helloTimeout    = 2 * time.Second        // the timeout of each step of a Hello
 	firstHelloPause = 20 * time.Millisecond  // first pause between two requests to a node
 	maxHelloPause   = 500 * time.Millisecond // longest pause between two requests to a node
 	warnAfter       = 2 * time.Second        // how long a node waits for other nodes before it warns
@@ -28,7 +29,7 @@ type asker struct {
 
 // hello sends a Hello to addr on a new connection, and returns the identity of the node there.
 func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	ctx, cancel := clock.WithSilenceLimit(ctx, helloTimeout)
 	defer cancel()
 	c, err := peer.Dial(ctx, peer.Options{
 		Addr:             addr,

@@ -69,6 +69,7 @@ type Registration struct {
 	// Only the heartbeat goroutine uses the remaining fields.
 	unknownSince  time.Time // when controllers began to refuse this broker's epoch; zero if they accept it
 	warnedOfOlder time.Time
+	heartbeatTook time.Duration // how long the last successful heartbeat took
 	lag           lag
 }
 
@@ -78,8 +79,9 @@ const (
 	shutdownRetry = 20 * time.Millisecond  // pause between heartbeats during a controlled shutdown
 	// lostAfter is how long a controlled shutdown waits for a controller that does not answer.
 	// Without a controller nobody can move the leaderships, and stopping a whole cluster should not
-	// take long.
-	lostAfter = time.Second
+	// take long. A distant controller gets up to maxDistanceAllowance more.
+	lostAfter            = time.Second
+	maxDistanceAllowance = 2 * time.Second
 )
 
 // Register registers this broker with the controller. The broker is fenced at first, and leads no
@@ -433,8 +435,10 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	if !g.stopHeartbeats() {
 		return false
 	}
+	// A regular heartbeat takes one round trip. The following ones also wait for commits.
+	patience := lostAfter + min(4*g.heartbeatTook, maxDistanceAllowance)
 	for {
-		asking, cancel := context.WithTimeout(ctx, lostAfter)
+		asking, cancel := context.WithTimeout(ctx, patience)
 		resp, err := g.heartbeat(asking, true)
 		cancel()
 		if err != nil || resp.ShouldShutdown {

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -38,9 +37,7 @@ func (m *Member) CheckAdvertised() {
 		d := asker{dial: dial, self: m.Hello}
 		m.background.Go(func() {
 			addr := l.Addr()
-			asking, cancel := context.WithTimeout(ctx, helloTimeout)
-			who, err := d.hello(asking, addr)
-			cancel()
+			who, err := d.hello(ctx, addr)
 			if ctx.Err() != nil {
 				return
 			}

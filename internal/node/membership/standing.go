@@ -145,7 +145,7 @@ func (g *Registration) watchFencing(ctx context.Context) {
 		if since.IsZero() || time.Since(since) < session/2 {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, period)
+		asking, cancel := clock.WithSilenceLimit(ctx, period)
 		fenced, known := g.askOtherBroker(asking, turn)
 		cancel()
 		if known && g.setFenced(fenced, since) && fenced {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -201,7 +202,7 @@ func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) 
 }
 
 func (q *question) ask(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := clock.WithSilenceLimit(ctx, askTimeout)
 	defer cancel()
 	q.leader = noNodeID
 	c, err := peer.Dial(ctx, peer.Options{Addr: q.addr, ClientID: clientID, Dial: q.dial, MaxResponseBytes: 4 << 20})

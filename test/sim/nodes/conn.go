@@ -107,6 +107,10 @@ func (c *conn) Write(b []byte) (int, error) {
 // shorter delay.
 func (c *conn) send(data []byte) {
 	delay := minDelay + time.Duration(c.delays.Uint64()%uint64(maxDelay-minDelay))
+	if n := c.port.network; n.roundTrip > 0 {
+		// Keep the random part small, so that times can be counted in round trips.
+		delay = delay/20 + n.distance(c.port.host, c.peer.port.host)/2
+	}
 	if c.peer.closed {
 		hasRebooted := !c.failsAt.IsZero() && !c.port.network.off[c.peer.port.host]
 		if hasRebooted && c.cutSince.IsZero() {

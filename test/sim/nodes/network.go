@@ -28,6 +28,9 @@ const (
 	// redialAfter is the interval between connection attempts while the other machine does not
 	// respond.
 	redialAfter = time.Second
+	// setupTrips is how many round trips it takes to open a connection to a distant server. It
+	// imitates TCP, TLS, and the three steps of a login with SCRAM.
+	setupTrips = 5
 )
 
 // network is an in-memory simulation of TCP. It uses loopback addresses, so code that accidentally
@@ -35,6 +38,9 @@ const (
 // the other machine is unreachable.
 type network struct {
 	seed uint64
+	// roundTrip is the distance between two servers. Zero means a local network. It must be set
+	// before a server starts.
+	roundTrip time.Duration
 
 	mu        sync.Mutex // also guards all listeners and connections
 	listeners map[string]*listener
@@ -185,10 +191,14 @@ func (p *port) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}}
 	}
+	distance := p.network.distance(p.host, to.Addr().String())
+	if distance > 0 && !clock.Sleep(ctx, distance) {
+		return nil, ctx.Err()
+	}
 	for {
 		c, err := p.connect(to)
 		if c != nil {
-			return c, nil
+			return secure(ctx, c, distance)
 		}
 		if err == nil && !clock.Sleep(ctx, redialAfter) {
 			err = ctx.Err()
@@ -197,6 +207,29 @@ func (p *port) dial(ctx context.Context, addr string) (net.Conn, error) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: err}
 		}
 	}
+}
+
+// distance returns the round-trip time between two hosts, apart from the random delays of packets.
+func (n *network) distance(a, b string) time.Duration {
+	if a == b || a == clientHost || b == clientHost {
+		return 0
+	}
+	return n.roundTrip
+}
+
+// secure takes the time of a TLS handshake and a login, if the connection leads to a distant node.
+func secure(ctx context.Context, c *conn, distance time.Duration) (net.Conn, error) {
+	if distance == 0 || c.remote.Port == zooKeeperPort {
+		return c, nil
+	}
+	for range setupTrips - 1 {
+		clock.NoteProgress(ctx)
+		if !clock.Sleep(ctx, distance) {
+			_ = c.Close()
+			return nil, ctx.Err()
+		}
+	}
+	return c, nil
 }
 
 // connect returns neither a connection nor an error if the other machine is silent.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
@@ -121,7 +122,7 @@ type identity struct {
 
 // identify connects to addr, and asks the process for its identity.
 func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*o.connectTimeout())
+	ctx, cancel := clock.WithSilenceLimit(ctx, 2*o.connectTimeout())
 	defer cancel()
 	conn, err := peer.Dial(ctx, o.peerOptions(addr))
 	if err != nil {

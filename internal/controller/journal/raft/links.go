@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/backoff"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/neterr"
 	"gregor/internal/base/wake"
@@ -271,13 +272,13 @@ func (l *link) run(ctx context.Context) {
 }
 
 func (o *Options) dial(ctx context.Context, addr string) (*peer.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.connectTimeout())
+	ctx, cancel := clock.WithSilenceLimit(ctx, o.connectTimeout())
 	defer cancel()
 	return peer.Dial(ctx, o.peerOptions(addr))
 }
 
-// connectTimeout is the time allowed for a running node to accept a connection or to identify
-// itself.
+// connectTimeout is the time allowed for each step in which a running node accepts a connection or
+// identifies itself.
 func (o *Options) connectTimeout() time.Duration { return max(o.ElectionTimeout, time.Second) }
 
 func (o *Options) peerOptions(addr string) peer.Options {

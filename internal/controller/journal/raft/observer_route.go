@@ -66,7 +66,7 @@ func (e *Observer) connect() {
 	}
 	e.route.to = to
 	e.wg.Go(func() {
-		ctx, cancel := context.WithTimeout(e.ctx, observerDialTimeout)
+		ctx, cancel := clock.WithSilenceLimit(e.ctx, observerDialTimeout)
 		defer cancel()
 		conn, err := peer.Dial(ctx, e.peerOptions(to.addr))
 		it := task{do: func() error { return e.connected(to, conn, err) }}
