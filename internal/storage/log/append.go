@@ -311,7 +311,7 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 		s.begunMs = l.now().UnixMilli()
 	}
 	l.next = info.LastOffset + 1
-	l.prepareRoll(s, position, cfg)
+	l.prepareFirstRoll(s, position, cfg)
 
 	for rest := records; len(rest) > 0; {
 		var b record.Batch

@@ -219,17 +219,16 @@ func (f *flusher) awaitIdle() {
 // repeated. See flushRound.publish.
 var errFlushAgain = errors.New("changed during a flush")
 
-// FlushIfDue flushes the log if flush.ms has elapsed since the last flush.
-func (l Maintenance) FlushIfDue(now time.Time) error {
+// IsFlushDue reports whether the log has unflushed records, and flush.ms has elapsed since the last
+// flush.
+func (l Maintenance) IsFlushDue(now time.Time) bool {
 	ms := l.config.Load().FlushMs
 	if ms == math.MaxInt64 || l.EndOffset() <= l.RecoveryPoint() {
-		return nil
+		return false
 	}
 	// A negative age means that the clock was set back. Flush in that case too.
-	if ageMs := now.UnixMilli() - l.flush.lastMs.Load(); ageMs >= 0 && ageMs < ms {
-		return nil
-	}
-	return l.Flush(l.EndOffset())
+	ageMs := now.UnixMilli() - l.flush.lastMs.Load()
+	return ageMs < 0 || ageMs >= ms
 }
 
 // FlushRecovered flushes the records found by log recovery, if flush.messages requires it. Call it

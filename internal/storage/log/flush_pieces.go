@@ -67,6 +67,15 @@ func (s *segment) removeInPieces(paths []string) {
 	}
 }
 
+// RolledBytes returns the size of the sealed segments that are not flushed yet.
+func (l Maintenance) RolledBytes() (bytes int64) {
+	list := *l.segments.Load()
+	for _, s := range list[max(floor(list, l.RecoveryPoint()), 0) : len(list)-1] {
+		bytes += s.size.Load()
+	}
+	return bytes
+}
+
 // FlushRolled performs a background flush that the log has requested through Options.Flusher. It
 // flushes the sealed segments below offset. The special offset onlyNames makes it sync only the
 // directory of a new log.

@@ -64,6 +64,10 @@ type Options struct {
 	// after each segment roll, and once before the first roll. If Flusher is nil, the next Flush
 	// syncs the rolled segments.
 	Flusher func(l *Log, offset int64)
+	// SlowRoll is called, with the log locked, when an append with this timestamp must wait for a
+	// sync before it can roll the log. It should schedule PrepareRoll for the other logs of the
+	// disk. It may be nil.
+	SlowRoll func(timestampMs int64)
 
 	// Lowered must durably checkpoint the log's recovery point and compaction progress. A
 	// truncation calls it, with the log locked, after lowering these offsets and before changing

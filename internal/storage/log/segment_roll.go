@@ -9,26 +9,30 @@ import (
 // is held.
 func (l *Log) segmentFor(size int, info *AppendInfo, cfg *Config, nowMs int64) (*segment, error) {
 	s := l.active()
+	byAge := false
 	switch {
 	case !s.fits(info.LastOffset):
 	case s.written == 0:
 		return s, nil
 	case s.written > int64(cfg.SegmentBytes-size):
-	case l.segmentAgeMs(s, info.MaxTimestampMs, nowMs) > cfg.segmentMs()-s.jitterMs:
+	case l.isTooOld(s, cfg, info.MaxTimestampMs, nowMs):
+		byAge = true
 	case s.full(cfg):
 	default:
 		return s, nil
 	}
+	l.announceSlowRoll(byAge, info.MaxTimestampMs)
 	return l.roll(max(info.FirstOffset, l.next), cfg)
 }
 
-// segmentAgeMs returns the age of the active segment. It uses record timestamps if there are any,
-// so that a follower rolls where its leader did, and otherwise the clock.
-func (l *Log) segmentAgeMs(s *segment, maxTimestampMs, nowMs int64) int64 {
+// isTooOld reports whether the active segment exceeds segment.ms. It uses record timestamps if there
+// are any, so that a follower rolls where its leader did, and otherwise the clock.
+func (l *Log) isTooOld(s *segment, cfg *Config, maxTimestampMs, nowMs int64) bool {
+	ageMs := nowMs - s.createdMs
 	if s.firstTs >= 0 && maxTimestampMs >= 0 {
-		return maxTimestampMs - s.firstTs
+		ageMs = maxTimestampMs - s.firstTs
 	}
-	return nowMs - s.createdMs
+	return ageMs > cfg.segmentMs()-s.jitterMs
 }
 
 // RollIfOld seals the active segment if its first record was appended more than segment.ms ago.
@@ -74,7 +78,8 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	if err := l.syncFirstName(); err != nil {
 		return nil, err
 	}
-	if err := l.trimForRoll(old, base); err != nil {
+	durable, err := l.sealForRoll(old, base)
+	if err != nil {
 		return nil, err
 	}
 	s, err := createSegment(l.fs, l.o.Files, l.dir, base, cfg, l.now())
@@ -82,10 +87,11 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 		return nil, err
 	}
 	l.flush.dirty.Store(true)
-	if err := l.sealForRoll(old, base); err != nil {
+	if err := l.takeSnapshot(base); err != nil {
 		s.markDeletedNow()
 		return nil, err
 	}
+	old.flushed = old.flushed || durable
 	l.addSegment(s)
 	l.saveTxnChecksums(old)
 	l.slog.Debug("segment rolled", "segment", base)
@@ -95,76 +101,44 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	return s, nil
 }
 
-// syncFirstName makes the directory entry of a new log's first segment durable. Otherwise the first
-// segment could be lost in a power failure while the second survives.
-func (l *Log) syncFirstName() error {
-	first := (*l.segments.Load())[0]
-	if !l.flush.neverFlushed.Load() || first.named.Load() {
-		return nil
-	}
-	if err := l.fs.SyncDir(l.dir); err != nil {
-		return err
-	}
-	first.named.Store(true)
-	return nil
-}
-
-// onlyNames is a special offset for Options.Flusher. It requests only a sync of a new log's
-// directory.
-const onlyNames = 0
-
-// prepareRoll syncs a new log's directory in the background, ahead of the first roll. Otherwise the
-// roll would have to sync it, and would block appends for hundreds of milliseconds on a busy disk.
-// The sync starts when the first segment becomes one eighth full, unless the log was already
-// flushed.
+// sealForRoll removes the preallocated zeros from the old segment, and completes its indexes. It
+// reports whether the segment is durable in that state.
 //
-// The second argument is the segment's size before the last append. mu is held.
-func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
-	if mark := int64(cfg.SegmentBytes / 8); before < mark && s.written >= mark && l.flush.neverFlushed.Load() && l.o.Flusher != nil {
-		l.o.Flusher(l, onlyNames)
+// The flush after the roll normally syncs the segment. But the recovery point may already be at its
+// end, for example because of flush.messages=1. As soon as the next segment exists, recovery then
+// skips the old one, and trusts its length and its indexes. So these must be durable first.
+func (l *Log) sealForRoll(old *segment, base int64) (durable bool, err error) {
+	flushed := l.flush.point.Load() >= base
+	if flushed && old.isDurablySealed() {
+		return true, nil
 	}
+	trimmed, err := old.trimAndSeal()
+	if err != nil || !flushed {
+		return false, err
+	}
+	if err := old.sync(true); err != nil {
+		old.tooLong = trimmed // Make the next roll trim and sync again.
+		return false, l.syncFailed(err)
+	}
+	return true, nil
 }
 
-func (l *Log) syncFirstNameEarly() error {
-	l.structure.Lock() // Keep the directory from being renamed.
-	defer l.structure.Unlock()
-	if err := l.checkUsable(); err != nil {
-		return err
+// trimAndSeal gives the segment's files their final content, without a sync. Log.mu is held.
+func (s *segment) trimAndSeal() (trimmed bool, err error) {
+	trimmed, err = s.trim()
+	if err == nil {
+		err = s.seal()
 	}
-	if err := l.syncFirstName(); err != nil {
-		return l.syncFailed(err)
-	}
-	return nil
+	return trimmed, err
 }
 
-// trimForRoll removes the preallocated zeros from the end of the old segment. If all of the
-// segment's records are already flushed, trimForRoll also syncs the file. Without the sync, a crash
-// could bring the zeros back for good, because recovery skips flushed segments.
-func (l *Log) trimForRoll(old *segment, base int64) error {
-	if trimmed, err := old.trim(); err != nil || !trimmed || l.flush.point.Load() < base {
-		return err
-	}
-	if err := old.sync(false); err != nil {
-		old.tooLong = true // Make the next roll trim and sync again.
-		return l.syncFailed(err)
-	}
-	return nil
-}
-
-func (l *Log) sealForRoll(old *segment, base int64) error {
-	if err := old.seal(); err != nil {
-		return err
-	}
-	if l.flush.point.Load() >= base {
-		// The recovery point has already reached the end of the old segment, for example because of
-		// flush.messages=1. After a crash, recovery would skip the segment and trust its indexes.
-		// So sync the indexes now.
-		if err := old.sync(true); err != nil {
-			return l.syncFailed(err)
-		}
-		old.flushed = true
-	}
-	return l.takeSnapshot(base)
+// isDurablySealed reports whether the active segment was sealed and synced, and has not changed
+// since. That is its state after a clean shutdown, and after PrepareRoll. Log.mu is held.
+func (s *segment) isDurablySealed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	changed := s.appending || s.dirtyIndex || s.txn.dirty || s.tooLong
+	return s.loaded && !changed && s.idx.Holds(len(s.idx.Entries)) && s.tidx.Holds(len(s.tidx.Entries))
 }
 
 // jitter returns a random reduction of segment.ms for one segment.

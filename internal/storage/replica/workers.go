@@ -8,6 +8,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logio"
 )
 
 // workers runs the parts of a metadata change that may wait for a disk. Each log directory has its
@@ -40,9 +41,8 @@ type lane struct {
 	overdue int // overdue counts the unfinished jobs that workers.run no longer waits for.
 }
 
-// workersPerLane is how many jobs of one queue run concurrently. They mostly wait for the disk,
-// which syncs many files almost as fast as one.
-const workersPerLane = 16
+// workersPerLane is how many jobs of one queue run concurrently. They mostly wait for the disk.
+const workersPerLane = logio.SideBySide
 
 type job struct {
 	names []ident.TopicPartition

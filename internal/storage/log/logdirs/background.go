@@ -43,7 +43,9 @@ type dirWork struct {
 	removes []removal          // removes holds the scheduled removals, unsorted. background.mu guards it.
 	flushes map[*log.Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
 
-	wakeRemover, wakeFlusher, wakeSweeper chan struct{}
+	slowRollMs int64 // the newest timestamp for which rolls are to be prepared; guarded by background.mu
+
+	wakeRemover, wakeFlusher, wakePreparer, wakeSweeper chan struct{}
 
 	// provisional counts the logs that the last retention check skipped, because their topics'
 	// settings were not known yet. It keeps the same count from being logged again.
@@ -71,6 +73,7 @@ func (b *background) start(d *Dirs) {
 		dir.work.flushes = map[*log.Log]int64{}
 		dir.work.wakeRemover = make(chan struct{}, 1)
 		dir.work.wakeFlusher = make(chan struct{}, 1)
+		dir.work.wakePreparer = make(chan struct{}, 1)
 		dir.work.wakeSweeper = make(chan struct{}, 1)
 	}
 	d.files.OnOverLimit = func() {
@@ -97,6 +100,7 @@ func (b *background) beginIn(dir *logDir) {
 	if !o.Stepped {
 		b.runIn(dir, func() { b.remover(dir) })
 		b.runIn(dir, func() { b.flusher(dir) })
+		b.runIn(dir, func() { b.preparer(dir) })
 		b.runIn(dir, func() { b.sweeper(dir) })
 	}
 	b.every(dir, o.FlushCheckInterval, func() { b.flushDue(dir) })
@@ -223,7 +227,8 @@ func (b *background) repeat(dir *logDir, first time.Duration, do func() time.Dur
 	})
 }
 
-// eachLog visits the logs of a directory until the work is interrupted.
+// eachLog visits the logs of a directory until the work is interrupted. It is for work without a
+// sync.
 func (b *background) eachLog(dir *logDir, do func(*log.Log)) {
 	for _, p := range b.d.list(dir) {
 		if b.ctx.Err() != nil {
@@ -231,6 +236,15 @@ func (b *background) eachLog(dir *logDir, do func(*log.Log)) {
 		}
 		do(p.l)
 	}
+}
+
+// sideBySide is like eachLog, but visits the given logs concurrently, so that their syncs overlap.
+func (b *background) sideBySide(list []placed, do func(*log.Log)) {
+	logio.Parallel(len(list), b.d.SideBySide(), func(i int) {
+		if b.ctx.Err() == nil {
+			do(list[i].l)
+		}
+	})
 }
 
 func (b *background) checkpoint(dir *logDir, kind logfile.CheckpointKind) {
@@ -260,12 +274,13 @@ func (b *background) saveFollowedStarts(dir *logDir) {
 // retention deletes the old segments of a directory, and returns the delay until the next check.
 func (b *background) retention(dir *logDir) (next time.Duration) {
 	b.d.reviewSoon(dir)
-	logs, provisional := 0, 0
-	b.eachLog(dir, func(l *log.Log) {
-		logs++
-		if l.Config().IsProvisional() {
+	list, provisional := b.d.list(dir), 0
+	for _, p := range list {
+		if p.l.Config().IsProvisional() {
 			provisional++
 		}
+	}
+	b.sideBySide(list, func(l *log.Log) {
 		if err := l.Maintenance().CheckRetention(b.ctx); logio.IsNoSpace(err) {
 			b.d.logDiskFull(dir, err)
 		} else if err != nil {
@@ -278,7 +293,7 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 	dir.work.provisional = provisional
 	// If no log has its settings, the broker is still waiting for the metadata. Check again soon,
 	// instead of after a whole interval.
-	if logs > 0 && provisional == logs {
+	if len(list) > 0 && provisional == len(list) {
 		return min(max(b.d.o.InitialTaskDelay, time.Second), b.d.o.RetentionCheckInterval)
 	}
 	return b.d.o.RetentionCheckInterval
@@ -290,9 +305,14 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 const minIdle = 10 * time.Second
 
 // releaseIdle closes the files and unloads the indexes of idle segments. A segment is idle if it
-// has not been used since the previous call.
+// has not been used since the previous call. It also prepares the rolls that the next appends will
+// cause.
 func (b *background) releaseIdle(dir *logDir) {
-	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false)) })
+	nowMs := b.d.o.Clock().UnixMilli()
+	b.sideBySide(b.d.list(dir), func(l *log.Log) {
+		b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false))
+		b.reportFlush(dir, l, l.Maintenance().PrepareRoll(nowMs))
+	})
 }
 
 // sweeper closes segment files when too many are open. A first pass closes the files that were not
@@ -332,12 +352,11 @@ func (b *background) sweep(dir *logDir) {
 		}
 	}
 	synced := len(idle) > 1 && dir.late.TrySync()
-	for _, f := range idle {
-		if b.ctx.Err() != nil {
-			return
+	logio.Parallel(len(idle), b.d.SideBySide(), func(i int) {
+		if b.ctx.Err() == nil {
+			b.reportFlush(dir, idle[i].Log, idle[i].Close(synced))
 		}
-		b.reportFlush(dir, f.Log, f.Close(synced))
-	}
+	})
 }
 
 // removeAfter schedules the removal of files. If Close comes first, the removal is dropped; the
@@ -387,49 +406,6 @@ func (b *background) removeDue(dir *logDir) time.Duration {
 		do()
 	}
 	return next.Sub(b.d.o.Clock())
-}
-
-// flushSoon schedules a background flush of l up to offset, for example after a segment roll.
-func (b *background) flushSoon(dir *logDir, l *log.Log, offset int64) {
-	b.mu.Lock()
-	dir.work.flushes[l] = max(dir.work.flushes[l], offset)
-	b.mu.Unlock()
-	wake.Up(dir.work.wakeFlusher)
-}
-
-// flusher flushes the rolled segments of one log directory. Each directory has its own flusher, so
-// a slow disk does not delay the others.
-func (b *background) flusher(dir *logDir) {
-	for {
-		select {
-		case <-b.ctx.Done():
-			return
-		case <-dir.work.wakeFlusher:
-			for l, offset := range b.takeFlushes(dir) {
-				if b.ctx.Err() != nil {
-					return
-				}
-				b.reportFlush(dir, l, l.Maintenance().FlushRolled(b.ctx, offset))
-			}
-		}
-	}
-}
-
-func (b *background) takeFlushes(dir *logDir) map[*log.Log]int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	logs := dir.work.flushes
-	dir.work.flushes = map[*log.Log]int64{}
-	return logs
-}
-
-// flushDue flushes the logs whose flush.ms has elapsed.
-func (b *background) flushDue(dir *logDir) {
-	if !b.flushMs.Load() {
-		return
-	}
-	now := b.d.o.Clock()
-	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().FlushIfDue(now)) })
 }
 
 // reportFlush logs the error of a background flush, if any. The next roll or the next interval

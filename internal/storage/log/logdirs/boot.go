@@ -70,11 +70,7 @@ func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 		// the syncs does not matter.
 		dir.late.Begin()
 	}
-	threads := syncThreads
-	if d.o.Stepped {
-		threads = 1
-	}
-	logio.Parallel(len(list), threads, func(i int) {
+	logio.Parallel(len(list), d.SideBySide(), func(i int) {
 		if err := list[i].l.Maintenance().SyncRecovered(); err != nil {
 			d.slog.Warn("cannot sync a recovered log; a power failure may lose its last records", "dir", list[i].l.Dir(), "error", err)
 			d.noteFailure(dir.path, err)
@@ -86,10 +82,6 @@ func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	}
 	return dir.offline()
 }
-
-// syncThreads is how many logs are synced concurrently. A sync mostly waits for the disk, and a
-// disk can handle many at once.
-const syncThreads = 16
 
 // writeBoot stores the current boot id after the recovery of a directory, unless a log could not be
 // opened or synced.

@@ -472,6 +472,7 @@ func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [1
 		AnyFlushMs: &d.background.flushMs,
 		Repaired:   &d.repairedRanges,
 		Flusher:    func(l *log.Log, offset int64) { d.background.flushSoon(dir, l, offset) },
+		SlowRoll:   func(timestampMs int64) { d.background.prepareRollsSoon(dir, timestampMs) },
 		Lowered:    func(*log.Log) error { return d.checkpointLowered(dir) },
 		Full:       func(_ *log.Log, err error) { d.logDiskFull(dir, err) },
 		Damaged:    func(l *log.Log) { d.noteDamaged(l) },

@@ -13,9 +13,9 @@ func TestFlushIsDueAfterTheClockWasSetBack(t *testing.T) {
 	c := log.DefaultConfig()
 	c.FlushMs = time.Hour.Milliseconds()
 	l.SetConfig(c)
-	for want, now := range []time.Time{time.Now(), time.Now().Add(-time.Minute)} {
-		if err := l.Maintenance().FlushIfDue(now); err != nil || l.RecoveryPoint() != int64(want) {
-			t.Errorf("flushed up to %d, %v; want %d", l.RecoveryPoint(), err, want)
+	for want, now := range map[bool]time.Time{false: time.Now(), true: time.Now().Add(-time.Minute)} {
+		if due := l.Maintenance().IsFlushDue(now); due != want {
+			t.Errorf("a flush is due at %v: %v, want %v", now, due, want)
 		}
 	}
 }

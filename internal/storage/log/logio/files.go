@@ -69,6 +69,10 @@ func RemoveFile(fsys vfs.FS, path string) error {
 // IsNotExist reports whether err wraps fs.ErrNotExist.
 func IsNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
+// SideBySide is how many logs of one disk are synced at the same time. A sync mostly waits, and a
+// network disk or an SSD completes this many in about the time of one.
+const SideBySide = 64
+
 // Parallel calls do for 0 to n-1 on at most width goroutines, and waits.
 func Parallel(n, width int, do func(i int)) {
 	if min(n, width) <= 1 {
