@@ -155,12 +155,18 @@ func (s *segment) firstTimestamp() (int64, error) {
 	return b.MaxTimestamp(), nil
 }
 
+// Size returns the bytes that a compaction would read, and the most keys that it would remember.
+func (d Dirtiness) Size() (bytes, keys int64) { return d.clean + d.cleanable, d.To - d.from }
+
 // CleanOptions limit the resources of one compaction.
 type CleanOptions struct {
 	MapBytes   int64 // MapBytes is the memory for the offset map.
 	LoadFactor float64
 	Chunk      int               // Chunk is the number of bytes to buffer before each write.
 	Throttle   *cleaner.Throttle // Throttle limits the I/O rate, and may be nil.
+	// Threads has one element for each compaction that is reading a segment, so its capacity limits
+	// the processors in use. A compaction that waits for a sync does not count. It may be nil.
+	Threads chan struct{}
 }
 
 // CleanResult describes a finished compaction.

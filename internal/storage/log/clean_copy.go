@@ -19,6 +19,14 @@ const throttleChunk = 64 << 10
 // walk calls do with each batch of a sealed segment that ends at or after the offset from. It
 // verifies the checksums, and stops at the first error.
 func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) error {
+	if threads := c.o.Threads; threads != nil {
+		select {
+		case threads <- struct{}{}:
+			defer func() { <-threads }()
+		case <-c.ctx.Done():
+			return c.ctx.Err()
+		}
+	}
 	f, position, err := s.acquireAt(from)
 	if err != nil {
 		return err

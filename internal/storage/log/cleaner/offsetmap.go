@@ -38,13 +38,7 @@ const (
 // NewOffsetMap returns a map for the given number of keys, or for as many as fit into the given
 // bytes. loadFactor is log.cleaner.io.buffer.load.factor, between 0 and 1.
 func NewOffsetMap(keys int64, bytes int64, loadFactor float64) *OffsetMap {
-	if !(loadFactor > 0 && loadFactor <= 1) {
-		loadFactor = 0.9
-	}
-	// If there is enough memory, the table is larger than necessary, because searches in a full
-	// table are slow.
-	slots := max(int64(float64(max(keys, MinMapKeys))/min(loadFactor, 0.6))+1, 2)
-	slots = min(slots, max(bytes/slotBytes, MinMapKeys))
+	slots, loadFactor := slotsFor(keys, bytes, loadFactor)
 	// At least one slot stays empty, so that a search ends.
 	limit := min(int64(float64(slots)*loadFactor), slots-1)
 	return &OffsetMap{
@@ -54,6 +48,22 @@ func NewOffsetMap(keys int64, bytes int64, loadFactor float64) *OffsetMap {
 		limit:    int(limit),
 		last:     -1,
 	}
+}
+
+// MapBytes returns the size of the table that NewOffsetMap would allocate for these arguments.
+func MapBytes(keys int64, bytes int64, loadFactor float64) int64 {
+	slots, _ := slotsFor(keys, bytes, loadFactor)
+	return slots * slotBytes
+}
+
+func slotsFor(keys int64, bytes int64, loadFactor float64) (slots int64, validLoadFactor float64) {
+	if !(loadFactor > 0 && loadFactor <= 1) {
+		loadFactor = 0.9
+	}
+	// If there is enough memory, the table is larger than necessary, because searches in a full
+	// table are slow.
+	slots = max(int64(float64(max(keys, MinMapKeys))/min(loadFactor, 0.6))+1, 2)
+	return min(slots, max(bytes/slotBytes, MinMapKeys)), loadFactor
 }
 
 // Len returns the number of keys.

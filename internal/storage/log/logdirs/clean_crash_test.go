@@ -53,10 +53,10 @@ func (c *cleanCrash) open(fsys vfs.FS) (*Dirs, error) {
 
 // compact runs the log cleaner until nothing is left to compact, or a log fails.
 func (c *cleanCrash) compact(d *Dirs) {
-	for p, dirt := d.cleaner.dirtiest(); p.l != nil; p, dirt = d.cleaner.dirtiest() {
-		c.m.Clean = max(c.m.Clean, dirt.To)
-		d.cleaner.clean(p, dirt, d.cleanerConfig())
-		if p.l.Err() != nil {
+	for due := d.cleaner.due(); len(due) > 0; due = d.cleaner.due() {
+		c.m.Clean = max(c.m.Clean, due[0].dirt.To)
+		d.cleaner.clean(due[0], d.cleanerConfig())
+		if due[0].l.Err() != nil {
 			return
 		}
 	}

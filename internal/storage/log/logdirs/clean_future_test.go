@@ -24,7 +24,7 @@ func TestDeletedKeyStaysDeletedAfterAMove(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			d.cleaner.clean(d.logs[l.Name()], dirt, d.cleanerConfig())
+			d.cleaner.clean(compaction{placed: d.logs[l.Name()], dirt: dirt}, d.cleanerConfig())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,8 +1,10 @@
 package logdirs
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"gregor/internal/storage/log"
@@ -14,7 +16,7 @@ import (
 // CleanerConfig configures the log cleaner of a node. A change applies from the next compaction on.
 type CleanerConfig struct {
 	Disabled    bool    // log.cleaner.enable is false
-	Threads     int     // log.cleaner.threads: logs that are compacted at the same time
+	Threads     int     // log.cleaner.threads: large logs that are compacted at the same time
 	DedupeBytes int64   // log.cleaner.dedupe.buffer.size: limit for the offset maps of all threads together
 	LoadFactor  float64 // log.cleaner.io.buffer.load.factor
 	IOBytes     int     // log.cleaner.io.buffer.size: write buffers of all threads together
@@ -31,10 +33,39 @@ func DefaultCleanerConfig() CleanerConfig {
 
 // cleanerPool compacts the logs of a node. One goroutine picks the dirtiest logs, and starts a
 // goroutine for each compaction.
+//
+// The compaction of a small log consists almost only of waiting for its syncs. So several small
+// logs share one of log.cleaner.threads, and its memory. They take turns at reading, and sync side
+// by side.
 type cleanerPool struct {
 	d        *Dirs
 	throttle *cleaner.Throttle
 	stats    cleanerCounters
+}
+
+// compaction is a log that is due, with its dirty part.
+type compaction struct {
+	placed
+	dirt log.Dirtiness
+	// threads is log.CleanOptions.Threads. Each disk has its own, because a compaction keeps its
+	// turn while its disk hangs.
+	threads chan struct{}
+}
+
+const (
+	// sharesPerThread is the number of parts into which the resources of a cleaner thread are
+	// divided.
+	sharesPerThread = logio.SideBySide
+	// bytesPerShare is the size of the segments that one such part may compact.
+	bytesPerShare = 256 << 10
+)
+
+// shares returns how much of a thread the compaction needs, from 1 to sharesPerThread.
+func (c compaction) shares(cfg CleanerConfig) int {
+	bytes, keys := c.dirt.Size()
+	mapBytesPerShare := max(cfg.DedupeBytes/int64(max(cfg.Threads, 1))/sharesPerThread, 1)
+	mapBytes := cleaner.MapBytes(keys, cfg.DedupeBytes, cfg.LoadFactor)
+	return int(min(1+max(bytes/bytesPerShare, mapBytes/mapBytesPerShare), sharesPerThread))
 }
 
 func (d *Dirs) cleanerConfig() CleanerConfig {
@@ -53,8 +84,8 @@ func (p *cleanerPool) begin(d *Dirs) {
 		p.throttle = nil
 		backoff := d.cleanerConfig().Backoff
 		b.every(nil, backoff, func() {
-			for target, dirt := p.dirtiest(); target.l != nil; target, dirt = p.dirtiest() {
-				p.clean(target, dirt, d.cleanerConfig())
+			for due := p.due(); len(due) > 0; due = p.due() {
+				p.clean(due[0], d.cleanerConfig())
 			}
 		})
 		return
@@ -62,53 +93,75 @@ func (p *cleanerPool) begin(d *Dirs) {
 	b.run(p.run)
 }
 
-// run cleans up to log.cleaner.threads logs at the same time.
+// run starts the compactions that are due, as far as log.cleaner.threads allows.
 func (p *cleanerPool) run() {
 	b := &p.d.background
-	running, done := 0, make(chan struct{})
+	used, done := 0, make(chan int) // both in shares of a thread
+	threads := map[*logDir]chan struct{}{}
+	// With few file descriptors, fewer compactions than sharesPerThread may share a thread.
+	fewestShares := sharesPerThread / p.d.SideBySide()
 	timer := time.NewTimer(p.d.cleanerConfig().Backoff)
 	defer timer.Stop()
 	for {
 		select {
 		case <-b.ctx.Done():
-			for ; running > 0; running-- {
-				<-done
+			for used > 0 {
+				used -= <-done
 			}
 			return
-		case <-done:
-			running--
+		case shares := <-done:
+			used -= shares + drain(done)
 		case <-timer.C:
 		}
 		cfg := p.d.cleanerConfig()
-		for running < cfg.Threads && b.ctx.Err() == nil {
-			target, dirt := p.dirtiest()
-			if target.l == nil {
+		timer.Reset(max(cfg.Backoff, time.Millisecond))
+		capacity := cfg.Threads * sharesPerThread
+		if used >= capacity {
+			continue
+		}
+		for _, c := range p.due() {
+			// Do not skip to a smaller log, or small logs could keep a large one waiting forever.
+			shares := max(c.shares(cfg), fewestShares)
+			if used+shares > capacity || b.ctx.Err() != nil {
 				break
 			}
-			running++
+			if cap(threads[c.dir]) != cfg.Threads {
+				threads[c.dir] = make(chan struct{}, cfg.Threads)
+			}
+			c.threads = threads[c.dir]
+			c.compacting.Store(true)
+			used += shares
 			go func() {
 				// If the disk hangs, Await returns without waiting for the compaction. The
 				// compaction then no longer counts against log.cleaner.threads, so other disks are
 				// still cleaned.
-				target.dir.watchdog.Await(func() { p.clean(target, dirt, cfg) })
-				done <- struct{}{}
+				c.dir.watchdog.Await(func() { p.clean(c, cfg) })
+				done <- shares
 			}()
 		}
-		timer.Reset(max(cfg.Backoff, time.Millisecond))
 	}
 }
 
-// dirtiest returns the log with the largest dirty ratio among the logs that are due, or the zero
-// value. It marks the log as compacting, so the caller must pass it to clean.
-func (p *cleanerPool) dirtiest() (placed, log.Dirtiness) {
+// drain returns the sum of the values that can be received without waiting.
+func drain(values <-chan int) (sum int) {
+	for {
+		select {
+		case value := <-values:
+			sum += value
+		default:
+			return sum
+		}
+	}
+}
+
+// due returns the logs that should be compacted now, the one with the largest dirty ratio first.
+func (p *cleanerPool) due() (list []compaction) {
 	d := p.d
 	config := d.cleanerConfig()
 	if config.Disabled {
-		return placed{}, log.Dirtiness{}
+		return nil
 	}
 	now := d.o.Clock()
-	var best placed
-	var most log.Dirtiness
 	largestRatio := 0.0
 	for _, target := range d.current() {
 		if !target.l.Config().CleanupCompact {
@@ -121,15 +174,13 @@ func (p *cleanerPool) dirtiest() (placed, log.Dirtiness) {
 			continue
 		}
 		largestRatio = max(largestRatio, dirt.Ratio())
-		if due && (best.l == nil || dirt.Ratio() > most.Ratio()) {
-			best, most = target, dirt
+		if due {
+			list = append(list, compaction{placed: target, dirt: dirt})
 		}
 	}
 	p.stats.noteSearch(now, largestRatio)
-	if best.l != nil {
-		best.compacting.Store(true)
-	}
-	return best, most
+	slices.SortStableFunc(list, func(a, b compaction) int { return cmp.Compare(b.dirt.Ratio(), a.dirt.Ratio()) })
+	return list
 }
 
 // measure returns the dirty part of a log, and whether the log should be compacted now.
@@ -163,7 +214,8 @@ func (p *cleanerPool) measure(target placed, config CleanerConfig, now time.Time
 }
 
 // clean compacts one log, and writes its progress to the cleaner's checkpoint.
-func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig) {
+func (p *cleanerPool) clean(c compaction, cfg CleanerConfig) {
+	target, dirt := c.placed, c.dirt
 	d, l := p.d, target.l
 	defer target.compacting.Store(false)
 	ctx := d.background.ctx
@@ -177,6 +229,7 @@ func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig
 		LoadFactor: cfg.LoadFactor,
 		Chunk:      min(cfg.IOBytes/threads, 16<<20),
 		Throttle:   p.throttle,
+		Threads:    c.threads,
 	})
 	if err != nil {
 		p.failed(target, dirt.Conditions, cfg, err)
