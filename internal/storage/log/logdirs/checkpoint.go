@@ -24,6 +24,10 @@ func (d *Dirs) Checkpoint() error {
 
 // checkpoint writes all checkpoint files of a directory.
 func (d *Dirs) checkpoint(dir *logDir) error {
+	return dir.allWrites.do(func() error { return d.writeCheckpoints(dir) })
+}
+
+func (d *Dirs) writeCheckpoints(dir *logDir) error {
 	err := dir.offline()
 	for kind := logfile.CheckpointKind(0); kind < logfile.CheckpointKinds && err == nil; kind++ {
 		err = d.writeCheckpoint(dir, kind)
@@ -123,10 +127,12 @@ var noneWritten = [logfile.CheckpointKinds]int{-1, -1, -1, -1}
 // replacing a log that is not open: writeCheckpoint does not notice when the offsets of such a log
 // change.
 func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
-	dir.checkpoints.Lock()
-	dir.written = noneWritten
-	dir.checkpoints.Unlock()
-	return d.checkpoint(dir)
+	return dir.rewrites.do(func() error {
+		dir.checkpoints.Lock()
+		dir.written = noneWritten
+		dir.checkpoints.Unlock()
+		return d.writeCheckpoints(dir)
+	})
 }
 
 // checkpoints are the checkpoint files of a directory.

@@ -41,15 +41,16 @@ type cleanerPool struct {
 	d        *Dirs
 	throttle *cleaner.Throttle
 	stats    cleanerCounters
+	// threads has the log.CleanOptions.Threads of each disk. The disks do not share one, because a
+	// compaction keeps its turn while its disk hangs. Only the goroutine of run uses the map.
+	threads map[*logDir]chan struct{}
 }
 
 // compaction is a log that is due, with its dirty part.
 type compaction struct {
 	placed
-	dirt log.Dirtiness
-	// threads is log.CleanOptions.Threads. Each disk has its own, because a compaction keeps its
-	// turn while its disk hangs.
-	threads chan struct{}
+	dirt    log.Dirtiness
+	threads chan struct{} // threads is log.CleanOptions.Threads.
 }
 
 const (
@@ -97,9 +98,7 @@ func (p *cleanerPool) begin(d *Dirs) {
 func (p *cleanerPool) run() {
 	b := &p.d.background
 	used, done := 0, make(chan int) // both in shares of a thread
-	threads := map[*logDir]chan struct{}{}
-	// With few file descriptors, fewer compactions than sharesPerThread may share a thread.
-	fewestShares := sharesPerThread / p.d.SideBySide()
+	p.threads = map[*logDir]chan struct{}{}
 	timer := time.NewTimer(p.d.cleanerConfig().Backoff)
 	defer timer.Stop()
 	for {
@@ -114,32 +113,39 @@ func (p *cleanerPool) run() {
 		case <-timer.C:
 		}
 		cfg := p.d.cleanerConfig()
+		used += p.start(cfg, cfg.Threads*sharesPerThread-used, done)
 		timer.Reset(max(cfg.Backoff, time.Millisecond))
-		capacity := cfg.Threads * sharesPerThread
-		if used >= capacity {
-			continue
-		}
-		for _, c := range p.due() {
-			// Do not skip to a smaller log, or small logs could keep a large one waiting forever.
-			shares := max(c.shares(cfg), fewestShares)
-			if used+shares > capacity || b.ctx.Err() != nil {
-				break
-			}
-			if cap(threads[c.dir]) != cfg.Threads {
-				threads[c.dir] = make(chan struct{}, cfg.Threads)
-			}
-			c.threads = threads[c.dir]
-			c.compacting.Store(true)
-			used += shares
-			go func() {
-				// If the disk hangs, Await returns without waiting for the compaction. The
-				// compaction then no longer counts against log.cleaner.threads, so other disks are
-				// still cleaned.
-				c.dir.watchdog.Await(func() { p.clean(c, cfg) })
-				done <- shares
-			}()
-		}
 	}
+}
+
+// start starts the dirtiest compactions that fit into the free shares, and returns the shares that
+// they use. Each compaction sends its shares to done when it ends.
+func (p *cleanerPool) start(cfg CleanerConfig, free int, done chan<- int) (used int) {
+	if free <= 0 {
+		return 0
+	}
+	// With few file descriptors, fewer compactions than sharesPerThread may share a thread.
+	fewestShares := sharesPerThread / p.d.SideBySide()
+	for _, c := range p.due() {
+		// Do not skip to a smaller log, or small logs could keep a large one waiting forever.
+		shares := max(c.shares(cfg), fewestShares)
+		if used+shares > free || p.d.background.ctx.Err() != nil {
+			break
+		}
+		if cap(p.threads[c.dir]) != cfg.Threads {
+			p.threads[c.dir] = make(chan struct{}, cfg.Threads)
+		}
+		c.threads = p.threads[c.dir]
+		c.compacting.Store(true)
+		used += shares
+		go func() {
+			// If the disk hangs, Await returns without waiting for the compaction. The compaction
+			// then no longer counts against log.cleaner.threads, so other disks are still cleaned.
+			c.dir.watchdog.Await(func() { p.clean(c, cfg) })
+			done <- shares
+		}()
+	}
+	return used
 }
 
 // drain returns the sum of the values that can be received without waiting.
@@ -246,7 +252,10 @@ func (p *cleanerPool) clean(c compaction, cfg CleanerConfig) {
 			"topic", l.Topic(), "partition", l.Partition(), "records", done.InvalidRecords)
 	}
 	if d.Get(l.Topic(), l.Partition()) == l {
-		d.background.checkpoint(target.dir, logfile.CleanerCheckpoint)
+		_ = target.dir.cleanerWrites.do(func() error {
+			d.background.checkpoint(target.dir, logfile.CleanerCheckpoint) // It reports its errors.
+			return nil
+		})
 	}
 }
 

@@ -236,6 +236,9 @@ type logDir struct {
 	fs   vfs.FS          // fs is the file system that the logs in this directory use.
 	late *logio.LateSync // replaces many fsyncs with one sync of the whole disk; nil if unsupported
 
+	// These share the writes of all checkpoints, of all even if unchanged, and of the cleaner's.
+	allWrites, rewrites, cleanerWrites sharedWrite
+
 	// checkpoints guards the field below, and [logState.checkpointed] of each log in this
 	// directory.
 	checkpoints sync.Mutex
