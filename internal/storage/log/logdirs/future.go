@@ -115,31 +115,24 @@ func (d *Dirs) futureKey(path string) (key ident.TopicPartition, ok bool) {
 
 // DeleteFuture deletes a partition's future log, if there is one.
 func (d *Dirs) DeleteFuture(topic string, partition int32) error {
-	defer d.moving.lock(ident.TopicPartition{Topic: topic, Partition: partition})()
-	return d.deleteFuture(topic, partition)
+	key := ident.TopicPartition{Topic: topic, Partition: partition}
+	defer d.moving.lock(key)()
+	return d.retireAll(d.takeOutFuture(key))
 }
 
-// deleteFuture is like DeleteFuture, but the caller holds the partition's lock in Dirs.moving.
-func (d *Dirs) deleteFuture(topic string, partition int32) error {
-	key := ident.TopicPartition{Topic: topic, Partition: partition}
+// takeOutFuture unregisters a partition's future log, if there is one, and returns it for deletion.
+// The partition's lock in Dirs.moving is held.
+func (d *Dirs) takeOutFuture(key ident.TopicPartition) []removedLog {
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	f, found := d.futures[key]
-	delete(d.futures, key)
-	if found {
-		f.dir.logs--
-	}
-	d.mu.Unlock()
 	if !found {
 		return nil
 	}
-	l := removedLog{
-		TopicPartition: key,
-		dir:            f.dir,
-		log:            f.l,
-		path:           f.l.Dir(),
-		retired:        logfile.NewRetiredPath(f.dir.path, key, logfile.DeleteDirSuffix),
-	}
-	return d.retire(f.dir, []removedLog{l})
+	delete(d.futures, key)
+	f.dir.logs--
+	retired := logfile.NewRetiredPath(f.dir.path, key, logfile.DeleteDirSuffix)
+	return []removedLog{{TopicPartition: key, dir: f.dir, log: f.l, path: f.l.Dir(), retired: retired}}
 }
 
 // Promote replaces a partition's log with its future log, which inherits the high watermark and

@@ -52,6 +52,8 @@ type asideReview struct {
 	// awaited collects the set-aside directories that may be removed only after a check that their
 	// uploaded segments exist in the remote store. Only the running cleanup pass uses it.
 	awaited []awaitedCopies
+	// doomed collects the directories that the running cleanup pass has renamed for removal.
+	doomed []string
 	// checking is true while the goroutine of checkCopies runs.
 	checking atomic.Bool
 }
@@ -109,6 +111,7 @@ func (d *Dirs) review(dir *logDir) {
 		}
 	}
 	dir.aside.known = known
+	d.removeDoomed(dir)
 	d.checkCopies(dir, dir.aside.awaited)
 	dir.aside.awaited = nil
 }
@@ -143,14 +146,33 @@ func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
 	if err != nil || why == "" || rules(id, note.Partition) != rule {
 		return err
 	}
-	doomed, err := logfile.RetireSetAside(d.fs, dir.path, filepath.Base(path))
+	doomed, err := logfile.RenameSetAside(d.fs, dir.path, filepath.Base(path))
 	if err != nil {
 		return err
 	}
 	d.forgetStray(ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, path)
 	d.slog.Info("removing set-aside data", "topic", note.Topic, "partition", note.Partition, "dir", path, "reason", why)
-	d.removeUntilGone(dir, doomed, false)
+	dir.aside.doomed = append(dir.aside.doomed, doomed)
 	return nil
+}
+
+// removeDoomed makes the renames of a cleanup pass durable with one sync, and then removes the
+// directories. After an error, the next pass tries again.
+func (d *Dirs) removeDoomed(dir *logDir) {
+	if len(dir.aside.doomed) == 0 {
+		return
+	}
+	if err := d.fs.SyncDir(dir.path); err != nil {
+		d.noteFailure(dir.path, err)
+		return
+	}
+	for _, path := range dir.aside.doomed {
+		if d.background.ctx.Err() != nil {
+			break // The next start removes the remaining directories.
+		}
+		d.removeUntilGone(dir, path, false)
+	}
+	dir.aside.doomed = nil
 }
 
 func (d *Dirs) forgetStray(key ident.TopicIDPartition, path string) {

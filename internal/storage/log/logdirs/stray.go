@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logio"
@@ -80,23 +81,39 @@ func (d *Dirs) setAside(reason string, names ...ident.TopicPartition) error {
 // name. If it fails, that partition is skipped. The caller holds the partitions' locks in
 // Dirs.moving.
 func (d *Dirs) removeWith(names []ident.TopicPartition, prepare func(*removedLog) error) error {
+	names = lists.Distinct(names)
 	d.PrepareReplacing(names...)
-	var errs []error
-	byDir := map[*logDir][]removedLog{}
-	for _, name := range names {
-		list := d.filesOf(name)
-		if err := prepareAll(list, prepare); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", name.String(), err))
-			continue
+	// The callback may sync the files of its log, so the calls run side by side.
+	files, errs := make([][]removedLog, len(names)), make([]error, len(names))
+	logio.Parallel(len(names), d.SideBySide(), func(i int) {
+		files[i] = d.filesOf(names[i])
+		if err := prepareAll(files[i], prepare); err != nil {
+			errs[i] = fmt.Errorf("%s: %w", names[i].String(), err)
 		}
-		errs = append(errs, d.deleteFuture(name.Topic, name.Partition), d.forgetMissing(name))
-		d.takeOut(name)
-		for _, l := range list {
-			byDir[l.dir] = append(byDir[l.dir], l)
+	})
+	var futures, logs []removedLog
+	for i, name := range names {
+		if errs[i] == nil {
+			futures = append(futures, d.takeOutFuture(name)...)
 		}
 	}
+	// Remove the future logs first. One that outlived its log would count as the last copy.
+	futuresErr := d.retireAll(futures)
+	for i, name := range names {
+		if errs[i] == nil {
+			errs[i] = d.forgetMissing(name)
+			d.takeOut(name)
+			logs = append(logs, files[i]...)
+		}
+	}
+	return errors.Join(append(errs, futuresErr, d.retireAll(logs))...)
+}
+
+// retireAll calls retire once for each directory that has any of the logs.
+func (d *Dirs) retireAll(logs []removedLog) error {
+	var errs []error
 	for _, dir := range d.dirs {
-		if list := byDir[dir]; len(list) > 0 {
+		if list := lists.Filter(logs, func(l removedLog) bool { return l.dir == dir }); len(list) > 0 {
 			errs = append(errs, d.retire(dir, list))
 		}
 	}

@@ -111,7 +111,7 @@ func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []s
 		if _, _, still := trash.Deleted(t.id); !still {
 			break
 		}
-		path, err := logfile.RetireSetAside(d.fs, dir.path, filepath.Base(l.path))
+		path, err := logfile.RenameSetAside(d.fs, dir.path, filepath.Base(l.path))
 		if path != "" {
 			doomed = append(doomed, path)
 		} else if !errors.Is(err, logfile.ErrNotFound) {
@@ -119,6 +119,9 @@ func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []s
 		}
 		d.forgetStray(ident.TopicIDPartition{TopicID: t.id, Partition: l.partition}, l.path)
 		trash.GaveUp(t.id, l.partition)
+	}
+	if len(doomed) > 0 {
+		_ = d.fs.SyncDir(dir.path) // The space is needed even if the renames are not durable yet.
 	}
 	return doomed
 }

@@ -206,6 +206,17 @@ func RemoveSetAside(fsys vfs.FS, dir, name string) error {
 // -delete, and returns the new path. A running broker may try to put the same log back into use.
 // The rename is atomic, so the broker gets either the whole log or nothing.
 func RetireSetAside(fsys vfs.FS, dir, name string) (string, error) {
+	doomed, err := RenameSetAside(fsys, dir, name)
+	if err != nil {
+		return "", err
+	}
+	return doomed, fsys.SyncDir(dir)
+}
+
+// RenameSetAside is like RetireSetAside, but leaves the sync of dir to the caller, so that many
+// renames can share it. No file may be removed before that sync. Otherwise a power failure could
+// bring back an incomplete log under its old name.
+func RenameSetAside(fsys vfs.FS, dir, name string) (string, error) {
 	path := filepath.Join(dir, name)
 	topic, partition, _, ok := ParseRetiredName(name, StrayDirSuffix)
 	if !ok || filepath.Base(path) != name {
@@ -219,7 +230,7 @@ func RetireSetAside(fsys vfs.FS, dir, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return doomed, fsys.SyncDir(dir)
+	return doomed, nil
 }
 
 // WriteSetAsideReason records why a metadata log is set aside, for ListSetAside. dir is the log's
