@@ -10,6 +10,7 @@ import (
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logio"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +25,7 @@ func (b *Broker) alterReplicaLogDirs(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AlterReplicaLogDirsRequest)
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	at := map[string]int{}
+	var moves replicaMoves
 	for _, d := range req.Dirs {
 		dir, err := b.logDir(d.Dir)
 		for _, t := range d.Topics {
@@ -41,13 +43,46 @@ func (b *Broker) alterReplicaLogDirs(_ context.Context, r *server.Request) {
 				if err != nil {
 					p.ErrorCode = err.Code
 				} else {
-					p.ErrorCode = b.moveReplica(t.Topic, index, dir)
+					j := len(resp.Topics[i].Partitions)
+					moves.add(ident.TopicPartition{Topic: t.Topic, Partition: index}, func() {
+						resp.Topics[i].Partitions[j].ErrorCode = b.moveReplica(t.Topic, index, dir)
+					})
 				}
 				resp.Topics[i].Partitions = append(resp.Topics[i].Partitions, p)
 			}
 		}
 	}
+	moves.run(b.dirs.SideBySide())
 	r.Reply(resp)
+}
+
+// replicaMoves collects the entries of a request by partition. An entry that cancels an earlier
+// move waits for syncs, so different partitions are handled side by side.
+type replicaMoves struct {
+	index   map[ident.TopicPartition]int
+	entries [][]func()
+}
+
+func (m *replicaMoves) add(name ident.TopicPartition, entry func()) {
+	if m.index == nil {
+		m.index = map[ident.TopicPartition]int{}
+	}
+	i, found := m.index[name]
+	if !found {
+		i = len(m.entries)
+		m.index[name] = i
+		m.entries = append(m.entries, nil)
+	}
+	m.entries[i] = append(m.entries[i], entry)
+}
+
+// run handles the entries of each partition in the order of the request.
+func (m *replicaMoves) run(width int) {
+	logio.Parallel(len(m.entries), width, func(i int) {
+		for _, entry := range m.entries[i] {
+			entry()
+		}
+	})
 }
 
 // logDir returns the log directory with the given path, which must be absolute. It returns an error

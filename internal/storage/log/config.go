@@ -85,6 +85,7 @@ func (c *Config) IsProvisional() bool { return c.provisional }
 func (c *Config) ForFuture() *Config {
 	f := *c
 	f.CleanupDelete = false
+	f.FlushMessages = math.MaxInt64 // The copy is flushed before it replaces the log.
 	f.Tiering.LocalRetentionMs = -1
 	f.Tiering.LocalRetentionBytes = -1
 	f.Tiering.DeleteOnDisable = false

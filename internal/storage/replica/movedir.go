@@ -11,10 +11,12 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logio"
 )
 
 // A replica moves to another log directory of its broker (KIP-113) by way of a copy, the future
@@ -125,6 +127,8 @@ type move struct {
 	until  time.Time // until is the end of the pause after an error.
 	failed string
 	begun  bool // begun is set once this process has started to copy.
+	// caughtUp is true if the last chunk has reached the end that the log had before that chunk.
+	caughtUp bool
 }
 
 func (ms *moves) remove(p *Partition) {
@@ -187,48 +191,26 @@ const idleMove = 20 * time.Millisecond
 
 // step copies one chunk of each log that is moving to another directory. It returns how long to
 // wait before the next call, and whether any move is still running.
+//
+// The logs are copied one after the other, because that needs the disks' bandwidth. The beginning
+// and the end of a move need syncs instead, and so run side by side.
 func (ms *moves) step() (wait time.Duration, more bool) {
 	ms.stepping.Lock()
 	defer ms.stepping.Unlock()
-	ms.mu.Lock()
-	list := slices.Collect(maps.Values(ms.inProgress))
-	ms.mu.Unlock()
+	m := ms.manager
+	ms.runSideBySide(m.beginMove, func(mv *move) bool { return !mv.begun })
 	wait = time.Second
-	for _, mv := range list {
-		if ms.manager.ticker.ctx.Err() != nil {
-			return 0, false
-		}
-		now := ms.manager.now()
-		if pause := ms.manager.throttles.moves.wait(now); pause > 0 {
+	for _, mv := range ms.list() {
+		now := m.now()
+		if pause := m.throttles.moves.wait(now); pause > 0 {
 			wait = min(wait, pause, maxThrottlePause)
 			break
 		}
-		if now.Before(mv.until) {
-			wait = min(wait, mv.until.Sub(now))
-			continue
-		}
-		done, progress, err := ms.manager.advanceUnlessHung(mv)
-		if err == nil && mv.failed != "" {
-			mv.failed = ""
-			ms.manager.failures.Clear(health.LogMoveFailed, mv.p.subject())
-		}
-		switch {
-		case done || errors.Is(err, context.Canceled):
-			ms.end(mv)
-			wait = 0 // Another move of this replica may have been waiting for this one to end.
-		case err != nil:
-			mv.until = now.Add(time.Second)
-			ms.manager.failures.Note(health.LogMoveFailed, mv.p.subject(), err.Error())
-			if mv.failed != err.Error() {
-				mv.failed = err.Error()
-				ms.manager.logger.Warn("cannot move a replica to another log directory; trying again",
-					"topic", mv.p.topic, "partition", mv.p.index, "error", mv.failed)
-			}
-		case progress:
-			wait = 0
-		default:
-			wait = min(wait, idleMove)
-		}
+		wait = min(wait, ms.runStage(m.advanceMove, mv))
+	}
+	wait = min(wait, ms.runSideBySide(m.completeMove, func(mv *move) bool { return mv.caughtUp }))
+	if m.ticker.ctx.Err() != nil {
+		return 0, false
 	}
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -237,6 +219,56 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 		return 0, false
 	}
 	return wait, true
+}
+
+func (ms *moves) list() []*move {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return slices.Collect(maps.Values(ms.inProgress))
+}
+
+// moveStage is a part of a move. The done result is true if the move is over: it is complete, the
+// replica was removed, or one of the two logs has failed.
+type moveStage func(*move) (done, progress bool, err error)
+
+// runSideBySide is like runStage for all moves that are ready for the stage.
+func (ms *moves) runSideBySide(stage moveStage, isReady func(*move) bool) (wait time.Duration) {
+	ready := lists.Filter(ms.list(), isReady)
+	waits := make([]time.Duration, len(ready))
+	logio.Parallel(len(ready), ms.manager.o.Dirs.SideBySide(), func(i int) { waits[i] = ms.runStage(stage, ready[i]) })
+	return slices.Min(append(waits, time.Second))
+}
+
+// runStage runs a stage of a move, unless the move pauses after an error. It returns how long the
+// move can wait for the next step.
+func (ms *moves) runStage(stage moveStage, mv *move) (wait time.Duration) {
+	m := ms.manager
+	now := m.now()
+	if m.ticker.ctx.Err() != nil || now.Before(mv.until) {
+		return mv.until.Sub(now)
+	}
+	done, progress, err := m.runUnlessHung(stage, mv)
+	if err == nil && mv.failed != "" && (done || progress) {
+		mv.failed = ""
+		m.failures.Clear(health.LogMoveFailed, mv.p.subject())
+	}
+	switch {
+	case done || errors.Is(err, context.Canceled):
+		ms.end(mv)
+		return 0 // Another move of this replica may have been waiting for this one to end.
+	case err != nil:
+		mv.until = now.Add(time.Second)
+		m.failures.Note(health.LogMoveFailed, mv.p.subject(), err.Error())
+		if mv.failed != err.Error() {
+			mv.failed = err.Error()
+			m.logger.Warn("cannot move a replica to another log directory; trying again",
+				"topic", mv.p.topic, "partition", mv.p.index, "error", mv.failed)
+		}
+		return time.Second
+	case progress:
+		return 0
+	}
+	return idleMove
 }
 
 func (ms *moves) end(mv *move) {
@@ -254,39 +286,53 @@ const moveBytes = 1 << 20
 // the loss, and would be mistaken for a complete log.
 var errHole = errors.New("segments of the log were removed; the move waits until the partition has a leader")
 
-// advanceUnlessHung is like advanceMove, but returns errDiskHung if the source or the target disk
-// hangs.
-func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
+// runUnlessHung runs a stage of a move, but returns errDiskHung if the source or the target disk
+// hangs. The stage works on a copy of mv, because it may continue after this call.
+func (m *Manager) runUnlessHung(stage moveStage, mv *move) (bool, bool, error) {
 	var target *vfs.Watchdog
 	if f := m.o.Dirs.Future(mv.p.topic, mv.p.index); f != nil {
 		target = f.Watchdog()
 	}
 	var done, progress bool
 	var err error
-	if !unlessHung(&mv.p.copying, func() { done, progress, err = m.advanceMove(mv) }, mv.p.watchdog(), target) {
+	next := *mv
+	if !unlessHung(&mv.p.copying, func() { done, progress, err = stage(&next) }, mv.p.watchdog(), target) {
 		m.reportStuckSwitch(mv.p)
 		return false, false, errDiskHung
 	}
+	*mv = next
 	return done, progress, err
 }
 
-// advanceMove does one step of moving a replica to another log directory. The done result is true
-// if the move is over: it is complete, the replica was removed, or one of the two logs has failed.
-func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
-	p := mv.p
-	l, f := p.log.Load(), m.o.Dirs.Future(p.topic, p.index)
+// logsOfMove returns the log of a moving replica and its future log. Both are nil if the move is
+// over.
+func (m *Manager) logsOfMove(p *Partition) (l, f *log.Log) {
+	l, f = p.log.Load(), m.o.Dirs.Future(p.topic, p.index)
 	if l == nil || f == nil || p.role.Load().gone {
-		return true, false, nil
+		return nil, nil
 	}
 	if err := errors.Join(l.Err(), f.Err()); err != nil {
 		if f.Err() != nil {
 			m.logger.Error("replica not moved: the new log directory has failed",
 				"topic", p.topic, "partition", p.index, "error", err.Error())
 		}
+		return nil, nil
+	}
+	return l, f
+}
+
+// beginMove makes the future log a prefix of the replica's log.
+func (m *Manager) beginMove(mv *move) (done, progress bool, err error) {
+	l, f := m.logsOfMove(mv.p)
+	if l == nil {
 		return true, false, nil
 	}
+	return false, false, mv.align(l, f)
+}
+
+func (mv *move) align(l, f *log.Log) error {
 	if _, found := l.Hole(); found {
-		return false, false, errHole
+		return errHole
 	}
 	f.SetConfig(l.Config().ForFuture())
 	// For a compacted topic, discard a future log that is left from before a restart. Its disk may
@@ -295,23 +341,51 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	// back.
 	if !mv.begun && l.Config().CleanupCompact && f.EndOffset() > l.StartOffset() {
 		if err := resetFuture(l, f); err != nil {
-			return false, false, err
+			return err
 		}
 	}
 	mv.begun = true
-	if err := alignFuture(l, f); err != nil {
+	return alignFuture(l, f)
+}
+
+// advanceMove copies the next chunk of a replica to its future log.
+func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
+	mv.caughtUp = false
+	l, f := m.logsOfMove(mv.p)
+	if l == nil {
+		return true, false, nil
+	}
+	if err := mv.align(l, f); err != nil {
 		return false, false, err
 	}
-	if f.EndOffset() < l.EndOffset() {
-		n, err := copyOnce(l, f)
-		m.throttles.moves.record(n, m.now())
-		return false, n > 0, err
+	// Compare with the end from before the copy. A busy log always has newer records afterwards.
+	end := l.EndOffset()
+	progress, err = m.copyChunk(l, f)
+	mv.caughtUp = err == nil && f.EndOffset() >= end
+	return false, progress, err
+}
+
+func (m *Manager) copyChunk(l, f *log.Log) (copied bool, err error) {
+	if f.EndOffset() >= l.EndOffset() {
+		return false, nil
+	}
+	n, err := copyOnce(l, f)
+	m.throttles.moves.record(n, m.now())
+	return n > 0, err
+}
+
+// completeMove replaces a replica's log with its future log, which has just caught up.
+func (m *Manager) completeMove(mv *move) (done, progress bool, err error) {
+	mv.caughtUp = false
+	l, f := m.logsOfMove(mv.p)
+	if l == nil {
+		return true, false, nil
 	}
 	// Sync the copy while appends still run. Replacing the log with the copy blocks appends, and
 	// should have little left to sync.
 	if err := f.Flush(f.EndOffset()); err != nil {
 		return false, false, err
 	}
-	moved, err := m.finishMove(p, l)
+	moved, err := m.finishMove(mv.p, l)
 	return moved, false, err
 }

@@ -100,11 +100,15 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	}
 	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
 	defer p.switchingTo.Store(nil)
-	// Check again that the future log has caught up, now that appends, truncations and
-	// DeleteRecords are blocked. The caller checked without a lock, and the switch would lose any
-	// record appended since. If the future log is behind, return and let it catch up without the
-	// lock, so that clients never wait for copying.
-	if err := alignFuture(l, f); err != nil || f.EndOffset() != l.EndOffset() {
+	// Copy the records that were appended while the caller flushed the future log, now that appends,
+	// truncations and DeleteRecords are blocked. Otherwise a log that gets a record more often than
+	// its disk can sync would never move. If more than two chunks are missing, return and let the
+	// future log catch up without the lock, so that clients never wait long for copying.
+	err := alignFuture(l, f)
+	for chunks := 0; chunks < 2 && err == nil; chunks++ {
+		_, err = m.copyChunk(l, f)
+	}
+	if err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
 	moved, err := m.moves.promote(p.topic, p.index)
