@@ -15,7 +15,7 @@ import (
 func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.Image) {
 	for r := range delta.Configs() {
 		if r.Kind == metadata.TopicConfig {
-			if t := m.topics[r.Name]; t != nil {
+			if t := m.topics.get(r.Name); t != nil {
 				m.setConfig(jobs, t, image)
 			}
 		}
@@ -30,7 +30,7 @@ func (m *Manager) Reconfigure() {
 	defer m.publishing.Unlock()
 	m.setRates()
 	jobs := &round{}
-	for _, t := range m.topics {
+	for t := range m.topics.all() {
 		m.setConfig(jobs, t, m.current.Load())
 	}
 	m.workers.run(jobs, m.o.DiskTimeout)
@@ -68,10 +68,7 @@ func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
 	m.readConfig(t, image)
 	c := t.config
-	for _, p := range t.partitions {
-		if p == nil {
-			continue
-		}
+	for p := range t.replicas() {
 		if p.trySetConfig(c) {
 			m.configChanged(p)
 			continue

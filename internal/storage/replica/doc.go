@@ -27,7 +27,7 @@
 // on several disks must use [OnDisk], so that one hung disk does not block the others.
 //
 // The lock order is Manager.publishing, Manager.lockReplica, Partition.futureMu, Partition.epochMu,
-// Partition.roleMu, Manager.mu, moves.mu or leader.mu, and then the locks of the log.
+// Partition.roleMu, moves.mu or leader.mu, and then the locks of the log.
 //
 // # Vocabulary
 //

@@ -139,17 +139,16 @@ type Manager struct {
 	o      Options
 	logger *slog.Logger
 
-	// The publishing mutex serializes Publish and Reconfigure. Only these two methods change the
-	// fields that mu guards, so they may read those fields without locking mu.
+	// The publishing mutex serializes Publish and Reconfigure. Only these two methods change
+	// topics and byID.
 	//
 	// A holder of the publishing mutex waits at most Options.DiskTimeout for a disk, except in the
 	// first call of Publish.
 	publishing sync.Mutex
 	workers    workers
 
-	mu     sync.RWMutex
-	topics map[string]*topic
-	byID   map[metadata.UUID]*topic
+	topics topicIndex[string]
+	byID   topicIndex[metadata.UUID]
 
 	current    atomic.Pointer[metadata.Image] // current is the most recently published image.
 	proposals  proposals
@@ -176,20 +175,6 @@ type Manager struct {
 	anyStaysOut atomic.Bool
 }
 
-// topic is a topic of which this broker has at least one replica.
-type topic struct {
-	name string
-	id   metadata.UUID
-	// partitions is indexed by partition number. An entry is nil if this broker has no replica of
-	// the partition.
-	partitions []*Partition
-	config     *TopicConfig
-	// invalid holds the error if the topic's settings are invalid. The config field then holds
-	// fallback settings.
-	invalid atomic.Pointer[error]
-	traffic Traffic
-}
-
 var _ metadata.Publisher = (*Manager)(nil)
 
 // NewManager returns a Manager that has no partitions until the first Publish. The caller must call
@@ -201,7 +186,7 @@ func NewManager(o Options) *Manager {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	m := &Manager{o: o, logger: o.Logger, topics: make(map[string]*topic), byID: make(map[metadata.UUID]*topic)}
+	m := &Manager{o: o, logger: o.Logger}
 	m.tiered.set = make(map[*Partition]struct{})
 	m.workers = workers{manager: m, last: map[ident.TopicPartition]*job{}, lanes: map[laneKey]*lane{}}
 	m.start()
@@ -211,9 +196,7 @@ func NewManager(o Options) *Manager {
 // Partition returns this broker's replica of a partition. If the partition exists but this broker
 // has no replica of it, the error wraps ErrNotLeader.
 func (m *Manager) Partition(topic string, partition int32) (*Partition, error) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if p := m.topics[topic].find(partition); p != nil {
+	if p := m.topics.get(topic).find(partition); p != nil {
 		return p, nil
 	}
 	if image := m.current.Load(); image != nil && image.Partition(topic, partition) != nil {
@@ -224,10 +207,7 @@ func (m *Manager) Partition(topic string, partition int32) (*Partition, error) {
 
 // PartitionByID is like Partition, but finds the topic by its id.
 func (m *Manager) PartitionByID(id metadata.UUID, partition int32) (*Partition, error) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	t := m.byID[id]
-	if p := t.find(partition); p != nil {
+	if p := m.byID.get(id).find(partition); p != nil {
 		return p, nil
 	}
 	image := m.current.Load()
@@ -243,36 +223,18 @@ func (m *Manager) PartitionByID(id metadata.UUID, partition int32) (*Partition, 
 // All calls f for every partition, without holding a lock. The order is unspecified, except that
 // with Options.Inline the partitions are sorted by name.
 func (m *Manager) All(f func(*Partition)) {
-	m.mu.RLock()
 	var all []*Partition
-	for _, t := range m.topics {
-		for _, p := range t.partitions {
-			if p != nil && p.begun.Load() {
+	for t := range m.topics.all() {
+		for p := range t.replicas() {
+			if p.begun.Load() {
 				all = append(all, p)
 			}
 		}
 	}
-	m.mu.RUnlock()
 	if m.o.Inline { // Simulations need a repeatable order.
 		slices.SortFunc(all, (*Partition).compare)
 	}
 	for _, p := range all {
 		f(p)
 	}
-}
-
-// find returns this broker's replica of the partition, or nil if there is none or it has not been
-// given a role yet.
-func (t *topic) find(partition int32) *Partition {
-	if p := t.at(partition); p != nil && p.begun.Load() {
-		return p
-	}
-	return nil
-}
-
-func (t *topic) at(partition int32) *Partition {
-	if t == nil || partition < 0 || int(partition) >= len(t.partitions) {
-		return nil
-	}
-	return t.partitions[partition]
 }

@@ -63,18 +63,14 @@ func (m *Manager) whyOffline(p *Partition) string {
 
 // invalidConfigs returns the errors of the topics that have invalid settings and a replica here.
 func (m *Manager) invalidConfigs() map[string]error {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
 	found := map[string]error{}
-	for name, t := range m.topics {
+	for t := range m.topics.all() {
 		err := t.invalid.Load()
 		if err == nil {
 			continue
 		}
-		for _, p := range t.partitions {
-			if p != nil {
-				found[name] = *err
-			}
+		for range t.replicas() {
+			found[t.name] = *err
 		}
 	}
 	return found

@@ -79,11 +79,11 @@ func (m *Manager) prepare(delta *metadata.Delta) (steps, removed []*step) {
 		}
 		for _, index := range td.Changed() {
 			mp := td.New.Partitions[index]
-			t := m.byID[td.New.ID]
+			t := m.byID.get(td.New.ID)
 			if mp.IsReplica(m.o.NodeID) {
 				steps = append(steps, &step{m.replicaOf(td.New, index), mp})
 			} else if p := t.at(index); p != nil {
-				m.put(t, index, nil)
+				t.put(index, nil)
 				removed = append(removed, &step{p: p})
 			}
 		}
@@ -93,49 +93,32 @@ func (m *Manager) prepare(delta *metadata.Delta) (steps, removed []*step) {
 
 // replicaOf returns this broker's replica of a partition, and adds it if necessary.
 func (m *Manager) replicaOf(mt *metadata.Topic, index int32) *Partition {
-	t := m.byID[mt.ID]
+	t := m.byID.get(mt.ID)
 	if t == nil {
 		t = &topic{name: mt.Name, id: mt.ID}
 		m.readConfig(t, m.current.Load())
-		m.mu.Lock()
-		m.topics[t.name], m.byID[t.id] = t, t
-		m.mu.Unlock()
+		m.topics.put(t.name, t)
+		m.byID.put(t.id, t)
 	}
 	p := t.at(index)
 	if p == nil {
 		p = &Partition{topic: t.name, id: t.id, index: index, nodeID: m.o.NodeID, manager: m, traffic: &t.traffic}
 		p.config.Store(t.config)
 		p.role.Store(&role{leaderID: metadata.NoLeader, leaderEpoch: -1})
-		m.put(t, index, p)
+		t.put(index, p)
 	}
 	return p
 }
 
-// put adds a partition, or removes it if p is nil.
-func (m *Manager) put(t *topic, index int32, p *Partition) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for len(t.partitions) <= int(index) {
-		t.partitions = append(t.partitions, nil)
-	}
-	t.partitions[index] = p
-}
-
 func (m *Manager) deleteTopic(mt *metadata.Topic) (removed []*step) {
-	t := m.byID[mt.ID]
+	t := m.byID.get(mt.ID)
 	if t == nil {
 		return nil
 	}
-	m.mu.Lock()
-	delete(m.byID, t.id)
-	if m.topics[t.name] == t {
-		delete(m.topics, t.name)
-	}
-	m.mu.Unlock()
-	for _, p := range t.partitions {
-		if p != nil {
-			removed = append(removed, &step{p: p})
-		}
+	m.byID.remove(t.id, t)
+	m.topics.remove(t.name, t)
+	for p := range t.replicas() {
+		removed = append(removed, &step{p: p})
 	}
 	return removed
 }
