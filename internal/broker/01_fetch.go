@@ -114,7 +114,7 @@ func (f *servedFetch) MaxBytes(follower bool) int {
 	if follower || !f.b.quotas.fetched.IsOn() {
 		return maxBytes
 	}
-	most, limited := f.b.quotas.fetched.Most(quotaClient(f.Request))
+	most, limited := f.b.quotas.fetched.Most(&accountsOf(f.Request).fetched, quotaClient(f.Request), f.b.now())
 	if !limited {
 		return maxBytes
 	}
@@ -133,7 +133,7 @@ func (f *servedFetch) Throttle(follower bool, size int) (throttleMs int32, send 
 	if !f.b.quotas.fetched.IsOn() {
 		return 0, true
 	}
-	wait, send := f.b.quotas.fetched.Ask(quotaClient(f.Request), float64(size), f.b.now())
+	wait, send := f.b.quotas.fetched.Ask(&accountsOf(f.Request).fetched, quotaClient(f.Request), float64(size), f.b.now())
 	return int32(wait.Milliseconds()), send
 }
 
@@ -145,7 +145,7 @@ func (f *servedFetch) Client() convert.Client {
 // CountConversion implements [fetch.OldRequest].
 func (f *servedFetch) CountConversion(took time.Duration, size int) (throttleMs int32) {
 	forWork := workQuota{f.b.quotas.worked, f.b.now}.Count(f.Request, took)
-	forBytes := f.b.quotas.fetched.Count(quotaClient(f.Request), float64(size), f.b.now())
+	forBytes := f.b.quotas.fetched.Count(&accountsOf(f.Request).fetched, quotaClient(f.Request), float64(size), f.b.now())
 	return int32(max(forWork, forBytes).Milliseconds())
 }
 

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/network/quota"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
@@ -97,7 +96,7 @@ func (p *produceState) Decode(body []byte, frame *wire.Frame) (err error) {
 // connState is the broker's state for one connection.
 type connState struct {
 	gaps      sequenceGaps
-	produced  quota.Account
+	accounts  quotaAccounts
 	writable  permission
 	postponed *postponedAppends // batches waiting to be appended together, or nil
 	commits   commitSeries      // decides which offset commits are audited

@@ -60,6 +60,18 @@ func quotaClient(r *server.Request) quota.Client {
 	return quota.Client{User: user, ID: r.ClientID}
 }
 
+// quotaAccounts caches the quotas of a connection's client.
+type quotaAccounts struct{ produced, fetched, worked quota.Account }
+
+// accountsOf returns the accounts of a request's connection. Only the connections of a broker's
+// listeners keep theirs.
+func accountsOf(r *server.Request) *quotaAccounts {
+	if state, ok := r.Conn.State.(*connState); ok {
+		return &state.accounts
+	}
+	return new(quotaAccounts)
+}
+
 // countProduced charges a Produce request to the client's quota, and mutes the connection if the
 // quota is exceeded. It returns the throttle time for the response.
 func (p *produceState) countProduced() (throttleMs int32) {
@@ -95,7 +107,7 @@ func (t *postponedAppends) count() {
 func (p *produceState) count(bytes float64) (throttleMs int32) {
 	r := &p.request
 	var wait time.Duration
-	wait, p.room = p.b.quotas.produced.CountWithRoom(&p.conn().produced, quotaClient(r), bytes, p.counted)
+	wait, p.room = p.b.quotas.produced.CountWithRoom(&accountsOf(r).produced, quotaClient(r), bytes, p.counted)
 	if wait > 0 {
 		r.Conn.Mute(wait)
 	}
@@ -113,7 +125,7 @@ func (b *Broker) countShared(r *server.Request, fetched []share.Fetched) (thrott
 	for _, f := range fetched {
 		size += len(f.Records)
 	}
-	wait := b.quotas.fetched.Count(quotaClient(r), float64(size), b.now())
+	wait := b.quotas.fetched.Count(&accountsOf(r).fetched, quotaClient(r), float64(size), b.now())
 	if wait > 0 {
 		r.Conn.Mute(wait)
 	}
@@ -132,7 +144,7 @@ func (q workQuota) Count(r *server.Request, took time.Duration) time.Duration {
 	if isInternode(kmsg.Key(r.Key)) {
 		return 0
 	}
-	return q.Meter.Count(quotaClient(r), 100*took.Seconds(), q.now())
+	return q.Meter.Count(&accountsOf(r).worked, quotaClient(r), 100*took.Seconds(), q.now())
 }
 
 // isInternode reports whether the API with this key is used only between nodes, and not by clients.

@@ -41,7 +41,7 @@ func (b *Broker) registryClientAPI(serve RegistryClients) api {
 // client can name any topic here, so the request must store nothing that Produce would refuse.
 func (b *Broker) admitRegistryClient(r *server.Request, req *sequencer.Request) (topic string, err error) {
 	if len(req.Batch) > 0 && b.quotas.produced.IsOn() {
-		if wait := b.quotas.produced.Count(quotaClient(r), float64(r.Size()), b.now()); wait > 0 {
+		if wait := b.quotas.produced.Count(&accountsOf(r).produced, quotaClient(r), float64(r.Size()), b.now()); wait > 0 {
 			r.Conn.Mute(wait)
 		}
 	}

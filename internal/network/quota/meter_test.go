@@ -13,25 +13,25 @@ func ofAll(limit float64) Limits { return Limits{{User: Part{Default: true}}: li
 
 func TestMeterThrottlesAboveTheQuota(t *testing.T) {
 	m, ann, bob := NewMeter(kafkas, 0), Client{"ann", "a"}, Client{"bob", "a"}
-	if m.IsOn() || m.Count(ann, 1e12, begin) != 0 {
+	if m.IsOn() || m.Count(new(Account), ann, 1e12, begin) != 0 {
 		t.Error("there is a limit without a quota")
 	}
 	m.setLimits(ofAll(100))
-	if wait := m.Count(ann, 1500, begin); !m.IsOn() || wait != 5*time.Second {
+	if wait := m.Count(new(Account), ann, 1500, begin); !m.IsOn() || wait != 5*time.Second {
 		t.Errorf("ann waits %v", wait)
 	}
-	if wait := m.Count(Client{"ann", "b"}, 100, begin); wait != 6*time.Second {
+	if wait := m.Count(new(Account), Client{"ann", "b"}, 100, begin); wait != 6*time.Second {
 		t.Errorf("another client of ann waits %v", wait)
 	}
-	if wait := m.Count(bob, 1000, begin); wait != 0 {
+	if wait := m.Count(new(Account), bob, 1000, begin); wait != 0 {
 		t.Errorf("bob waits %v", wait)
 	}
 	m.setLimits(ofAll(160)) // applies immediately, and earlier usage still counts
-	if wait := m.Count(ann, 0, begin); wait != 0 {
+	if wait := m.Count(new(Account), ann, 0, begin); wait != 0 {
 		t.Errorf("with a higher quota ann waits %v", wait)
 	}
 	m.setLimits(nil)
-	if m.IsOn() || m.Count(ann, 1e12, begin) != 0 {
+	if m.IsOn() || m.Count(new(Account), ann, 1e12, begin) != 0 {
 		t.Error("there is a limit after the quota was removed")
 	}
 }
@@ -41,7 +41,7 @@ func TestMeterThrottlesAboveTheQuota(t *testing.T) {
 func TestRefusedAskIsNotCharged(t *testing.T) {
 	m, ann := NewMeter(kafkas, 0), Client{User: "ann"}
 	m.setLimits(ofAll(100))
-	if most, ok := m.Most(ann); most != 1000 || !ok {
+	if most, ok := m.Most(new(Account), ann, begin); most != 1000 || !ok {
 		t.Errorf("at most %v at once, %v", most, ok)
 	}
 	for _, step := range []struct {
@@ -59,7 +59,7 @@ func TestRefusedAskIsNotCharged(t *testing.T) {
 		{3000, 60 * time.Second, false},
 		{1, 30*time.Second + 10*time.Millisecond, false},
 	} {
-		if wait, ok := m.Ask(ann, step.value, begin); wait != step.wait || ok != step.ok {
+		if wait, ok := m.Ask(new(Account), ann, step.value, begin); wait != step.wait || ok != step.ok {
 			t.Errorf("asked for %v: %v, %v, want %v, %v", step.value, wait, ok, step.wait, step.ok)
 		}
 	}
@@ -68,7 +68,7 @@ func TestRefusedAskIsNotCharged(t *testing.T) {
 func TestThrottleTimeIsCapped(t *testing.T) {
 	m := NewMeter(kafkas, time.Second)
 	m.setLimits(ofAll(1))
-	if wait := m.Count(Client{User: "ann"}, 1e6, begin); wait != time.Second {
+	if wait := m.Count(new(Account), Client{User: "ann"}, 1e6, begin); wait != time.Second {
 		t.Errorf("it waits %v", wait)
 	}
 }
@@ -79,7 +79,7 @@ func TestMeterForgetsIdleClients(t *testing.T) {
 	m.setLimits(ofAll(1))
 	for i := range kit.Size(10_000, 100_000) {
 		// This simulates 1000 different users per quota window of 11 seconds.
-		m.Count(Client{User: strconv.Itoa(i)}, 1, begin.Add(time.Duration(i)*11*time.Millisecond))
+		m.Count(new(Account), Client{User: strconv.Itoa(i)}, 1, begin.Add(time.Duration(i)*11*time.Millisecond))
 	}
 	if n := len(m.rates); n > 3000 {
 		t.Errorf("%d rates", n)
@@ -124,15 +124,37 @@ func TestAccountChangesNoWait(t *testing.T) {
 	}
 }
 
+// With its account, a request takes no lock that clients with other quotas need.
+func TestAccountNeedsNoLockOfTheMeter(t *testing.T) {
+	m, ann := NewMeter(kafkas, 0), Client{User: "ann"}
+	m.setLimits(ofAll(100))
+	var account Account
+	m.Count(&account, ann, 500, begin)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.limitsMu.Lock()
+	defer m.limitsMu.Unlock()
+	waits := make(chan time.Duration)
+	go func() {
+		most, _ := m.Most(&account, ann, begin)
+		wait, _ := m.Ask(&account, ann, most, begin)
+		waits <- wait
+	}()
+	if wait := kit.Receive(t, "the throttle time", waits); wait != 5*time.Second {
+		t.Errorf("ann waits %v, want 5s", wait)
+	}
+}
+
 func BenchmarkCount(b *testing.B) {
 	for name, limits := range map[string]Limits{"off": nil, "on": ofAll(1e12)} {
 		b.Run(name, func(b *testing.B) {
 			m, c, now := NewMeter(kafkas, 0), Client{"ann", "app"}, begin
 			m.setLimits(limits)
+			var account Account
 			b.ReportAllocs()
 			for b.Loop() {
 				now = now.Add(time.Microsecond)
-				m.Count(c, 100, now)
+				m.Count(&account, c, 100, now)
 			}
 		})
 	}

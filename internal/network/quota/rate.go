@@ -22,9 +22,6 @@ type Rate struct {
 	samples []sample
 	at      int     // index of the current sample
 	others  float64 // sum of all samples but the current one, including expired samples
-	// removed is set when the Meter stops tracking this rate. A connection that has cached the
-	// pointer must then look its client's rate up again.
-	removed bool
 }
 
 type sample struct {
