@@ -198,7 +198,6 @@ func (p *produceState) awaitPartition(
 	await func(int64, int32, func(error)) func() bool, info replica.Appended,
 	out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic,
 ) {
-	p.shared = true
 	// The response is sent when p.uncommitted drops to zero. Increment it before registering the
 	// callback, which decrements it and may run at once. Otherwise the producer could see a success
 	// before its records are as durable as acks demands.
@@ -388,10 +387,15 @@ func failedPartition(partition int32, code int16) kmsg.ProduceResponseTopicParti
 // disconnects, partitions that are not committed get REQUEST_TIMED_OUT. Their records stay in the
 // log.
 func (p *produceState) startTimeout(timeout time.Duration) {
-	p.request.OnClose(p.expire)
+	p.request.OnClose(p.onExpiry)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.timer = time.AfterFunc(timeout, p.expire)
+	p.isTimed = true
+	if p.timer == nil {
+		p.timer = time.AfterFunc(timeout, p.onExpiry)
+	} else {
+		p.timer.Reset(timeout)
+	}
 }
 
 // expire sets REQUEST_TIMED_OUT for the partitions whose records are not committed yet. It reads
@@ -415,8 +419,8 @@ func (p *produceState) done() {
 		return
 	}
 	p.mu.Lock()
-	if p.timer != nil {
-		p.timer.Stop()
+	if p.isTimed && !p.timer.Stop() {
+		p.shared = true // expire may still be running
 	}
 	p.mu.Unlock()
 	if p.Version < produceWithBatches {

@@ -5,11 +5,17 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // flow is a producer with acks=all and a consumer, which have a replicated topic for themselves.
@@ -98,4 +104,28 @@ func BenchmarkReplicatedBatches(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	passBatches(b, flows, b.N)
+}
+
+// The memory and the timer of a request that has waited for its commit serve later requests. Each
+// of those must get its own timeout, and its own result.
+func TestReusedProduceHasItsOwnTimeout(t *testing.T) {
+	c := startCluster(t, 2, time.Hour)
+	c.createTopic("t", 1, 1, 2)
+	c.createTopic("stalled", 1, 1, 2)
+	client := c.brokers[0].dial()
+	expect := func(topic string, timeoutMs int32, want int16) {
+		t.Helper()
+		req := produceRequest(12, topic, 0, -1, batch("x"))
+		req.TimeoutMillis = timeoutMs
+		if got := kit.Do[*kmsg.ProduceResponse](client.Conn, req).Topics[0]; got.Topic != topic || got.Partitions[0].ErrorCode != want {
+			t.Fatalf("got %+v, want the topic %s with the code %d", got, topic, want)
+		}
+	}
+	for range 20 {
+		expect("t", math.MaxInt32, 0)
+	}
+	c.brokers[1].manager.Close()
+	for range 20 {
+		expect("stalled", 1, kerr.RequestTimedOut.Code)
+	}
 }

@@ -15,8 +15,7 @@ import (
 // produceState is a Produce request with the state of its processing. The decoded request and its
 // [server.Request] are both fields, so they need only one allocation.
 //
-// The struct is reused for the next request if the response is sent before the handler returns.
-// That is usual for partitions with one replica.
+// The struct is reused for a later request, unless a callback may still run after the response.
 type produceState struct {
 	kmsg.ProduceRequest
 	memory  int // size of the decoded request in bytes
@@ -43,10 +42,13 @@ type produceState struct {
 	caughtUp bool
 	shared   bool // a callback may use this struct after the response, so it must not be reused
 
-	// mu guards waits and timer. It also guards resp.Brokers until all batches are written.
+	// mu guards waits, timer and isTimed. It also guards resp.Brokers until all batches are written.
 	mu    sync.Mutex
 	waits []commitWait
-	timer *time.Timer
+	// timer calls onExpiry. It is kept for the next request; isTimed says whether this one uses it.
+	timer    *time.Timer
+	isTimed  bool
+	onExpiry func() // the method value of expire, which would otherwise be allocated for each request
 }
 
 // newProduceState returns a produceState from the pool, or allocates one if the pool is empty.
@@ -54,7 +56,9 @@ func (b *Broker) newProduceState() kmsg.Request {
 	if p, ok := b.produces.Get().(*produceState); ok {
 		return p
 	}
-	return &produceState{b: b}
+	p := &produceState{b: b}
+	p.onExpiry = p.expire
+	return p
 }
 
 // maxReused is the largest decoded request that is kept for reuse, in bytes.
@@ -65,6 +69,13 @@ func (p *produceState) reuse() {
 	if p.shared || p.memory > maxReused {
 		return
 	}
+	// The closing of the connection calls expire, but only if it precedes the response. It cancels
+	// the context first. So if the context is still alive now, expire is not called.
+	if p.isTimed && p.request.Conn.Context().Err() != nil {
+		return
+	}
+	clear(p.waits)
+	p.waits, p.isTimed = p.waits[:0], false
 	for i := range p.Topics { // drop references into the request's buffer, which may be large
 		t := &p.Topics[i]
 		t.Topic, p.resp.Topics[i].Topic = "", ""
