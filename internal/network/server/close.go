@@ -46,25 +46,26 @@ func (s *Server) Close(ctx context.Context) error {
 func (s *Server) closeIdleLoop() {
 	for {
 		idle := s.limits.Load().idle
-		if !clock.Sleep(s.ctx, min(max(idle/4, 10*time.Millisecond), 10*time.Second)) {
+		pause := min(max(idle/4, 10*time.Millisecond), 10*time.Second)
+		if !clock.Sleep(s.ctx, pause) {
 			return
 		}
 		s.mu.Lock()
 		s.quotas.removeExpired(time.Now())
+		conns := slices.Collect(maps.Keys(s.conns))
 		s.mu.Unlock()
-		before := int64(time.Since(s.began) - idle)
-		s.mu.Lock()
-		var expired []*Conn
-		for c := range s.conns {
+		now := time.Since(s.began)
+		for _, c := range conns {
 			// Check allSent before loading c.active. A writer updates c.active before allSent
 			// becomes true, so a connection that has just finished a long write never looks idle.
-			if c.replies.allSent() && c.active.Load() < before {
-				expired = append(expired, c)
+			allSent := c.replies.allSent()
+			silence := now - time.Duration(c.active.Load())
+			switch {
+			case allSent && silence > idle:
+				c.close("idle")
+			case !allSent && silence > pause:
+				c.out.renewIfRead()
 			}
-		}
-		s.mu.Unlock()
-		for _, c := range expired {
-			c.close("idle")
 		}
 	}
 }

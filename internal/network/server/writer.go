@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -67,7 +68,8 @@ type progressConn struct {
 	net.Conn
 	timeout func() time.Duration
 	raw     syscall.RawConn // nil if the connection has no file descriptor
-	timed   bool            // a deadline is set
+	timed   atomic.Bool     // a deadline is set
+	queued  int             // the socket's unacknowledged bytes at the last call of renewIfRead
 	copies  *copyBuffers
 	vectors net.Buffers
 	rawWriter
@@ -97,8 +99,21 @@ func newProgressConn(c net.Conn, copies *copyBuffers, timeout func() time.Durati
 }
 
 func (w *progressConn) renew() error {
-	w.timed = true
+	// Set the flag last. A writer that clears the deadline in between then clears it once more.
+	defer w.timed.Store(true)
 	return w.SetWriteDeadline(time.Now().Add(w.timeout()))
+}
+
+// renewIfRead extends the deadline of a write if the client has taken bytes since the last call.
+// The kernel wakes a blocked writer only when a third of the send buffer is free. That can be more
+// than a megabyte, for which a slow client may need longer than the timeout. Only closeIdleLoop
+// calls renewIfRead.
+func (w *progressConn) renewIfRead() {
+	queued := queuedBytes(w.Conn)
+	if queued != w.queued {
+		w.queued = queued
+		_ = w.renew()
+	}
 }
 
 // replies writes a batch of responses. Only the last response of the batch may contain file ranges.
@@ -181,11 +196,11 @@ type progressRaw struct {
 // timeout applies to each wait separately.
 func (r progressRaw) Write(f func(fd uintptr) (done bool)) error {
 	// Clear the deadline of an earlier write, which may have passed by now.
-	if r.w.timed {
+	if r.w.timed.Load() {
+		r.w.timed.Store(false)
 		if err := r.w.SetWriteDeadline(time.Time{}); err != nil {
 			return err
 		}
-		r.w.timed = false
 	}
 	r.w.current = f
 	defer func() { r.w.current = nil }()

@@ -1,6 +1,26 @@
 package server
 
-import "syscall"
+import (
+	"net"
+	"syscall"
+
+	"gregor/internal/protocol/wire"
+
+	"golang.org/x/sys/unix"
+)
+
+// queuedBytes returns how many bytes of the send buffer the client has not acknowledged, or 0 if
+// that is unknown.
+func queuedBytes(c net.Conn) (queued int) {
+	tcp := wire.TCP(c)
+	if tcp == nil {
+		return 0
+	}
+	if raw, err := tcp.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { queued, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
+	}
+	return queued
+}
 
 // cork makes the kernel send only full packets (TCP_CORK). It holds the state of set, to avoid an
 // allocation per call.

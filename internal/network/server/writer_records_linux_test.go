@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"syscall"
 	"testing"
@@ -150,4 +151,29 @@ func TestShortenedRangeFailsAfterEarlierResponses(t *testing.T) {
 			t.Errorf("the client got %.20q, want the earlier response", got)
 		}
 	}
+}
+
+// A client that reads less than the kernel needs to wake the writer still counts as progress. A
+// client that reads nothing does not.
+func TestReadingExtendsTheDeadlineOfABlockedWrite(t *testing.T) {
+	_, socket, client := connectedWriter(t)
+	renewals := 0
+	w := newProgressConn(socket.Conn, nil, func() time.Duration {
+		renewals++
+		return kit.Patience
+	})
+	_ = socket.SetWriteDeadline(time.Now().Add(200 * time.Millisecond))
+	if _, err := socket.Write(make([]byte, 64<<20)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("the buffers are not full: %v", err)
+	}
+	isRenewed := func() bool {
+		before := renewals
+		w.renewIfRead()
+		return renewals > before
+	}
+	kit.Until(t, "the deadline stays", func() bool { return !isRenewed() })
+	kit.Until(t, "the deadline is extended", func() bool {
+		_, _ = client.Read(make([]byte, 32<<10))
+		return isRenewed()
+	})
 }
