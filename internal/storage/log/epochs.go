@@ -17,7 +17,7 @@ import (
 //
 // A new epoch is added in memory only, so an election causes no disk write. This is safe because a
 // flush saves the file before it advances the recovery point, and recovery reads the epochs of all
-// later batches. A truncation updates the file immediately.
+// later batches. A truncation updates the file immediately if the file lists a removed epoch.
 type epochs struct {
 	fs   vfs.FS
 	path string
@@ -173,9 +173,20 @@ func (c *epochs) found(epoch int32, offset int64) {
 	}
 }
 
-// truncateFromEnd removes the epochs that start at or after the log's new end.
+// truncateFromEnd removes the epochs that start at or after the log's new end. It leaves the file
+// alone if the file merely lacks the latest of the remaining epochs, as it does after each
+// election.
 func (c *epochs) truncateFromEnd(end int64) error {
-	return c.store(before(c.entries(), end))
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	list := before(c.entries(), end)
+	if len(c.saved) > len(list) || !slices.Equal(c.saved, list[:len(c.saved)]) {
+		if err := c.write(list); err != nil {
+			return err
+		}
+	}
+	c.publish(list)
+	return nil
 }
 
 // forgetFromEnd is like truncateFromEnd, but does not write the file. Open uses it to drop a final

@@ -69,9 +69,9 @@ type Options struct {
 	// disk. It may be nil.
 	SlowRoll func(timestampMs int64)
 
-	// Lowered must durably checkpoint the log's recovery point and compaction progress. A
-	// truncation calls it, with the log locked, after lowering these offsets and before changing
-	// any file. It may be nil.
+	// Lowered must ensure that no durable checkpoint exceeds the log's recovery point or compaction
+	// progress. A truncation calls it, with the log locked, after lowering these offsets and before
+	// changing any file. It may be nil.
 	Lowered func(l *Log) error
 
 	// Failed is called once, when an I/O error takes the log offline.

@@ -144,15 +144,20 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 	if err := l.removeSnapshots(func(offset int64) bool { return offset > first }); err != nil {
 		return err
 	}
-	if err := l.fs.SyncDir(l.dir); err != nil {
-		return err
-	}
 	// Segments are removed by renaming their files, and a power failure may undo any of the renames
-	// that are not synced. Recovery detects a gap between segments, but cannot detect that the
-	// first segment is missing. So remove the first segment only after the others are durably gone.
-	later := slices.Clone(list[1:])
-	slices.Reverse(later)
-	for _, group := range [][]*segment{later, list[:1]} {
+	// that are not synced. Recovery detects a gap between segments, but only if no snapshot hides
+	// it, and cannot detect that the first segment is missing. So the snapshots go first, then the
+	// later segments, and the first segment only after the others are durably gone.
+	groups := [][]*segment{list}
+	if len(list) > 1 {
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
+		later := slices.Clone(list[1:])
+		slices.Reverse(later)
+		groups = [][]*segment{later, list[:1]}
+	}
+	for _, group := range groups {
 		if err := drop(group); err != nil {
 			return err
 		}

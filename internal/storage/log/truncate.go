@@ -236,6 +236,7 @@ func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	if err := l.lowerPoint(end); err != nil {
 		return l.truncationNotBegun(err)
 	}
+	skipsAhead := offset > list[0].base && list[0].writtenBytes() == 0
 	l.lowerEnd(end)
 	if err := drop(list); err != nil {
 		return l.truncateFailed(err)
@@ -253,9 +254,17 @@ func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	l.start.Store(offset)
 	l.highWatermark.Store(offset)
 	l.end.Store(offset)
-	if err == nil {
-		err = l.syncNames()
+	// A new replica usually skips ahead to its leader's log start. That needs no sync, because the
+	// log has never had anything durable. The recovery point stays at 0, and the first flush syncs
+	// the names. A power failure before that flush may bring back the old, empty segment. Recovery
+	// then sees a gap, and removes the unflushed records after it.
+	//
+	// The flag is read after the new segment was created. If a flush clears the flag from now on,
+	// its sync of the directory covers that segment.
+	if err != nil || skipsAhead && l.flush.neverFlushed.Load() && l.RecoveryPoint() == 0 {
+		return l.truncateFailed(err)
 	}
+	err = l.syncNames()
 	l.flush.reset(offset)
 	return l.truncateFailed(err)
 }

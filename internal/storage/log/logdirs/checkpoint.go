@@ -35,15 +35,6 @@ func (d *Dirs) writeCheckpoints(dir *logDir) error {
 	return err
 }
 
-// checkpointLowered writes the two checkpoints whose offsets a log truncation can lower: the
-// recovery points and the cleaner offsets.
-func (d *Dirs) checkpointLowered(dir *logDir) error {
-	if err := d.writeCheckpoint(dir, logfile.RecoveryPointCheckpoint); err != nil {
-		return err
-	}
-	return d.writeCheckpoint(dir, logfile.CleanerCheckpoint)
-}
-
 // writeCheckpoint rewrites a checkpoint file if any of its offsets has changed. It first compares
 // with the offsets written last, which is cheap when thousands of logs are idle.
 func (d *Dirs) writeCheckpoint(dir *logDir, kind logfile.CheckpointKind) error {
@@ -52,6 +43,11 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind logfile.CheckpointKind) error {
 	// written.
 	dir.checkpoints.Lock()
 	defer dir.checkpoints.Unlock()
+	return d.writeCheckpointLocked(dir, kind)
+}
+
+// writeCheckpointLocked is writeCheckpoint for a caller that holds dir.checkpoints.
+func (d *Dirs) writeCheckpointLocked(dir *logDir, kind logfile.CheckpointKind) error {
 	list, broken := d.list(dir), d.brokenOffsets(dir, kind)
 	n, changed := len(broken), false
 	for _, p := range list {
@@ -64,15 +60,18 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind logfile.CheckpointKind) error {
 	if !changed && n == dir.written[kind] {
 		return nil
 	}
-	c := make(logfile.OffsetCheckpoint, n)
-	maps.Copy(c, broken)
 	offsets := make([]int64, len(list))
-	for i, p := range list {
-		offsets[i] = p.l.Maintenance().CheckpointOffset(kind)
-		if offsets[i] >= 0 {
-			c[p.l.Name()] = offsets[i]
+	c := dir.bounds.beginWrite(kind, func() logfile.OffsetCheckpoint {
+		c := make(logfile.OffsetCheckpoint, n)
+		maps.Copy(c, broken)
+		for i, p := range list {
+			offsets[i] = p.l.Maintenance().CheckpointOffset(kind)
+			if offsets[i] >= 0 {
+				c[p.l.Name()] = offsets[i]
+			}
 		}
-	}
+		return c
+	})
 	var err error
 	if kind == logfile.HighWatermarkCheckpoint {
 		err = d.syncNewNames(dir, list, offsets)
@@ -85,8 +84,10 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind logfile.CheckpointKind) error {
 			p.checkpointed[kind] = offsets[i]
 		}
 		dir.written[kind] = len(c)
+		dir.bounds.setDurable(kind, c)
 		return nil
 	}
+	dir.written[kind] = -1 // The file has either its old or its new content.
 	if again := logio.AsRetriable(err); again != nil {
 		return again
 	}
@@ -168,6 +169,7 @@ func (d *Dirs) adoptCheckpoints(dir *logDir, c checkpoints) {
 	for kind, entries := range c {
 		if len(entries) > 0 {
 			dir.written[kind] = len(entries)
+			dir.bounds.setDurable(logfile.CheckpointKind(kind), entries)
 		}
 	}
 }

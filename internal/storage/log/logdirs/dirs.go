@@ -244,6 +244,8 @@ type logDir struct {
 	checkpoints sync.Mutex
 	// written is the number of entries last written to each checkpoint file, or -1 if unknown.
 	written [logfile.CheckpointKinds]int
+
+	bounds checkpointBounds
 }
 
 // pathOf returns the path of a partition's directory.
@@ -476,7 +478,7 @@ func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [1
 		Repaired:   &d.repairedRanges,
 		Flusher:    func(l *log.Log, offset int64) { d.background.flushSoon(dir, l, offset) },
 		SlowRoll:   func(timestampMs int64) { d.background.prepareRollsSoon(dir, timestampMs) },
-		Lowered:    func(*log.Log) error { return d.checkpointLowered(dir) },
+		Lowered:    func(l *log.Log) error { return d.checkpointLowered(dir, l) },
 		Full:       func(_ *log.Log, err error) { d.logDiskFull(dir, err) },
 		Damaged:    func(l *log.Log) { d.noteDamaged(l) },
 		Room:       d.spaceCheck(dir, key.Topic),

@@ -127,8 +127,11 @@ func TestWhichRecordsAboveTheHighWatermarkAreKept(t *testing.T) {
 func TestTruncationWaitsForSpace(t *testing.T) {
 	f := newSteppedFixture(t)
 	hook := f.refusing()
-	l := threeSegments(f, f.open())
+	d := f.open()
+	l := threeSegments(f, d)
 	l.SetHighWatermark(6)
+	f.must(l.Flush(6))
+	f.must(d.Checkpoint())
 	for _, full := range []string{logfile.SetAsideFile, logfile.LogSuffix + vfs.TmpSuffix, logfile.RecoveryPointCheckpointFile} {
 		*hook = func(op vfs.Op, name string) error {
 			if op == vfs.OpWrite && strings.Contains(name, full) {
