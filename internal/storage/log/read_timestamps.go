@@ -123,12 +123,7 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 		return notFound, err
 	}
 	size := s.size.Load()
-	// No record up to a time index entry's offset is newer than the entry. So the search can start
-	// at the last entry that is older than ts.
-	entry := s.tidx.Entry(ts - 1)
-	near := max(int64(entry.Offset), from-s.base)
-	position, own := s.idx.Lookup(near), s.trust.from.Load()
-	from0 := s.idx.Lookup(int64(entry.Offset) - 1)
+	plan, own := s.planSearch(ts, from, end), s.trust.from.Load()
 	f, err := s.acquireLocked()
 	s.mu.Unlock()
 	if err != nil {
@@ -137,7 +132,8 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 	defer f.release()
 	w := record.NewScanner(f, logfile.LookupChunk)
 	defer w.Close()
-	if entry.TimestampMs >= 0 && !s.hasTimestamp(w, from0, size, entry) {
+	position, ok := plan.start(s, w, size)
+	if !ok {
 		return notFound, l.findDamage(s, f, seen, size, 0, s.base)
 	}
 	for position < size {
@@ -171,6 +167,72 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 		position += bytes
 	}
 	return notFound, nil
+}
+
+// searchPlan holds the index entries that say where a search for a timestamp can start.
+type searchPlan struct {
+	// older is the last time entry below the timestamp, and newer is the first one at or above it.
+	// The timestamp of an entry is -1 if there is none, or if readers cannot see its batch yet.
+	older, newer logfile.TimeEntry
+	// beforeOlder is the position of a batch at or before that of older. No record up to older is
+	// newer than that entry.
+	beforeOlder int64
+	// first is the last entry of the offset index below the first offset to search.
+	first logfile.OffsetEntry
+	// shortcut is the last entry of the offset index before the batch of newer. All records up to
+	// there are below the timestamp too; see [logfile.TimeIndex].
+	shortcut logfile.OffsetEntry
+}
+
+// planSearch looks up a timestamp in the indexes, for the offsets [from, end). s.mu is held.
+func (s *segment) planSearch(ts, from, end int64) searchPlan {
+	newer, ok := s.tidx.Ceiling(ts)
+	if !ok {
+		newer = s.MaxTs // The time index of the active segment may not have this entry yet.
+	}
+	p := searchPlan{older: s.tidx.Entry(ts - 1), newer: newer}
+	p.beforeOlder = s.idx.Lookup(int64(p.older.Offset) - 1)
+	p.first, _ = s.idx.Entry(from - s.base - 1)
+	p.shortcut, _ = s.idx.Entry(min(int64(newer.Offset), end-s.base) - 1)
+	// With flush.messages=1, the indexes also cover batches that still wait for their flush.
+	for _, e := range [...]*logfile.TimeEntry{&p.older, &p.newer} {
+		if s.base+int64(e.Offset) >= end {
+			e.TimestampMs = -1
+		}
+	}
+	return p
+}
+
+// start returns the position at which the search begins. The indexes have no checksums, so it first
+// compares the entries with their batches. It returns false if older is wrong. If another entry is
+// doubtful, the search goes the long way.
+func (p *searchPlan) start(s *segment, w *record.Scanner, size int64) (position int64, ok bool) {
+	if p.older.TimestampMs >= 0 && !s.hasTimestamp(w, p.beforeOlder, size, p.older) {
+		return 0, false
+	}
+	position = p.beforeOlder
+	if int64(p.first.Position) > position && s.headerOf(w, p.first, size) != nil {
+		position = int64(p.first.Position)
+	}
+	shortcut := int64(p.shortcut.Position)
+	if shortcut <= position {
+		return position, true
+	}
+	b := s.headerOf(w, p.shortcut, size)
+	if b != nil && b.MaxTimestamp() <= p.older.TimestampMs && (p.newer.TimestampMs < 0 || s.hasTimestamp(w, shortcut, size, p.newer)) {
+		return shortcut, true
+	}
+	return position, true
+}
+
+// headerOf returns the header of the batch that an entry of the offset index points to. It returns
+// nil if there is no such batch, or if the batch has later offsets than the entry.
+func (s *segment) headerOf(w *record.Scanner, e logfile.OffsetEntry, size int64) record.Batch {
+	b, _, err := w.Header(int64(e.Position), size)
+	if err != nil || b.LastOffset() > s.base+int64(e.Offset) {
+		return nil
+	}
+	return b
 }
 
 // hasTimestamp verifies the time index entry e. It scans the segment from pos, and reports whether

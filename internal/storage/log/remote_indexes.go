@@ -1,6 +1,8 @@
 package log
 
 import (
+	"math"
+
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/logfile"
 )
@@ -72,6 +74,23 @@ func (x TimeIndex) Thinned(n int) TimeIndex {
 			logfile.TimeEntry{TimestampMs: entries[i].TimestampMs, Offset: entries[i-1].Offset})
 	}
 	return thinned
+}
+
+// At returns an index with one entry for each entry of offsets. Unlike Thinned, it lets a search
+// skip long runs of equal or old timestamps; see [logfile.TimeIndex]. But it does not tolerate
+// damage, so both indexes must have been verified.
+func (x TimeIndex) At(offsets OffsetIndex) TimeIndex {
+	result := TimeIndex{base: x.base}
+	entries, n := x.index.Entries, 0
+	for _, e := range offsets.index.Entries {
+		for n < len(entries) && entries[n].Offset <= e.Offset {
+			n++
+		}
+		if n > 0 && e.Offset < math.MaxInt32 {
+			result.index.Entries = append(result.index.Entries, logfile.TimeEntry{TimestampMs: entries[n-1].TimestampMs, Offset: e.Offset + 1})
+		}
+	}
+	return result
 }
 
 // AppendAborted appends to dst the entries of index that overlap the offsets [from, end). done is

@@ -204,11 +204,11 @@ func (s *segment) rebuild() error {
 	return s.writeIndexes(true)
 }
 
-// findMaxTimestamp recomputes the largest timestamp after a truncation, from the last time index
-// entry and the batches after it.
+// findMaxTimestamp recomputes the largest timestamp after a truncation. The time index covers all
+// batches up to the last entry of the offset index, so only the later batches are read.
 func (s *segment) findMaxTimestamp(f *segmentFile, limit int64) error {
 	s.MaxTs = s.tidx.Last()
-	_, err := logfile.EachHeader(f, logfile.ScanChunk, s.idx.Lookup(int64(max(s.MaxTs.Offset, 0))), limit, func(b record.Batch) bool {
+	_, err := logfile.EachHeader(f, logfile.ScanChunk, s.idx.Floor(limit), limit, func(b record.Batch) bool {
 		if b.MaxTimestamp() > s.MaxTs.TimestampMs {
 			s.MaxTs = logfile.TimeEntry{TimestampMs: b.MaxTimestamp(), Offset: int32(b.LastOffset() - s.base)}
 		}

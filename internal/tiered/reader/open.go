@@ -129,11 +129,17 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 	if err := errors.Join(offsetsErr, timesErr, abortedErr); err != nil {
 		return nil, opened.BadIndex(err)
 	}
-	keptIndexBytes := min(len(indexes.Offsets)+2*len(indexes.Times), 24*maxIndexEntries)
+	offsets = offsets.Thinned(maxIndexEntries)
+	if opened.HasChecksums() {
+		times = times.At(offsets)
+	} else {
+		times = times.Thinned(maxIndexEntries)
+	}
+	keptIndexBytes := min(3*len(indexes.Offsets), 24*maxIndexEntries)
 	return &contents{
 		Opened:  opened,
-		offsets: offsets.Thinned(maxIndexEntries),
-		times:   times.Thinned(maxIndexEntries),
+		offsets: offsets,
+		times:   times,
 		aborted: aborted,
 		bytes:   opened.MemoryBytes() + int64(keptIndexBytes+abortedTxnBytes*len(aborted)),
 	}, nil

@@ -237,6 +237,30 @@ func TestASearchByTimeFindsTheFirstRecord(t *testing.T) {
 	})
 }
 
+func TestASearchByTimeDoesNotDownloadARunOfEqualTimestamps(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		const runBatches = 2 * maxIndexEntries
+		for _, ts := range []int64{100, 200} {
+			for range runBatches {
+				b := record.NewBuilder(record.BuilderOptions{BaseOffset: l.end})
+				b.Append(ts, nil, make([]byte, 8000))
+				l.batches = append(l.batches, b.Build())
+				l.end++
+			}
+		}
+		s := l.seal()
+		for _, ts := range []int64{150, 200} {
+			if got, _, _, err := w.reader.OffsetForTimestamp(w.t.Context(), l, ts); got != runBatches || err != nil {
+				w.t.Errorf("time %d is at offset %d, %v; want %d", ts, got, err, runBatches)
+			}
+		}
+		if got := w.reader.Stats().DownloadedBytes; got > s.Size/4 {
+			w.t.Errorf("the searches have downloaded %d of %d bytes", got, s.Size)
+		}
+	})
+}
+
 func TestAFollowerGetsTheStateAfterASegment(t *testing.T) {
 	withBothWriters(t, setup{}, func(w *world) {
 		l := w.newLog("t", 0)

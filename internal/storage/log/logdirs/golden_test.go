@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
+	"gregor/test/kit"
 )
 
 // kafkaDir copies the log directory that Apache Kafka wrote.
@@ -81,6 +84,33 @@ func checkGolden(t *testing.T, d *Dirs) {
 	}
 	if txns, err := l.LocalAborted(0, 58); err != nil || fmt.Sprint(txns) != "[{5 48 50 51} {5 54 56 57}]" {
 		t.Error(txns, err)
+	}
+}
+
+func TestSearchByTimeWorksWithTheIndexesOfApacheKafka(t *testing.T) {
+	d := kit.MustGet(Open(kafkaOptions(kafkaDir(t))))
+	defer d.Close()
+	l := d.Get("golden", 0)
+	var offsets, times []int64
+	for next := l.StartOffset(); next < l.EndOffset(); {
+		slice := kit.MustGet(l.Read(next, l.EndOffset(), 1, true))
+		b := record.Batch(kit.MustGet(slice.Bytes()))
+		slice.Close()
+		for r, err := range b.Records() {
+			kit.Must(t, err)
+			if r.Offset >= next {
+				offsets, times = append(offsets, r.Offset), append(times, r.Timestamp)
+			}
+		}
+		next = b.NextOffset()
+	}
+	for _, found := range times {
+		for _, ts := range []int64{found - 1, found} {
+			want := offsets[slices.IndexFunc(times, func(other int64) bool { return other >= ts })]
+			if got, _, _, err := l.OffsetForTimestamp(ts); got != want || err != nil {
+				t.Errorf("time %d is at offset %d, %v; want %d", ts, got, err, want)
+			}
+		}
 	}
 }
 

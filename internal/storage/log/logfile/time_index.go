@@ -15,6 +15,12 @@ import (
 //
 // Timestamps increase, and offsets do not decrease. The last entry of a rolled or closed segment
 // has the segment's largest timestamp. As in an OffsetIndex, zeros may follow the entries.
+//
+// Whenever a batch gets an entry in the offset index, the largest timestamp so far is added here,
+// unless it is the last entry already. Apache Kafka and all releases of gregor write the two
+// indexes in this way. So up to any batch of the offset index, no timestamp exceeds that of the
+// last time entry at or below that batch. Searches rely on that to skip the batches between two
+// time entries, which may be a whole segment if timestamps are equal.
 type TimeIndex struct {
 	Entries []TimeEntry
 	indexFile
@@ -58,6 +64,15 @@ func (x *TimeIndex) Entry(timestampMs int64) TimeEntry {
 		return TimeEntry{TimestampMs: -1}
 	}
 	return x.Entries[i-1]
+}
+
+// Ceiling returns the first entry whose timestamp is at least timestampMs.
+func (x *TimeIndex) Ceiling(timestampMs int64) (e TimeEntry, ok bool) {
+	i := sort.Search(len(x.Entries), func(i int) bool { return x.Entries[i].TimestampMs >= timestampMs })
+	if i == len(x.Entries) {
+		return TimeEntry{}, false
+	}
+	return x.Entries[i], true
 }
 
 // Last returns the last entry; timestamp -1 if there is none.
