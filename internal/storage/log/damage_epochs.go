@@ -79,11 +79,12 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 //
 // That file has no checksum, and a value that is too high would delete records. So startAfter
 // rejects a value above the first offset in leader-epoch-checkpoint. A correct value is not higher,
-// because leader-epoch-checkpoint is updated first when the log start offset rises.
-//
-// A follower updates leader-epoch-checkpoint with a delay, so it may reject a correct value. That
-// is harmless, because the leader sends the start offset again.
+// because leader-epoch-checkpoint is updated first; see start.go.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
+	if l.o.StartFromMemory && checkpointed > base {
+		l.saver.changes.Add(1) // The leader epochs may not have been saved for this offset yet.
+		return checkpointed
+	}
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
 		start := max(known[0].Start, base)
 		l.slog.Warn("log start offset in the checkpoint is too high; keeping the records below it",

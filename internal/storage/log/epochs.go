@@ -1,6 +1,7 @@
 package log
 
 import (
+	"math"
 	"path/filepath"
 	"slices"
 	"sort"
@@ -24,9 +25,8 @@ type epochs struct {
 	list atomic.Pointer[[]logfile.EpochStart] // The slice is replaced, and never modified.
 
 	compared atomic.Bool // compared is true once compareEpochs has checked the list against the batches.
-	// followed is true if a follower has trimmed the list to a new log start offset, and has not
-	// saved it yet.
-	followed atomic.Bool
+	// savedStart is the start offset of the file's first entry, or MaxInt64 if the file has none.
+	savedStart atomic.Int64
 	// overdue is true if the last trySaveEpochs failed, so that the write must be retried. It is
 	// changed only under the writing mutex.
 	overdue atomic.Bool
@@ -38,7 +38,8 @@ type epochs struct {
 
 func newEpochs(fsys vfs.FS, dir string) *epochs {
 	c := &epochs{fs: fsys, path: filepath.Join(dir, logfile.EpochCheckpointFile)}
-	c.list.Store(&c.saved)
+	c.publish(nil)
+	c.setSaved(nil)
 	return c
 }
 
@@ -52,9 +53,18 @@ func loadEpochs(fsys vfs.FS, dir string) (*epochs, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.list.Store(&list)
-	c.saved = list
+	c.publish(list)
+	c.setSaved(list)
 	return c, nil
+}
+
+func (c *epochs) setSaved(list []logfile.EpochStart) {
+	c.saved = list
+	start := int64(math.MaxInt64)
+	if len(list) > 0 {
+		start = list[0].Start
+	}
+	c.savedStart.Store(start)
 }
 
 func (c *epochs) entries() []logfile.EpochStart { return *c.list.Load() }
@@ -86,7 +96,7 @@ func (c *epochs) write(list []logfile.EpochStart) error {
 	if err := c.writeFile(logfile.EncodeEpochCheckpoint(list)); err != nil {
 		return err
 	}
-	c.saved = list
+	c.setSaved(list)
 	return nil
 }
 
@@ -156,19 +166,22 @@ func (c *epochs) assign(epoch int32, start int64) {
 
 // found records the leader epoch of a batch that log recovery has read.
 //
-// If leader-epoch-checkpoint lists a newer epoch for that offset, the batch wins. The file can be
-// stale, because fetching updates the epochs only in memory. For example, the replica led in epoch
-// 5 without writing records, and later fetched batches of epoch 4.
-func (c *epochs) found(epoch int32, offset int64) {
+// If leader-epoch-checkpoint lists another epoch for that offset, the batch wins. The file can be
+// stale, because fetching updates the epochs only in memory:
+//   - The replica led in epoch 5 without writing records, and later fetched batches of epoch 4.
+//   - A crash interrupted a truncation before the file was updated, so the file still lists the
+//     epochs of the removed records. The replica then fetched other records for these offsets.
+func (c *epochs) found(epoch int32, offset, logStart int64) {
 	if epoch < 0 {
 		return
 	}
-	if c.forOffset(offset) > epoch {
+	known := c.forOffset(offset)
+	if known > epoch {
 		list := c.entries()
 		i := sort.Search(len(list), func(i int) bool { return list[i].Epoch > epoch })
 		c.publish(list[:i:i])
 	}
-	if epoch > c.latest() {
+	if epoch > c.latest() || known < epoch && offset >= logStart {
 		c.assign(epoch, offset)
 	}
 }

@@ -290,7 +290,13 @@ func (l *Log) SkipMissing(leaderStart int64) error {
 	}
 	l.structure.Lock()
 	defer l.structure.Unlock()
-	if err := l.SetStartOffset(leaderStart); err != nil {
+	if err := l.checkUsable(); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	l.raiseStart(min(leaderStart, l.end.Load()))
+	l.mu.Unlock()
+	if err := l.saveStart(); err != nil {
 		return err
 	}
 	return l.missNothingBelow(leaderStart)

@@ -99,6 +99,7 @@ type Log struct {
 	// compactedTo is the offset below which the log is compacted, or -1 if it never was.
 	compactedTo atomic.Int64
 
+	saver      startSaver
 	retention  retentionState
 	damage     damageState
 	remote     remotePart

@@ -118,21 +118,6 @@ func (l Maintenance) TakeOver(closed *Log) {
 	}
 }
 
-// checkpointedStart returns the log start offset for the checkpoint, or -1 if the base offset of
-// the first segment implies it. A log with tiered storage always needs an entry, because Apache
-// Kafka would read a missing entry as 0.
-func (l *Log) checkpointedStart() int64 {
-	start := l.StartOffset()
-	// An empty log needs a checkpoint entry, because it has no leader epochs from which Open could
-	// infer the start offset. Without the entry, the next Open would assume that tiered storage may
-	// hold earlier records.
-	emptied := l.o.Tiered && start > 0 && start == l.EndOffset()
-	if start > (*l.segments.Load())[0].base || l.remote.possible.Load() || emptied {
-		return start
-	}
-	return -1
-}
-
 // ReportProblems reports damage, holes, conflicting tiering settings and blocked retention. It
 // takes no lock.
 func (l Maintenance) ReportProblems(now time.Time, report health.Report) {

@@ -101,6 +101,9 @@ type Options struct {
 
 	// StartCheckpointed is true if LogStartOffset comes from a checkpoint entry, even if it is 0.
 	StartCheckpointed bool
+	// StartFromMemory is true if LogStartOffset is the start offset that the log had when this
+	// process last had it open. Open then does not compare the offset with the leader epochs.
+	StartFromMemory bool
 	// Foreign is true if the log directory shows no sign that gregor has used it.
 	Foreign bool
 
@@ -129,6 +132,10 @@ type Options struct {
 	// InTurn runs read-heavy work in the background, one function at a time per disk. If it is nil,
 	// such work is skipped.
 	InTurn func(work func(context.Context))
+
+	// Soon runs a few syncs in the background, side by side with those of other logs. If it is nil,
+	// they run at once.
+	Soon func(work func())
 
 	// Files, unless nil, counts the open segment files of all logs of the node.
 	Files *OpenFiles

@@ -22,7 +22,10 @@ import (
 // takeSnapshot writes a producer snapshot for offset, unless one exists for that offset or a later
 // one. The file is not synced until the next flush. mu is held.
 func (l *Log) takeSnapshot(offset int64) error {
-	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
+	// A log without records needs no snapshot. Records below the log start offset count, because
+	// a crash may bring them back, and only the snapshot then explains a gap after them.
+	isEmpty := offset <= min(l.start.Load(), (*l.segments.Load())[0].base)
+	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || isEmpty && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
 	// A snapshot normally has a temporary name until the records that it covers are synced. If l.fs

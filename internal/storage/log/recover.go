@@ -70,25 +70,34 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if l.next < l.start.Load() {
 		// The last segments were removed by hand, or were lost in a power failure.
 		l.slog.Warn("log ends before its start offset; emptying it", "dir", l.dir, "end", l.next, "log_start", l.start.Load())
-		if err := l.dropBelowStart(list); err != nil {
-			return err
-		}
-		return l.startEmpty(l.start.Load())
+		return l.emptyBelowStart(list)
 	}
 	return l.enterService(list, clean)
 }
 
-// dropBelowStart removes the segments of a log whose end offset is below its checkpointed start
-// offset.
+// emptyBelowStart replaces the segments of a log whose end offset is below its checkpointed start
+// offset with an empty segment there.
 //   - After a crash, it deletes the segments. Their records were being deleted anyway.
 //   - After a clean shutdown, it moves them to a -stray directory. A clean shutdown never leaves a
 //     log that ends before its start, so the checkpoint must belong to other segment files, and the
 //     records may still be needed.
-func (l *Log) dropBelowStart(list []*segment) error {
-	if !l.o.CleanShutdown || l.Size() == 0 {
-		return l.dropSegments(list)
+func (l *Log) emptyBelowStart(list []*segment) error {
+	start := l.start.Load()
+	if l.o.CleanShutdown && l.Size() > 0 {
+		if err := l.setAsideAtStart(list, fmt.Sprintf("the log ended before its start offset %d", start)); err != nil {
+			return err
+		}
+		return l.startEmpty(start)
 	}
-	return l.setAsideAtStart(list, fmt.Sprintf("the log ended before its start offset %d", l.start.Load()))
+	// Create the new segment first. A crash in between would otherwise leave a directory without
+	// segments, which counts as a lost log.
+	if err := l.startEmpty(start); err != nil {
+		return err
+	}
+	if err := l.dropSegments(list); err != nil {
+		return err
+	}
+	return l.syncNames()
 }
 
 // setAsideAtStart moves segments of a log that is being opened to a -stray directory, where they
@@ -341,7 +350,7 @@ func (r *recovery) run() error {
 		}
 		s.hasProducers = s.hasProducers || b.HasProducerID()
 		r.epoch = max(r.epoch, b.LeaderEpoch())
-		l.epochs.found(b.LeaderEpoch(), b.BaseOffset())
+		l.epochs.found(b.LeaderEpoch(), b.BaseOffset(), l.start.Load())
 		s.indexBatchLocked(b, int(bytes), pos, l.config.Load().IndexIntervalBytes)
 		if pos == 0 {
 			s.firstTs = b.MaxTimestamp()

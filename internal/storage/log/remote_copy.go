@@ -180,9 +180,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 // uploaded. To free a full disk, an operator may delete the local files of uploaded segments.
 // Without the saved offset, the log would then start at the first remaining local segment.
 func (l *Log) noteBeforeCopy() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
+	l.structure.Lock() // Appends continue during the syncs.
+	defer l.structure.Unlock()
+	if err := l.checkUsable(); err != nil {
 		return err
 	}
 	return l.trySaveRemoteNote()

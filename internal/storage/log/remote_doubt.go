@@ -101,10 +101,9 @@ func (l *Log) SettleStart(examined, start int64, earlier []logfile.EpochStart) e
 			return l.writeFailed(err)
 		}
 	}
-	if err := l.raiseStart(start); err != nil {
-		return err
-	}
-	return l.confirmStart()
+	l.raiseStart(start)
+	l.confirmStart()
+	return l.saveStart()
 }
 
 // lowerStart lowers the log start offset in memory, so that the log includes earlier records from
@@ -128,13 +127,12 @@ func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
 	return nil
 }
 
-// confirmStart durably records that the log start offset is correct. Afterwards, [Log.StartInDoubt]
-// returns false and [Log.OverruledStart] returns 0. The caller holds l.mu.
-func (l *Log) confirmStart() error {
+// confirmStart records that the log start offset is correct, and leaves the files to SaveStart.
+// Afterwards, [Log.StartInDoubt] returns false and [Log.OverruledStart] returns 0. mu is held.
+func (l *Log) confirmStart() {
 	wasOverruled := l.remote.overruled.Swap(0) > l.StartOffset()
 	wasDoubted := l.remote.doubted.Swap(false)
-	if !wasOverruled && !wasDoubted {
-		return nil
+	if wasOverruled || wasDoubted {
+		l.saver.changes.Add(1)
 	}
-	return l.writeFailed(l.trySaveRemoteNote())
 }

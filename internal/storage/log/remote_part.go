@@ -84,21 +84,25 @@ func (l *Log) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 // check is enough, because two logs with the same epoch at an offset are identical up to there. A
 // later truncation lowers the recorded offset.
 func (l *Log) SetCopied(end int64, lastEpoch int32) {
+	if l.setCopied(end, lastEpoch) {
+		// A leader updates the file gregor-remote-part before an upload, but a follower uploads
+		// nothing, and so does it here. After a disk error, writeFailed takes the log offline.
+		_ = l.writeFailed(l.noteBeforeCopy())
+	}
+}
+
+// setCopied is the part of SetCopied that needs mu. It reports whether more of the log's records
+// are known to be in the remote tier than before.
+func (l *Log) setCopied(end int64, lastEpoch int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if end > l.highWatermark.Load() {
-		return
+		return false
 	}
 	if end > l.start.Load() && (lastEpoch < 0 || l.epochs.forOffset(end-1) != lastEpoch) {
-		return
+		return false
 	}
-	if l.remote.copied.Swap(end) < end && end > l.start.Load() && l.usable() == nil {
-		// Update the file gregor-remote-part, which stores the start offset and leader epochs of
-		// the remote records. A leader writes it before an upload, but a follower uploads nothing,
-		// and so writes it here. The file is rewritten only if its content changes. After a disk
-		// error, writeFailed takes the log offline.
-		_ = l.writeFailed(l.trySaveRemoteNote())
-	}
+	return l.remote.copied.Swap(end) < end && end > l.start.Load() && l.usable() == nil
 }
 
 // Copied returns the offset below which every local record is known to be in the remote tier; -1 if

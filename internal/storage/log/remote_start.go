@@ -20,8 +20,8 @@ import (
 // tiered storage it cannot, because older records may exist only in the remote store. These records
 // are called the log's remote part. Only the following raise the start offset of a tiered log:
 //
-//   - DeleteRecordsBefore, SetStartOffset, FollowStart, SettleStart, TruncateFullyAndStartAt and
-//     ContinueAfter, to the offset that the caller passes;
+//   - the methods of start.go, SettleStart, TruncateFullyAndStartAt and ContinueAfter, to the
+//     offset that the caller passes;
 //   - retention.ms and retention.bytes, while uploads are disabled and the log has no remote part;
 //   - remote.log.delete.on.disable.
 //

@@ -10,7 +10,8 @@ import (
 // DeleteRecords raises the log start offset to the given offset, or to the high watermark if that
 // is -1. It calls the callback once with the low watermark, which is the lowest log start of the
 // live replicas. The call comes when the low watermark has reached the offset, or with
-// context.DeadlineExceeded after the timeout.
+// context.DeadlineExceeded after the timeout. DeleteRecords itself waits for no sync, so that one
+// request can handle many partitions.
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil {
@@ -34,20 +35,27 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 		done(-1, p.errorf(log.ErrOffsetOutOfRange))
 		return
 	}
-	ld, err = OnDisk(p, func() (*leader, error) { return p.raiseStart(before, NoEpoch) })
+	ld, err = OnDisk(p, func() (*leader, error) { return p.raiseStart(before, NoEpoch, (*log.Log).RaiseStart) })
 	if err != nil {
 		done(-1, err)
 		return
 	}
+	l := ld.log.Load()
 	if notify := p.manager.o.OnTieredDeletion; notify != nil && p.hasTier() {
-		notify()
+		l.AfterStartSaved(func(error) { notify() })
 	}
-	ld.awaitStart(before, timeout, done)
+	ld.awaitStart(before, timeout, func(low int64, err error) {
+		if err != nil {
+			done(low, err)
+			return
+		}
+		l.AfterStartSaved(func(err error) { done(low, err) })
+	})
 }
 
-// raiseStart raises the log start offset, provided that this replica still leads in epoch. It
-// returns the replica's leader state.
-func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
+// raiseStart raises the log start offset with the given method of the log, provided that this
+// replica still leads in epoch. It returns the replica's leader state.
+func (p *Partition) raiseStart(offset int64, epoch int32, raise func(*log.Log, int64) (int64, error)) (*leader, error) {
 	if err := p.checkDisk(); err != nil {
 		return nil, err
 	}
@@ -60,7 +68,7 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	p.roleMu.RLock()
 	ld, err := p.leaderIn(epoch)
 	if err == nil {
-		_, err = ld.log.Load().DeleteRecordsBefore(offset)
+		_, err = raise(ld.log.Load(), offset)
 	}
 	p.roleMu.RUnlock()
 	if err != nil {

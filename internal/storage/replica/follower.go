@@ -174,7 +174,7 @@ func appendAcrossStart(l *log.Log, records []byte, leaderEpoch int32, cause erro
 	if _, err := l.AppendFetched(records, leaderEpoch); err != nil {
 		return err
 	}
-	return l.SetStartOffset(end)
+	return l.FollowStart(end)
 }
 
 // cutOverlap handles a fetched batch that begins before the end of this log and ends after it. This

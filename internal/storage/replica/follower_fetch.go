@@ -75,7 +75,8 @@ func (f *follower) SyncsAppends() bool {
 // FetchDelay returns how long to wait before the next fetch. A newly added replica waits for the
 // fsync of its log before it joins the ISR. A lagging replica waits while it is throttled.
 func (f *follower) FetchDelay(offset, leaderHW int64) time.Duration {
-	if f.awaitsDisk(offset, leaderHW) {
+	// A fetch confirms the log start offset, so it must also wait while that is being saved.
+	if f.log.SavingStart() || f.awaitsDisk(offset, leaderHW) {
 		return syncPoll
 	}
 	// Throttle only a lagging replica, because producers with acks=all wait for the fetches of

@@ -108,9 +108,10 @@ func (p *Partition) noteTiered() {
 }
 
 // RaiseStart raises the log start offset on behalf of remote retention, if this broker still leads
-// in leaderEpoch. The followers learn the new offset with their next fetch. The error is
-// log.ErrOffsetOutOfRange for an offset above the high watermark.
+// in leaderEpoch, and makes the offset durable. The followers learn it with their next fetch. The
+// error is log.ErrOffsetOutOfRange for an offset above the high watermark.
 func (p *Partition) RaiseStart(offset int64, leaderEpoch int32) error {
-	_, err := p.raiseStart(max(offset, 0), leaderEpoch) // The log would interpret -1 as "delete all records".
+	offset = max(offset, 0) // The log would interpret -1 as "delete all records".
+	_, err := p.raiseStart(offset, leaderEpoch, (*log.Log).DeleteRecordsBefore)
 	return err
 }

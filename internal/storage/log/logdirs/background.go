@@ -39,6 +39,8 @@ type background struct {
 type dirWork struct {
 	wg   sync.WaitGroup
 	turn chan struct{} // turn lets only one read-heavy task run at a time; see inTurn.
+	// syncing has one element for each running task of background.soon.
+	syncing chan struct{}
 
 	removes []removal          // removes holds the scheduled removals, unsorted. background.mu guards it.
 	flushes map[*log.Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
@@ -70,6 +72,7 @@ func (b *background) start(d *Dirs) {
 	for _, dir := range d.dirs {
 		dir.watchdog = d.newWatchdog(dir)
 		dir.work.turn = make(chan struct{}, 1)
+		dir.work.syncing = make(chan struct{}, startSavers)
 		dir.work.flushes = map[*log.Log]int64{}
 		dir.work.wakeRemover = make(chan struct{}, 1)
 		dir.work.wakeFlusher = make(chan struct{}, 1)
@@ -121,7 +124,7 @@ func (b *background) beginIn(dir *logDir) {
 		d.pruneNewIDs(dir)
 	})
 	b.every(dir, o.StartCheckpointInterval, func() {
-		b.saveFollowedStarts(dir)
+		b.saveStarts(dir)
 		b.checkpoint(dir, logfile.LogStartCheckpoint)
 	})
 	b.repeat(dir, min(o.InitialTaskDelay, o.RetentionCheckInterval), func() time.Duration { return b.retention(dir) })
@@ -262,13 +265,6 @@ func (b *background) saveIndexes(dir *logDir) {
 			b.d.slog.Warn("cannot write indexes", "dir", l.Dir(), "error", err)
 		}
 	})
-}
-
-// saveFollowedStarts writes leader-epoch-checkpoint for each follower whose log start offset has
-// changed. Call it before writing log-start-offset-checkpoint, because log.Open accepts a higher
-// start offset only if both files show it.
-func (b *background) saveFollowedStarts(dir *logDir) {
-	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().SaveFollowedStart()) })
 }
 
 // retention deletes the old segments of a directory, and returns the delay until the next check.

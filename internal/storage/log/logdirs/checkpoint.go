@@ -16,7 +16,7 @@ import (
 func (d *Dirs) Checkpoint() error {
 	var errs []error
 	for _, dir := range d.dirs {
-		d.background.saveFollowedStarts(dir)
+		d.background.saveStarts(dir)
 		errs = append(errs, d.checkpoint(dir))
 	}
 	return errors.Join(errs...)

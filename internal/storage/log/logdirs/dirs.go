@@ -468,6 +468,7 @@ func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [1
 		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, Tiered: d.o.Tiered,
 		Later:    func(delay time.Duration, do func()) { d.background.removeAfter(dir, delay, do) },
 		InTurn:   func(work func(context.Context)) { d.background.inTurn(dir, work) },
+		Soon:     func(work func()) { d.background.soon(dir, work) },
 		Watchdog: dir.watchdog,
 		NoteID: func(topicID [16]byte) func() error {
 			end := dir.newIDs.note(path, topicID)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"strings"
 	"syscall"
 	"testing"
@@ -27,6 +28,10 @@ type history struct {
 	disk  *vfstest.Mem
 	cfg   log.Config
 	gaps  bool
+	// skips is true if the empty log jumps ahead like a new replica, and raises is true if its
+	// start offset rises later.
+	skips, raises bool
+	epoch         int32 // the leader epoch of the next batch
 
 	fuse     int  // counts down the disk writes until a crash; 0 means no crash
 	dead     bool // the simulated process has crashed
@@ -35,19 +40,24 @@ type history struct {
 	d *Dirs
 	l *log.Log
 
-	written []string // each record that may be in the log, as "offset:value"
-	end     int64    // the log end offset after the written records
-	acked   int      // the number of records that must survive a process crash
-	flushed int      // the number of records that must also survive a power failure
-	steps   []string
+	epochs  map[int64]int32 // the leader epoch that was last written at each offset
+	written []string        // each record that may be in the log, as "offset:value"
+	end     int64           // the log end offset after the written records
+	acked   int             // the number of records that must survive a process crash
+	flushed int             // the number of records that must also survive a power failure
+	// The log must start between keptStart, which a checkpoint has made durable, and start.
+	keptStart, start int64
+	deleted          int64 // the highest offset to which raiseStart has raised the start
+	steps            []string
 }
 
 func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{t: t, rnd: rand.New(rand.NewPCG(seed, 5)), clock: &logtest.Clock{Ms: logtest.EpochMs}, cfg: *log.DefaultConfig()}
-	h.disk = vfstest.NewMem(h.clock.Now)
+	h.disk, h.epochs = vfstest.NewMem(h.clock.Now), map[int64]int32{}
 	h.cfg.SegmentBytes, h.cfg.RetentionMs = 300+h.rnd.IntN(500), -1
 	h.cfg.IndexIntervalBytes = 1 + h.rnd.IntN(2)*4000
 	h.gaps = h.rnd.IntN(2) == 0
+	h.skips, h.raises = h.rnd.IntN(2) == 0, h.rnd.IntN(2) == 0
 	if h.rnd.IntN(3) == 0 {
 		h.cfg.FlushMessages = 1
 		h.cfg.Preallocate = h.rnd.IntN(3) == 0
@@ -89,9 +99,9 @@ func (h *history) hook(op vfs.Op, name string) error {
 	return nil
 }
 
-// start opens the log. A simulated crash may interrupt that, so it retries until it succeeds. The
+// open opens the log. A simulated crash may interrupt that, so it retries until it succeeds. The
 // lost argument is true if a power failure has occurred since the log was last open.
-func (h *history) start(lost bool) {
+func (h *history) open(lost bool) {
 	for {
 		h.dead, h.fuse = false, 0
 		if h.rnd.IntN(2) == 0 {
@@ -141,10 +151,17 @@ func (h *history) start(lost bool) {
 // look checks that the log has all records that must have survived, and no unexpected ones. The
 // lost argument is true after a power failure.
 func (h *history) look(lost bool) {
-	got, err := logtest.Values(h.l, 0)
+	start := h.l.StartOffset()
+	if start < h.keptStart || start > h.start {
+		h.failf("the log starts at %d, want %d to %d", start, h.keptStart, h.start)
+	}
+	h.start = start
+	got, err := logtest.Values(h.l, start)
 	if err != nil {
 		h.failf("%v", err)
 	}
+	// The deleted records count as present.
+	got = slices.Concat(h.written[:h.countBelow(start)], got)
 	h.note("the log has %d of %d, flushed %d, acknowledged %d", len(got), len(h.written), h.flushed, h.acked)
 	if len(got) > len(h.written) || !slices.Equal(got, h.written[:len(got)]) {
 		h.failf("the log has %v, written was %v", got, h.written)
@@ -156,11 +173,28 @@ func (h *history) look(lost bool) {
 	if len(got) < least {
 		h.failf("the log has %d, there must be %d", len(got), least)
 	}
+	for i := h.countBelow(start); i < len(got); i++ {
+		offset := h.offsetOf(i)
+		// A crash may bring deleted records back without their epochs.
+		if epoch := h.l.EpochForOffset(offset); epoch != h.epochs[offset] && (epoch >= 0 || offset >= h.deleted) {
+			h.failf("offset %d has the leader epoch %d, want %d; the epochs are %v", offset, epoch, h.epochs[offset], h.l.Epochs())
+		}
+	}
 	h.written, h.acked, h.end = got, len(got), h.l.EndOffset()
 	h.flushed = min(h.flushed, len(got))
 	if lost || h.cfg.FlushMessages == 1 { // the records are on disk after the restart
 		h.flushed = len(got)
 	}
+}
+
+// countBelow returns how many of the written records lie below offset.
+func (h *history) countBelow(offset int64) int {
+	return sort.Search(len(h.written), func(i int) bool { return h.offsetOf(i) >= offset })
+}
+
+func (h *history) offsetOf(i int) (offset int64) {
+	fmt.Sscan(strings.ReplaceAll(h.written[i], ":", " "), &offset)
+	return offset
 }
 
 // step performs a random operation on the log. If the simulated process crashes, step restarts it.
@@ -170,7 +204,9 @@ func (h *history) step() {
 		h.fuse = 1 + h.rnd.IntN(30)
 	}
 	var err error
-	switch k := h.rnd.IntN(12); {
+	switch k := h.rnd.IntN(13); {
+	case h.end == 0 && h.skips:
+		err = h.skipAhead()
 	case k < 7:
 		err = h.append()
 	case k == 7:
@@ -181,7 +217,10 @@ func (h *history) step() {
 		}
 	case k == 8:
 		err = h.d.Checkpoint()
-		h.note("checkpoint")
+		h.note("checkpoint: %v", err)
+		if err == nil && !h.dead && h.flushed > 0 {
+			h.keptStart = h.start
+		}
 	case k == 9:
 		err = h.truncate()
 	case k == 10:
@@ -194,6 +233,8 @@ func (h *history) step() {
 		h.note("flush with a disk that may fail: %v", err)
 	case k == 11:
 		h.dead = true
+	case k == 12 && h.raises:
+		err = h.raiseStart()
 	}
 	switch {
 	case !h.dead && err == nil:
@@ -202,12 +243,12 @@ func (h *history) step() {
 		h.note("power failure: %v", err)
 		abandonAll(h.d)
 		h.disk = h.disk.Crash(h.rnd)
-		h.start(true)
+		h.open(true)
 	default:
 		h.note("killed: %v", err)
 		abandonAll(h.d)
 		h.disk.Kill()
-		h.start(false)
+		h.open(false)
 	}
 }
 
@@ -222,7 +263,9 @@ func (h *history) append() error {
 		v := fmt.Sprint("v", h.rnd.IntN(1000), strings.Repeat("x", h.rnd.IntN(60)))
 		b := logtest.Batch(v)
 		b.SetBaseOffset(at)
-		b.SetLeaderEpoch(0)
+		h.epoch += int32(h.rnd.IntN(4) / 3)
+		b.SetLeaderEpoch(h.epoch)
+		h.epochs[at] = h.epoch
 		all = append(all, b...)
 		h.written = append(h.written, fmt.Sprintf("%d:%s", at, v))
 		at = record.Batch(b).NextOffset()
@@ -239,18 +282,44 @@ func (h *history) append() error {
 	return nil
 }
 
-func (h *history) truncate() error {
-	if len(h.written) == 0 {
+// skipAhead restarts the empty log at a later offset.
+func (h *history) skipAhead() error {
+	h.start = 1 + h.rnd.Int64N(50)
+	err := h.l.TruncateFullyAndStartAt(h.start)
+	h.note("skip to %d: %v", h.start, err)
+	h.end = h.start
+	return err
+}
+
+// raiseStart deletes some of the flushed records, but never the last one.
+func (h *history) raiseStart() error {
+	if h.flushed == 0 {
 		return nil
 	}
-	i := h.rnd.IntN(len(h.written))
-	var to int64
-	fmt.Sscan(h.written[i], &to)
+	h.start = max(h.start, h.offsetOf(h.rnd.IntN(h.flushed)))
+	h.deleted = max(h.deleted, h.start)
+	err := h.l.FollowStart(h.start)
+	h.note("raise the start to %d: %v", h.start, err)
+	return err
+}
+
+func (h *history) truncate() error {
+	deleted := h.countBelow(h.start)
+	if len(h.written) == deleted {
+		return nil
+	}
+	i := deleted + h.rnd.IntN(len(h.written)-deleted)
+	to := h.offsetOf(i)
 	h.flushed, h.acked = min(h.flushed, i), min(h.acked, i)
 	err := h.l.TruncateTo(to)
 	h.note("truncate to %d: %v", to, err)
 	if err == nil {
 		h.written, h.end = h.written[:i:i], h.l.EndOffset()
+		// The new leader's next records may have an older epoch than the removed ones.
+		h.epoch = 0
+		if i > 0 {
+			h.epoch = h.epochs[h.offsetOf(i-1)]
+		}
 	}
 	return err
 }
@@ -267,6 +336,8 @@ func abandonAll(d *Dirs) {
 //   - Flushed records always survive.
 //   - Acknowledged records survive a process crash.
 //   - The log has no gaps, and contains only records that were written.
+//   - Each record has its leader epoch.
+//   - The log start offset is never too high, and survives once it is in a checkpoint.
 //   - Every start succeeds.
 //
 // GREGOR_SEED selects the first seed.
@@ -275,11 +346,11 @@ func TestHistories(t *testing.T) {
 	if kit.Race {
 		histories = 50 // the run without the race detector covers all 500
 	}
-	for seed := range kit.Seeds(histories, 852770808037) {
+	for seed := range kit.Seeds(histories, 852770808037, 3744, 4084, 9467) {
 		h := newHistory(t, seed)
 		h.note("seed %d, gaps %v, segments of %d, flush.messages=%d, preallocate %v",
 			seed, h.gaps, h.cfg.SegmentBytes, h.cfg.FlushMessages, h.cfg.Preallocate)
-		h.start(false)
+		h.open(false)
 		for range 40 {
 			h.step()
 		}

@@ -147,6 +147,8 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 		if err := l.log.Flush(l.log.EndOffset()); logio.Retriable(err) {
 			return err
 		}
+		// After a disk error, the log is kept as it is, like one that cannot be flushed.
+		_ = l.log.SaveStart()
 		l.offsets = l.log.Maintenance().Status().Offsets
 	}
 	l.note.Empty = reason == logfile.ReasonTrash && l.log != nil && l.log.EndOffset() == 0
