@@ -171,7 +171,7 @@ func (c *epochs) assign(epoch int32, start int64) {
 //   - The replica led in epoch 5 without writing records, and later fetched batches of epoch 4.
 //   - A crash interrupted a truncation before the file was updated, so the file still lists the
 //     epochs of the removed records. The replica then fetched other records for these offsets.
-func (c *epochs) found(epoch int32, offset, logStart int64) {
+func (c *epochs) found(epoch int32, offset int64) {
 	if epoch < 0 {
 		return
 	}
@@ -181,7 +181,7 @@ func (c *epochs) found(epoch int32, offset, logStart int64) {
 		i := sort.Search(len(list), func(i int) bool { return list[i].Epoch > epoch })
 		c.publish(list[:i:i])
 	}
-	if epoch > c.latest() || known < epoch && offset >= logStart {
+	if epoch > c.latest() || known >= 0 && known < epoch {
 		c.assign(epoch, offset)
 	}
 }
@@ -202,13 +202,13 @@ func (c *epochs) truncateFromEnd(end int64) error {
 	return nil
 }
 
-// forgetFromEnd is like truncateFromEnd, but does not write the file. Open uses it to drop a final
-// epoch without records. If the file is not written later, the next Open drops the same entries
-// again.
-func (c *epochs) forgetFromEnd(end int64) {
-	if list := c.entries(); len(list) > 0 && list[len(list)-1].Start >= end {
-		c.publish(before(list, end))
-	}
+// forgetFromEnd is like truncateFromEnd, but does not write the file. Open uses it to drop final
+// epochs without records. It reports whether there were any.
+func (c *epochs) forgetFromEnd(end int64) bool {
+	list := c.entries()
+	kept := before(list, end)
+	c.publish(kept)
+	return len(kept) < len(list)
 }
 
 // truncateFromStart removes the epochs that end at or before the new log start offset, and makes

@@ -83,7 +83,7 @@ func compareSearches(t *testing.T, l *Log, times []int64, seed uint64) {
 	}
 }
 
-// withRuns returns a log that has n batches of each of the given times, and the time of each offset.
+// withRuns returns a log with n batches of each of the given times, and the time of each offset.
 func withRuns(f *fixture, n, valueBytes int, runs ...int64) (l *Log, times []int64) {
 	l = f.open()
 	for _, ts := range runs {

@@ -350,7 +350,7 @@ func (r *recovery) run() error {
 		}
 		s.hasProducers = s.hasProducers || b.HasProducerID()
 		r.epoch = max(r.epoch, b.LeaderEpoch())
-		l.epochs.found(b.LeaderEpoch(), b.BaseOffset(), l.start.Load())
+		l.epochs.found(b.LeaderEpoch(), b.BaseOffset())
 		s.indexBatchLocked(b, int(bytes), pos, l.config.Load().IndexIntervalBytes)
 		if pos == 0 {
 			s.firstTs = b.MaxTimestamp()
@@ -474,7 +474,13 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	}
 	active.jitterMs = jitter(l.config.Load())
 
-	l.epochs.forgetFromEnd(l.next)
+	// After a crash, the file may list the epochs of records that were truncated or lost. Other
+	// records will get these offsets, so save the list now.
+	if l.epochs.forgetFromEnd(l.next) && !clean {
+		if err := l.epochs.save(); err != nil && !logio.Retriable(err) {
+			return err
+		}
+	}
 	start := min(l.start.Load(), l.next)
 	l.start.Store(start)
 	l.epochs.truncateFromStart(start)

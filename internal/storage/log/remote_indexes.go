@@ -87,7 +87,8 @@ func (x TimeIndex) At(offsets OffsetIndex) TimeIndex {
 			n++
 		}
 		if n > 0 && e.Offset < math.MaxInt32 {
-			result.index.Entries = append(result.index.Entries, logfile.TimeEntry{TimestampMs: entries[n-1].TimestampMs, Offset: e.Offset + 1})
+			next := logfile.TimeEntry{TimestampMs: entries[n-1].TimestampMs, Offset: e.Offset + 1}
+			result.index.Entries = append(result.index.Entries, next)
 		}
 	}
 	return result
