@@ -72,7 +72,7 @@ func (b *background) start(d *Dirs) {
 	for _, dir := range d.dirs {
 		dir.watchdog = d.newWatchdog(dir)
 		dir.work.turn = make(chan struct{}, 1)
-		dir.work.syncing = make(chan struct{}, startSavers)
+		dir.work.syncing = make(chan struct{}, d.SideBySide())
 		dir.work.flushes = map[*log.Log]int64{}
 		dir.work.wakeRemover = make(chan struct{}, 1)
 		dir.work.wakeFlusher = make(chan struct{}, 1)
