@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -152,27 +151,10 @@ func (s *Set) Client(ctx context.Context, program string, args ...string) *exec.
 
 // Dial connects to a port of localhost in the network of the servers. It suits kgo.Dialer and
 // http.Transport.
-func (s *Set) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+func (s *Set) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, port, _ := net.SplitHostPort(address)
 	if host != "localhost" && host != "127.0.0.1" {
 		return nil, fmt.Errorf("dial %s: a test reaches only localhost in the namespace", address)
 	}
-	target, err := os.Open("/proc/" + s.pid + "/ns/net")
-	if err != nil {
-		return nil, err
-	}
-	defer target.Close()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		// The thread stays locked, so no other goroutine ever runs in the namespace. For a single
-		// numeric address, the dialer creates the socket on the calling thread.
-		runtime.LockOSThread()
-		err = unix.Setns(int(target.Fd()), unix.CLONE_NEWNET)
-		if err == nil {
-			conn, err = new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+port)
-		}
-	}()
-	<-done
-	return conn, err
+	return dialFrom(ctx, "/proc/"+s.pid+"/ns/net", network, "127.0.0.1:"+port)
 }
