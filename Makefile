@@ -221,13 +221,22 @@ faults-zookeeper-transactions: ## with transactions, on ZooKeeper
 faults-secure: ## with TLS, logins and ACLs
 faults-groups: ## with consumer, share and streams groups
 
-faults-quorum: play = -skip 'OnZooKeeper|UnderTransactions|WhenSecured|UnderGroups' $(if $(ROUNDS),-rounds $(ROUNDS))
+faults-quorum: play = -skip 'OnZooKeeper|UnderTransactions|WhenSecured|UnderGroups|AtADistance|WhenMixed' $(if $(ROUNDS),-rounds $(ROUNDS))
 faults-zookeeper: play = -run 'OnZooKeeper$$' $(if $(ZKROUNDS),-zookeeper-rounds $(ZKROUNDS))
 faults-transactions: play = -run FaultsUnderTransactions $(if $(TXNROUNDS),-transaction-rounds $(TXNROUNDS))
 faults-zookeeper-transactions: play = -run OnZooKeeperUnderTransactions $(if $(TXNROUNDS),-transaction-rounds $(TXNROUNDS))
 faults-secure: play = -run WhenSecured $(if $(TLSROUNDS),-secure-rounds $(TLSROUNDS))
 faults-groups: play = -run UnderGroups $(if $(GROUPROUNDS),-group-rounds $(GROUPROUNDS))
-$(FAULTS): build
+
+# Part of the soak: clusters with 30 ms between their nodes, under plain records and then under transactions. ROUNDS=N asks for N
+# random faults under each load, and TESTFLAGS='-round-trip 2ms' for another distance. The mix needs Java, Maven and the git history.
+faults-distant: ## the same with 30 ms between the nodes
+faults-mixed: ## the same in a mix of this version, the latest release and Apache Kafka
+
+faults-distant: play = -run AtADistance $(if $(ROUNDS),-distant-rounds $(ROUNDS))
+faults-mixed: play = -run WhenMixed $(if $(ROUNDS),-distant-rounds $(ROUNDS))
+faults-mixed: export GREGOR_FAULTS_MIXED = 1
+$(FAULTS) faults-distant faults-mixed: build
 	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/failures/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes

@@ -20,7 +20,7 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// brokers is how many nodes a cluster has; each is broker and controller.
+// brokers is how many nodes a cluster has, unless it mixes versions. Each is broker and controller.
 const brokers = 3
 
 // These constants describe the topic and the consumer group of the workload.
@@ -33,14 +33,15 @@ const (
 // zooKeeperHost is the number of ZooKeeper's host in the test network.
 const zooKeeperHost = brokers + 1
 
-// cluster is three brokers, each on its own host of the test network. A broker's id is the number
-// of its host, from 1 to 3.
+// cluster is several brokers, each on its own host of the test network. A broker's id is the number
+// of its host, from 1 on.
 type cluster struct {
 	t         testing.TB
 	net       *network
-	nodes     [brokers + 1]*node // by id; 0 is unused
-	zooKeeper *node              // nil in KRaft mode
-	extra     []string           // settings of all brokers
+	nodes     []*node  // by id; 0 is unused
+	zooKeeper *node    // nil in KRaft mode
+	extra     []string // settings of all brokers
+	distant   bool     // the nodes are far from each other
 
 	login  []kgo.Opt // the authentication options for new clients
 	client *kgo.Client
@@ -51,7 +52,7 @@ type cluster struct {
 type node struct {
 	id      int
 	host    *host
-	command string
+	program []string // the command line, without the properties file
 	config  string
 	log     kit.Buffer // the node's output, across all restarts
 	logEnd  int        // the position in log at which the goroutine dump begins
@@ -64,21 +65,29 @@ func startCluster(t testing.TB) *cluster { return startClusterWith(t, nil) }
 func startClusterWith(t testing.TB, extra []string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, brokers), extra: extra}
-	var voters []string
-	for id := 1; id <= brokers; id++ {
-		voters = append(voters, fmt.Sprintf("%d@%s:9093", id, address(id)))
-	}
-	c.configure(func(id int) []string {
-		return []string{
-			"process.roles=broker,controller",
-			fmt.Sprintf("node.id=%d", id),
-			fmt.Sprintf("listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", address(id), address(id)),
-			"controller.listener.names=CONTROLLER",
-			"controller.quorum.voters=" + strings.Join(voters, ","),
-		}
-	})
+	c.configure(brokers, withQuorum)
 	c.start()
 	return c
+}
+
+// withQuorum returns the settings of a node in a cluster whose first three nodes are controllers.
+func withQuorum(id int) []string {
+	var voters []string
+	for voter := 1; voter <= brokers; voter++ {
+		voters = append(voters, fmt.Sprintf("%d@%s:9093", voter, address(voter)))
+	}
+	roles, listeners := "broker", fmt.Sprintf("PLAINTEXT://%s:9092", address(id))
+	if id <= len(voters) {
+		roles += ",controller"
+		listeners += fmt.Sprintf(",CONTROLLER://%s:9093", address(id))
+	}
+	return []string{
+		"process.roles=" + roles,
+		fmt.Sprintf("node.id=%d", id),
+		"listeners=" + listeners,
+		"controller.listener.names=CONTROLLER",
+		"controller.quorum.voters=" + strings.Join(voters, ","),
+	}
 }
 
 // startClusterOnZooKeeper starts gregor's ZooKeeper server, and brokers that use it.
@@ -88,7 +97,7 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 	dir := t.TempDir()
 	z := &node{
 		id: zooKeeperHost, host: c.net.hosts[zooKeeperHost],
-		command: "zookeeper-server-start", config: filepath.Join(dir, "zookeeper.properties"),
+		program: []string{kit.Binary(t), "zookeeper-server-start"}, config: filepath.Join(dir, "zookeeper.properties"),
 	}
 	if err := os.WriteFile(z.config,
 		[]byte("tickTime=500\nclientPort=2181\nmaxClientCnxns=0\ndataDir="+filepath.Join(dir, "data")+"\n"), 0o644); err != nil {
@@ -100,7 +109,7 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 			t.Logf("log of ZooKeeper:\n%s", z.lastLines())
 		}
 	})
-	c.configure(func(id int) []string {
+	c.configure(brokers, func(id int) []string {
 		return []string{
 			fmt.Sprintf("broker.id=%d", id),
 			fmt.Sprintf("listeners=PLAINTEXT://%s:9092", address(id)),
@@ -113,15 +122,17 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 	return c
 }
 
-// configure creates the nodes and their properties files. The lines callback returns the settings
+// configure creates count nodes and their properties files. The lines callback returns the settings
 // that are specific to a node.
-func (c *cluster) configure(lines func(id int) []string) {
+func (c *cluster) configure(count int, lines func(id int) []string) {
 	t := c.t
 	t.Helper()
 	dir := t.TempDir()
-	for id := 1; id <= brokers; id++ {
+	c.nodes = make([]*node, count+1)
+	for id := 1; id <= count; id++ {
 		n := &node{
-			id: id, host: c.net.hosts[id], command: "server-start", config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id)),
+			id: id, host: c.net.hosts[id], program: []string{kit.Binary(t), "server-start"},
+			config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id)),
 		}
 		all := append(lines(id),
 			"log.dirs="+filepath.Join(dir, fmt.Sprintf("data%d", id)),
@@ -145,7 +156,10 @@ func (c *cluster) configure(lines func(id int) []string) {
 	}
 }
 
-// start starts the nodes, and creates the test's topic.
+// size returns the number of brokers.
+func (c *cluster) size() int { return len(c.nodes) - 1 }
+
+// start starts the nodes, and creates the test's topic with a replica on each.
 func (c *cluster) start() {
 	t := c.t
 	t.Helper()
@@ -162,7 +176,7 @@ func (c *cluster) start() {
 	c.client = kit.Client(t, "", c.options()...)
 	c.admin = kadm.NewClient(c.client)
 	kit.Until(t, "the topic is created", func() bool {
-		_, err := c.admin.CreateTopic(kit.Context(t), partitions, 3, nil, topic)
+		_, err := c.admin.CreateTopic(kit.Context(t), partitions, int16(c.size()), nil, topic)
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	})
 	c.awaitWhole()
@@ -170,7 +184,13 @@ func (c *cluster) start() {
 
 // options returns the client options for connecting to this cluster, followed by the given options.
 func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
-	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, c.login, more)
+	usual := []kgo.Opt{kgo.SeedBrokers(c.seeds()...)}
+	if c.distant {
+		// Apache Kafka and earlier releases often refuse the first write of a transaction when its
+		// coordinator is far away. By default the client would then wait for 5 s.
+		usual = append(usual, kgo.MetadataMinAge(100*time.Millisecond))
+	}
+	return slices.Concat(usual, c.login, more)
 }
 
 func (c *cluster) seeds() []string {
@@ -227,13 +247,13 @@ func (c *cluster) controllerByZooKeeper() int {
 func (c *cluster) awaitWhole() time.Duration {
 	c.t.Helper()
 	began := time.Now()
-	kit.Eventually(c.t, func() error { return kit.Whole(kit.Context(c.t), c.admin, brokers) })
+	kit.Eventually(c.t, func() error { return kit.Whole(kit.Context(c.t), c.admin, c.size()) })
 	return time.Since(began)
 }
 
 func (n *node) start(t testing.TB) {
 	t.Helper()
-	cmd := command(n.host, kit.Binary(t), n.command, n.config)
+	cmd := command(n.host, slices.Concat(n.program, []string{n.config})...)
 	cmd.Stdout, cmd.Stderr = &n.log, &n.log
 	if n.process == nil {
 		kit.KeepIfFailed(t, fmt.Sprint("node ", n.id), n.log.String)
@@ -260,6 +280,9 @@ func (n *node) explain() string {
 	n.logEnd = len(n.log.String())
 	n.signal(syscall.SIGQUIT)
 	n.signal(syscall.SIGCONT)
+	if filepath.Base(n.program[0]) == "java" { // Java prints its threads and goes on
+		n.signal(syscall.SIGTERM)
+	}
 	select {
 	case <-n.process.Done():
 		return "was running:\n" + n.log.String()[n.logEnd:]

@@ -7,6 +7,10 @@
 // accounts. Some are aborted on purpose. A read_committed consumer must see every copy once and in
 // order, and never half a transfer.
 //
+// Two more kinds of cluster have 30 ms between their nodes, so that each fault meets replication
+// with several fetches in flight. One kind mixes this version with the latest release and Apache
+// Kafka. At their end, all replicas of a partition must have the same batches.
+//
 // Each process has its own network namespace. The links between them are TUN devices that end in
 // the test's process, which forwards, delays or drops each packet. That needs Linux and the right
 // to create namespaces. Otherwise the tests are skipped with a message.

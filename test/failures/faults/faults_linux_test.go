@@ -67,7 +67,7 @@ var faults = []fault{
 		// Cut each link between one node and the other nodes in one random direction. Clients can
 		// still reach the node.
 		id := s.any()
-		for other := 1; other <= brokers; other++ {
+		for other := 1; other <= s.size(); other++ {
 			if other == id {
 				continue
 			}
@@ -90,7 +90,7 @@ var faults = []fault{
 	{"delay", func(s *scene) {
 		id := s.any()
 		d := time.Duration(20+s.random.IntN(150)) * time.Millisecond
-		for other := 0; other <= brokers; other++ {
+		for other := 0; other <= s.size(); other++ {
 			s.net.set(condition{delay: d}, link{id, other}, link{other, id})
 		}
 		s.wait(silence)
@@ -142,7 +142,7 @@ func playRounds(t *testing.T, p plan, start func(testing.TB) *cluster, work func
 
 func (s *scene) partition() int32 { return int32(s.random.IntN(partitions)) }
 
-func (s *scene) any() int { return 1 + s.random.IntN(brokers) }
+func (s *scene) any() int { return 1 + s.random.IntN(s.size()) }
 
 // other returns a random node id other than id.
 func (s *scene) other(id int) int {
@@ -183,7 +183,7 @@ func (s *scene) cutOff(id int) {
 		id = s.any()
 	}
 	first := s.random.IntN(2)
-	for other := first; other <= brokers; other++ {
+	for other := first; other <= s.size(); other++ {
 		s.net.set(condition{cut: true}, link{id, other}, link{other, id})
 	}
 	s.wait(silence)

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -92,6 +93,12 @@ func (l *load) write(w *writer) {
 	for n := int64(0); ; n++ {
 		p := int32(n % partitions)
 		r := &kgo.Record{Topic: topic, Partition: p, Value: fmt.Appendf(nil, "%d-%d", w.id, n)}
+		if l.c.distant {
+			// With a large key that does not compress, a follower that returns has megabytes to
+			// copy.
+			r.Key = make([]byte, 1000)
+			rand.Read(r.Key)
+		}
 		w.client.Produce(l.ctx, r, func(r *kgo.Record, err error) {
 			w.mu.Lock()
 			defer w.mu.Unlock()

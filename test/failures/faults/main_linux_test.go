@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"slices"
 	"testing"
+	"time"
 
 	"gregor/test/kit"
 )
@@ -18,9 +19,11 @@ var (
 	zkRounds = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through")
 	txRounds = flag.Int("transaction-rounds", -1,
 		"how many clusters under transactions go through, half with a quorum and half on ZooKeeper")
-	secureRounds = flag.Int("secure-rounds", -1, "how many a cluster with TLS, logins, ACLs and quotas goes through")
-	groupRounds  = flag.Int("group-rounds", -1, "how many a cluster with consumer, share and streams groups goes through")
-	only         = flag.String("only", "", "play the fault of this name alone, on the clusters that have it")
+	secureRounds  = flag.Int("secure-rounds", -1, "how many a cluster with TLS, logins, ACLs and quotas goes through")
+	groupRounds   = flag.Int("group-rounds", -1, "how many a cluster with consumer, share and streams groups goes through")
+	distantRounds = flag.Int("distant-rounds", -1, "how many each cluster of distant nodes goes through, also one that mixes versions")
+	roundTrip     = flag.Duration("round-trip", 30*time.Millisecond, "the round trip between the nodes of those clusters")
+	only          = flag.String("only", "", "play the fault of this name alone, on the clusters that have it")
 )
 
 func TestMain(m *testing.M) {
@@ -30,6 +33,13 @@ func TestMain(m *testing.M) {
 		os.Exit(2)
 	}
 	if wanted() {
+		if os.Getenv(mixedEnv) != "" {
+			// The namespace has no route out, so download and build before entering it.
+			if err := findOtherVersions(); err != nil {
+				fmt.Fprintln(os.Stderr, err)
+				os.Exit(1)
+			}
+		}
 		if code, ok := enterNamespace(); ok {
 			os.Exit(code)
 		}

@@ -52,6 +52,8 @@ type network struct {
 
 	mu    sync.Mutex
 	links map[link]condition
+	// distance delays every packet between two nodes, in addition to the condition of their link.
+	distance time.Duration
 
 	carried sync.WaitGroup
 	stop    chan struct{}
@@ -208,6 +210,9 @@ func (w *network) carry(from int) {
 		}
 		w.mu.Lock()
 		c := w.links[link{from, to}]
+		if from != 0 && to != 0 {
+			c.delay += w.distance
+		}
 		w.mu.Unlock()
 		if c.cut {
 			continue
@@ -268,7 +273,15 @@ func (w *network) set(c condition, links ...link) {
 	}
 }
 
-// heal removes all cuts and delays from the network links.
+// setRoundTrip puts the nodes at a distance from each other. The test's clients stay near all
+// nodes.
+func (w *network) setRoundTrip(d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.distance = d / 2
+}
+
+// heal removes all cuts and delays from the network links. The distance stays.
 func (w *network) heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -28,7 +28,7 @@ func startSecureCluster(t testing.TB) *cluster {
 	dir := filepath.Join(t.TempDir(), "secure")
 	kit.MustTool(t, "secure", "--dir", dir, "--hosts", fmt.Sprintf("%s,%s,%s", address(1), address(2), address(3)))
 	const nodeLogin = `.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="node-secret";`
-	c.configure(func(id int) []string {
+	c.configure(brokers, func(id int) []string {
 		return append(kit.SecureSettings(t, dir, id),
 			"listener.security.protocol.map=CLIENTS:SASL_SSL,BROKERS:SASL_SSL,CONTROLLER:SASL_SSL",
 			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "sasl.mechanism.controller.protocol=SCRAM-SHA-512",

@@ -141,6 +141,10 @@ func (x *transactions) write(ctx context.Context) {
 // it replaces its client. The new client has the same transactional id, which ends any transaction
 // that the old one left open.
 func (x *transactions) copier(id string) {
+	atOnce := copiedAtOnce
+	if x.c.distant {
+		atOnce *= 10 // each transaction takes several round trips, and the copiers must keep up
+	}
 	for attempt := 0; x.ctx.Err() == nil; {
 		x.sessions.Add(1)
 		s, err := kgo.NewGroupTransactSession(x.options(kgo.TransactionalID(id),
@@ -153,7 +157,7 @@ func (x *transactions) copier(id string) {
 			return
 		}
 		for err == nil && x.ctx.Err() == nil {
-			fetches := s.PollRecords(x.ctx, copiedAtOnce)
+			fetches := s.PollRecords(x.ctx, atOnce)
 			if fetches.NumRecords() == 0 {
 				continue
 			}
