@@ -20,6 +20,26 @@ bench-short: build build/bench ## fails if gregor has become slower
 bench-small: build build/bench ## checks the answers of the large cases at a small size
 	build/bench -gregor build/gregor -servers gregor -cases 'prod-.*' -small -rounds 2 -discard 0 -seconds 0.3 -touch 0 -quiet $(BENCHFLAGS)
 
+# Three brokers with 30 ms between them and syncs of 10 ms, beside a warm Apache Kafka. They fail if gregor misses a goal. CASES and
+# SERVERS choose, and `build/bench distant -list` names the cases. BENCHFLAGS='-round-trip 10ms -sync 5ms -partitions 200' sets other
+# conditions, and BENCHFLAGS='-release 0.3.0' or '-gregor NAME=FILE' adds a column. Needs Linux, root, iproute2 and vde-wirefilter.
+DISTANT = -gregor build/gregor -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) -settle 15
+bench-distant: build build/bench ## measures distant brokers and slow disks beside Apache Kafka
+	build/bench distant $(DISTANT) $(BENCHFLAGS)
+
+bench-distant-document: build build/bench ## the same, and writes the table into docs/performance.md
+	build/bench distant $(DISTANT) -json docs/performance/figures.json -merge -document docs/performance.md $(BENCHFLAGS)
+
+bench-settings: SECONDS = 2
+bench-settings: build build/bench ## looks for settings of clients and topics with which Apache Kafka is much faster
+	build/bench settings $(DISTANT) $(BENCHFLAGS)
+
+# Part of the soak: gregor alone, with fewer partitions and shorter rounds. Those vary more, so a figure may miss its goal by 30 %.
+# The cases of bench-settings only check their answers here.
+bench-distant-small: build build/bench ## fails if gregor is far from the goals for distant brokers and slow disks
+	build/bench distant -gregor build/gregor -servers gregor -small -seconds 1 -partitions 200 -catch-up-mb 200 -tolerance 1.3 -quiet $(BENCHFLAGS)
+	build/bench settings -gregor build/gregor -servers gregor -small -seconds 0.3 -rounds 1 -discard 0 -quiet $(BENCHFLAGS)
+
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server ## measures everything for docs/performance.md; takes hours
 	build/bench -gregor build/gregor -guarded -nats build/nats-server -rabbitmq '$(wildcard $(RABBITMQ))' -cases '$(CASES)' -servers '$(SERVERS)' \

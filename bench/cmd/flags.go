@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"gregor/bench/cases"
+	"gregor/bench/distant"
 	"gregor/bench/harness"
 	"gregor/bench/peers"
+	"gregor/test/kit/releases"
 )
 
 // command holds the parsed flags.
@@ -24,6 +26,8 @@ type command struct {
 	json        string
 	document    string
 	expect      string
+	settings    distant.Settings
+	tolerance   float64
 	// main names the gregor build whose results are checked against the goals and expectations.
 	main string
 }
@@ -56,9 +60,14 @@ func parse(args []string) (*command, error) {
 	var others peers.Programs
 	f.StringVar(&others.NATS, "nats", "", "nats-server's program (make bench-peers builds it); empty: not measured")
 	f.StringVar(&others.RabbitMQ, "rabbitmq", "", "rabbitmq-server's program, for its quorum queues and streams; empty: not measured")
-	var set []string
+	f.DurationVar(&c.settings.RoundTrip, "round-trip", distant.Default.RoundTrip, "distant, settings: between nodes; a multiple of 2 ms")
+	f.DurationVar(&c.settings.SyncTime, "sync", distant.Default.SyncTime, "distant, settings: the time added to a slow sync")
+	f.IntVar(&c.settings.Partitions, "partitions", distant.Default.Partitions, "distant: partitions in the cases with slow syncs")
+	f.IntVar(&c.settings.CatchUpMB, "catch-up-mb", distant.Default.CatchUpMB, "distant: the size of the partition that catches up")
+	f.Float64Var(&c.tolerance, "tolerance", 1, "distant, settings: the factor by which a figure may miss its goal")
+	release := f.String("release", "", "also measure the release of this number, such as 0.3.0, which is built from the git history")
 	f.Func("set", "KEY=VALUE of server.properties, for every server that reads it; may be repeated", func(s string) error {
-		set = append(set, s)
+		c.settings.Extra = append(c.settings.Extra, s)
 		return nil
 	})
 	var gregors []harness.Gregor
@@ -87,6 +96,13 @@ func parse(args []string) (*command, error) {
 		}
 		gregors = []harness.Gregor{{As: "gregor", Binary: binary}}
 	}
+	if *release != "" {
+		binary, err := releases.Build(*release)
+		if err != nil {
+			return nil, err
+		}
+		gregors = append(gregors, harness.Gregor{As: *release, Binary: binary})
+	}
 	c.main, c.options.Binary = gregors[0].As, gregors[0].Binary
 	c.servers = []harness.Server{harness.Apache{}}
 	for _, g := range gregors {
@@ -99,7 +115,7 @@ func parse(args []string) (*command, error) {
 	}
 	c.servers = slices.Concat(c.servers, []harness.Server{harness.Limit{}, harness.Limit{Disk: true}}, others.Servers())
 	for i := range c.cases {
-		c.cases[i].Config.Extra = slices.Concat(c.cases[i].Config.Extra, set)
+		c.cases[i].Config.Extra = slices.Concat(c.cases[i].Config.Extra, c.settings.Extra)
 	}
 	if !*quiet {
 		c.options.Out = os.Stderr

@@ -7,6 +7,8 @@
 //	build/bench plot docs/performance/figures.json build/plots
 //	build/bench -cases large -gregor before=/tmp/old/gregor -gregor after=build/gregor
 //	build/bench -cases 'prod-.*' -servers gregor -profiles build/profiles
+//	build/bench distant -cases 'distant-acks|distant-catch-up' -round-trip 10ms -release 0.3.0
+//	build/bench settings -cases 'settings-fetch-.*'
 package main
 
 import (
@@ -21,6 +23,7 @@ import (
 
 	"gregor/bench/cases"
 	"gregor/bench/cases/production"
+	"gregor/bench/distant"
 	"gregor/bench/harness"
 	"gregor/bench/plot"
 )
@@ -29,7 +32,9 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
+		if !errors.Is(err, errReported) {
+			fmt.Fprintln(os.Stderr, "bench:", err)
+		}
 		os.Exit(1)
 	}
 }
@@ -45,6 +50,10 @@ func run(ctx context.Context, args []string) error {
 			return plot.Draw(args[1:])
 		case "tables":
 			return tables(args[1:])
+		case "distant":
+			return runSuite(ctx, distant.Goals, args)
+		case "settings":
+			return runSuite(ctx, distant.Variations, args)
 		}
 	}
 	c, err := parse(args)
@@ -140,7 +149,7 @@ func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
 			return r, err
 		}
 		var names []string
-		for _, one := range c.cases {
+		for _, one := range slices.Concat(cases.All(), distant.Goals(distant.Default).Cases()) {
 			names = append(names, one.Name)
 		}
 		if len(outcomes) == 0 {
@@ -190,6 +199,13 @@ func page(text string, r harness.Report, server string) (string, error) {
 		var err error
 		text, err = harness.Document(text, "production", harness.SideBySide(production.Page, r.Cases, server, cases.Apache))
 		if err != nil {
+			return "", err
+		}
+	}
+	if slices.ContainsFunc(r.Cases, func(o harness.Outcome) bool { return strings.HasPrefix(o.Name, distant.Prefix) }) {
+		table, _ := harness.Judge(distant.Goals(distant.Default).Rows(), r.Cases, server, []harness.Peer{cases.Apache}, 1)
+		var err error
+		if text, err = harness.Document(text, "distant", table); err != nil {
 			return "", err
 		}
 	}

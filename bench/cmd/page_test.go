@@ -9,6 +9,7 @@ import (
 
 	"gregor/bench/cases"
 	"gregor/bench/cases/production"
+	"gregor/bench/distant"
 	"gregor/bench/harness"
 )
 
@@ -55,12 +56,27 @@ func TestLines(t *testing.T) {
 	}
 }
 
+func TestThePageGetsTheDistantTableWithItsFigures(t *testing.T) {
+	text, err := os.ReadFile("../../docs/performance.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := distant.Goals(distant.Default).Rows()[0]
+	r := harness.Report{Cases: []harness.Outcome{{Name: row.Case, Columns: []harness.Column{
+		{Server: "gregor", Runs: []harness.Figures{{row.Figure: 1.07}}},
+	}}}}
+	got, err := page(string(text), r, "gregor")
+	if want := "| " + row.Text + " | 1.07 round trips |"; err != nil || !strings.Contains(got, want) {
+		t.Errorf("got the error %v, or a page without %q", err, want)
+	}
+}
+
 // TestDocumentWithoutMeasuring generates a results page from a saved JSON file, without running any
 // benchmark.
 func TestDocumentWithoutMeasuring(t *testing.T) {
 	document := t.TempDir() + "/page.md"
-	if err := os.WriteFile(document,
-		[]byte("<!-- bench production -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
+	const empty = "<!-- bench production -->\n<!-- /bench -->\n<!-- bench distant -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"
+	if err := os.WriteFile(document, []byte(empty), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := run(t.Context(), []string{"-cases", "", "-json", "../../docs/performance/figures.json", "-document", document}); err != nil {

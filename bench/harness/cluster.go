@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -26,7 +27,7 @@ type cluster struct {
 func startCluster(ctx context.Context, c Config, command func(node Config, file string) (*exec.Cmd, error)) (Instance, error) {
 	var voters []string
 	for i := range min(c.Nodes, maxControllers) {
-		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, c.Port+2*i+1))
+		voters = append(voters, fmt.Sprintf("%d@%s:%d", i+1, c.host(i).Name, c.Port+2*i+1))
 	}
 	cl := &cluster{nodes: make([]*broker, c.Nodes)}
 	errs := make([]error, c.Nodes)
@@ -66,6 +67,8 @@ func startCluster(ctx context.Context, c Config, command func(node Config, file 
 func (c Config) node(i int, voters []string) Config {
 	c.Dir = filepath.Join(c.Dir, fmt.Sprint(i+1))
 	c.Port += 2 * i
+	host := c.host(i)
+	c.Hosts = []Host{host}
 	if i > 0 {
 		c.debugAddr = ""
 	}
@@ -75,13 +78,13 @@ func (c Config) node(i int, voters []string) Config {
 		fmt.Sprintf("offsets.topic.replication.factor=%d", len(voters)),
 	}
 	if i >= len(voters) {
-		lines = append(lines, "process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", c.Port))
+		lines = append(lines, "process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://%s:%d", host.Name, c.Port))
 	}
 	if !c.usualTimes {
 		// Use long timeouts, because the processes are paused while another server is measured.
 		lines = append(lines, "replica.lag.time.max.ms=3600000", "controller.quorum.fetch.timeout.ms=60000")
 	}
-	c.Extra = append(lines, c.Extra...)
+	c.Extra = slices.Concat(lines, c.Extra, host.Extra)
 	return c
 }
 

@@ -11,5 +11,5 @@
 //
 // A case whose data takes long to prepare is a series: each server runs all its rounds before the
 // next server starts. A server that fails drops out of its case, and everything else is still
-// measured.
+// measured. [Shared] runs many series on one start of each server.
 package harness

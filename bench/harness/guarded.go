@@ -53,7 +53,7 @@ func (s TLS) Name() string     { return s.Server.Name() + "-tls" }
 func (s TLS) Has(c *Case) bool { return slices.Contains(guardedCases, c.Name) }
 
 func (s TLS) Start(ctx context.Context, c Config) (Instance, error) {
-	store, err := writeCertificate(c.Dir)
+	store, err := WriteCertificate(c.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -61,8 +61,8 @@ func (s TLS) Start(ctx context.Context, c Config) (Instance, error) {
 	return startGuarded(ctx, s.Server, c, "SSL", dial, "ssl.keystore.type=PEM", "ssl.keystore.location="+store)
 }
 
-// writeCertificate writes a key and its certificate as a key store.
-func writeCertificate(dir string) (file string, err error) {
+// WriteCertificate writes a key and its certificate as a key store.
+func WriteCertificate(dir string) (file string, err error) {
 	pair, err := issue.Host(nil, pkix.Name{CommonName: "localhost"},
 		[]string{"localhost"}, time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour))
 	if err != nil {

@@ -98,7 +98,7 @@ func common(c Config) []string {
 		"process.roles=broker,controller",
 		fmt.Sprintf("controller.quorum.voters=1@localhost:%d", c.Port+1),
 		"controller.listener.names=CONTROLLER",
-		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", c.Port, c.Port+1),
+		fmt.Sprintf("listeners=PLAINTEXT://%[1]s:%[2]d,CONTROLLER://%[1]s:%[3]d", c.host(0).Name, c.Port, c.Port+1),
 		"log.dirs=" + filepath.Join(c.Dir, "data"),
 		"offsets.topic.replication.factor=1",
 		"transaction.state.log.replication.factor=1",
@@ -128,9 +128,9 @@ func writeProperties(dir string, lines []string) (string, error) {
 }
 
 func (b *broker) start(ctx context.Context, cmd *exec.Cmd, c Config) (Instance, error) {
-	b.addr, b.dirs = fmt.Sprintf("localhost:%d", c.Port), []string{filepath.Join(c.Dir, "data")}
+	b.addr, b.dirs = fmt.Sprintf("%s:%d", c.host(0).Name, c.Port), []string{filepath.Join(c.Dir, "data")}
 	var err error
-	if b.Process, err = StartProcess(cmd, c.Dir); err != nil {
+	if b.Process, err = startWith(c.host(0).Start, cmd, c.Dir); err != nil {
 		return nil, err
 	}
 	if err = b.Ready(ctx, b.addr); err == nil {

@@ -10,6 +10,8 @@ import (
 
 // Node is one process of gregor or of Apache Kafka.
 type Node interface {
+	Pid() int
+	Kill()
 	Shutdown(ctx context.Context) error
 	Restart(ctx context.Context) error
 	// Segments lists the segment files of the topics whose names have a prefix.
@@ -20,8 +22,8 @@ type Node interface {
 	DiskBytes() (int64, error)
 }
 
-// Node returns the broker process that listens on Addrs()[i]. It is meant for the benchmarks in
-// package production, on servers without authentication.
+// Node returns the broker process that listens on Addrs()[i]. It is meant for servers
+// without authentication.
 func (t *Target) Node(i int) Node {
 	if c, ok := t.Instance.(*cluster); ok {
 		return c.nodes[i]

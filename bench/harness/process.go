@@ -15,25 +15,30 @@ import (
 
 // Process is a server's process; its output goes to a file.
 type Process struct {
-	cmd  *exec.Cmd
-	log  string
-	done chan struct{} // closed after the process has exited and err is set
-	err  error
+	cmd   *exec.Cmd
+	start func(*exec.Cmd) error
+	log   string
+	done  chan struct{} // closed after the process has exited and err is set
+	err   error
 }
 
 // StartProcess starts cmd, whose output goes to DIR/log.
 func StartProcess(cmd *exec.Cmd, dir string) (*Process, error) {
+	return startWith((*exec.Cmd).Start, cmd, dir)
+}
+
+func startWith(start func(*exec.Cmd) error, cmd *exec.Cmd, dir string) (*Process, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	p := &Process{cmd: cmd, log: filepath.Join(dir, "log"), done: make(chan struct{})}
+	p := &Process{cmd: cmd, start: start, log: filepath.Join(dir, "log"), done: make(chan struct{})}
 	out, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	defer out.Close()
 	cmd.Stdout, cmd.Stderr = out, out
-	if err := cmd.Start(); err != nil {
+	if err := start(cmd); err != nil {
 		return nil, err
 	}
 	go func() {
@@ -45,7 +50,7 @@ func StartProcess(cmd *exec.Cmd, dir string) (*Process, error) {
 
 // Again starts the same command when the process has ended.
 func (p *Process) Again() (*Process, error) {
-	return StartProcess(exec.Command(p.cmd.Path, p.cmd.Args[1:]...), filepath.Dir(p.log))
+	return startWith(p.start, exec.Command(p.cmd.Path, p.cmd.Args[1:]...), filepath.Dir(p.log))
 }
 
 // Pid is the process id.

@@ -74,15 +74,11 @@ func (c Column) values(name string) (values []float64) {
 // Run measures every chosen case on every chosen server, and passes each outcome to done as soon as
 // it is complete. It continues after a failure, and returns all errors.
 func Run(ctx context.Context, o Options, servers []Server, cases []Case, done func(Outcome) error) error {
-	if o.Dir == "" {
-		dir, err := os.MkdirTemp("", "gregor-bench-")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(dir)
-		o.Dir = dir
+	clean, err := o.prepareDir()
+	if err != nil {
+		return err
 	}
-	defer os.RemoveAll(o.old())
+	defer clean()
 	var errs []error
 	for _, c := range cases {
 		if !o.Cases.MatchString(c.Name) {
@@ -98,6 +94,15 @@ func Run(ctx context.Context, o Options, servers []Server, cases []Case, done fu
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// prepareDir creates a temporary directory unless Dir is set. clean removes what the runs leave.
+func (o *Options) prepareDir() (clean func(), err error) {
+	if o.Dir != "" {
+		return func() { os.RemoveAll(o.old()) }, nil
+	}
+	o.Dir, err = os.MkdirTemp("", "gregor-bench-")
+	return func() { os.RemoveAll(o.Dir) }, err
 }
 
 // started is a server that runs for a case.
@@ -230,7 +235,7 @@ func (o *Options) begin(ctx context.Context, s *started, c *Case) (err error) {
 		return err
 	}
 	if _, ours := unguarded(server).(Gregor); ours && o.Profiles != "" && !c.Paired {
-		config.debugAddr = fmt.Sprintf("localhost:%d", config.Port+config.ports()-1)
+		config.debugAddr = fmt.Sprintf("%s:%d", config.host(0).Name, config.Port+config.ports()-1)
 		s.profiler = &profiler{addr: config.debugAddr, dir: filepath.Join(o.Profiles, c.Name), server: s.Name()}
 	}
 	if config.Login {

@@ -33,6 +33,42 @@ func (t *Target) Rounds(measure func() (Figures, error)) error {
 	return nil
 }
 
+// Once is like Rounds, but for a measurement that takes too long to be repeated.
+func (t *Target) Once(measure func() (Figures, error)) error {
+	f, err := measure()
+	if err != nil {
+		return err
+	}
+	t.Round = 1
+	return t.keep(0, f)
+}
+
+// WarmRounds is like Rounds, but first calls measure for Options.Discard rounds that do not count.
+// For a JVM that is warm from other work, each of those lasts a third of Options.Settle.
+func (t *Target) WarmRounds(measure func() (Figures, error)) error {
+	least := time.Duration(0)
+	if t.Settles() {
+		least = t.Options.Settle / 3
+	}
+	t.Round = 0
+	for range t.Options.Discard {
+		err := repeatFor(least, func() error {
+			f, err := measure()
+			if err != nil {
+				return err
+			}
+			return t.keep(0, f)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return t.Rounds(measure)
+}
+
+// Settles reports whether the server gets a long warm-up for its JIT compiler.
+func (t *Target) Settles() bool { return t.settles && !t.Options.Small }
+
 const (
 	// calmCompilers is a threshold for the CPU use of the JVM's JIT compiler threads, in cores.
 	// Below it, they no longer slow the server down much.
@@ -45,7 +81,7 @@ const (
 // (a Settler), it repeats work until the JIT compilers are nearly idle for the duration
 // Options.Settle. With three JVMs on two processors, that takes minutes.
 func (t *Target) Settle(work func() error) error {
-	if !t.settles || t.Options.Small {
+	if !t.Settles() {
 		return work()
 	}
 	for range longestSettling {

@@ -21,11 +21,28 @@ type Config struct {
 	Flush bool     // sync every write, for a server that cannot set that per topic
 	Java  []string // options for Apache Kafka, after those of its scripts
 	Login bool     // enable SCRAM, ACLs and quotas, but keep the server's name in reports
+	// Hosts has a host for each node of a cluster. Without hosts, all nodes run on localhost.
+	Hosts []Host
 
 	// usualTimes keeps the default timeouts and intervals. It is for benchmarks that neither pause
 	// the server nor need it to delete files promptly.
 	usualTimes bool
 	debugAddr  string // where gregor's first node serves profiles; empty: nowhere
+}
+
+// Host is the place where one node of a cluster runs.
+type Host struct {
+	Name  string                // the name or IP address that the node listens on
+	Start func(*exec.Cmd) error // starts the node's process
+	Extra []string              // key=value lines for this node alone
+}
+
+// host returns the host of node i, counted from 0.
+func (c Config) host(i int) Host {
+	if c.Hosts == nil {
+		return Host{Name: "localhost", Start: (*exec.Cmd).Start}
+	}
+	return c.Hosts[i]
 }
 
 // ports returns the number of ports to reserve: two per node and one for profiles, and at least 20.

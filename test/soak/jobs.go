@@ -31,6 +31,8 @@ const (
 // suites are the jobs that have a target in the Makefile.
 var suites = []job{
 	{name: "faults", kind: "faults", command: "make -k faults"},
+	{name: "faults-distant", kind: "faults", command: "make faults-distant"},
+	{name: "faults-mixed", kind: "faults", command: "make faults-mixed"},
 	{name: "interop-clients", kind: "interop", command: "make interop-clients", narrow: narrowMake},
 	{name: "interop-answers", kind: "interop", command: "make interop-answers", narrow: narrowMake},
 	{name: "upgrade", kind: "releases", command: "make upgrade", narrow: narrowMake},
@@ -40,6 +42,7 @@ var suites = []job{
 	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
 	{name: "bench-small", kind: "speed", command: "make bench-small", once: true},
+	{name: "bench-distant-small", kind: "speed", command: "make bench-distant-small", once: true},
 	{name: "sim-nodes", kind: "nodes", command: "make sim-nodes SEEDS=1000"},
 	{name: "sim-groups", kind: "nodes", command: "make sim-groups SEEDS=200"},
 	{name: "sim-tiered", kind: "nodes", command: "make sim-tiered SEEDS=200"},
