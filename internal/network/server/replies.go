@@ -380,11 +380,12 @@ func (o *outgoing) join(head []byte) bool {
 }
 
 func (o *outgoing) free(pool *wire.Pool) {
-	if o.buf != nil && pool != nil {
-		pool.Put(o.buf)
-	}
 	for i := range o.parts {
 		o.parts[i].Range.Close()
+	}
+	if pool != nil {
+		pool.Put(o.buf)
+		pool.PutParts(o.parts)
 	}
 	*o = outgoing{}
 }

@@ -108,7 +108,7 @@ func (r *Request) ReplyFetch(resp *wire.FetchResponse) {
 	r.Conn.server.recordStage(&r.fetchStats().Answered, r.began)
 	pool := &r.Conn.server.pool
 	resp.ThrottleMs = r.throttled(resp.ThrottleMs)
-	all, head, parts := resp.Append(pool.Get(1 << 10)[:0], r.CorrelationID)
+	all, head, parts := resp.Encode(pool, r.CorrelationID)
 	out := outgoing{buf: all, head: head, parts: parts}
 	if len(parts) > 0 {
 		small, err := wire.Inline(head, parts, inlineRecords, pool.Get)

@@ -193,16 +193,12 @@ func (c *cursor) tags(sh *shape) {
 			c.memory += tagMemory
 			continue
 		}
-		inner := cursor{b: c.b[:size], memory: c.memory}
-		inner.walk(sh.tags[key])
-		if inner.err == nil && len(inner.b) > 0 {
-			inner.fail(errNested)
+		after := c.b[size:]
+		c.b = c.b[:size]
+		c.walk(sh.tags[key])
+		if len(c.b) > 0 {
+			c.fail(errNested)
 		}
-		if inner.err != nil {
-			c.fail(inner.err)
-			return
-		}
-		c.memory = inner.memory
-		c.skip(int(size))
+		c.b = after
 	}
 }

@@ -25,6 +25,7 @@ type Range interface {
 type Part struct {
 	Range Range
 	After []byte
+	cut   int // the position in the encoded bytes at which Range is inserted
 }
 
 // FetchResponse is a Fetch response of versions 0 to 18. Unlike kmsg.FetchResponse, it can refer to
@@ -91,7 +92,28 @@ type FetchNode struct {
 // records) and Part.After (the encoded bytes that follow them). The head and all Part.After slices
 // point into the extended buffer.
 func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byte, parts []Part) {
-	w := fetchWriter{encoder: encoder{b: dst, flexible: f.Version >= 12}, version: f.Version}
+	return f.appendTo(dst, nil, correlationID)
+}
+
+// Encode is like Append, but takes the buffer and the parts from a pool. The caller may give them
+// back with [Pool.Put] and [Pool.PutParts].
+func (f *FetchResponse) Encode(pool *Pool, correlationID int32) (all, head []byte, parts []Part) {
+	const usualHeadBytes, usualTopicBytes, usualPartitionBytes = 64, 24, 48
+	size, ranges := usualHeadBytes, 0
+	for i := range f.Topics {
+		t := &f.Topics[i]
+		size += usualTopicBytes + len(t.Topic) + usualPartitionBytes*len(t.Partitions)
+		for j := range t.Partitions {
+			if t.Partitions[j].Records != nil {
+				ranges++
+			}
+		}
+	}
+	return f.appendTo(pool.Get(size)[:0], pool.getParts(ranges), correlationID)
+}
+
+func (f *FetchResponse) appendTo(dst []byte, room []Part, correlationID int32) (all, head []byte, parts []Part) {
+	w := fetchWriter{encoder: encoder{b: dst, flexible: f.Version >= 12}, version: f.Version, parts: room}
 	start := len(dst)
 	w.int32(0)
 	w.int32(correlationID)
@@ -102,17 +124,12 @@ func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byt
 		size += w.parts[i].Range.Len()
 	}
 	binary.BigEndian.PutUint32(w.b[start:], uint32(size))
-	if len(w.parts) == 0 {
-		return w.b, w.b[start:], nil
+	end := len(w.b)
+	for i := len(w.parts) - 1; i >= 0; i-- {
+		p := &w.parts[i]
+		p.After, end = w.b[p.cut:end], p.cut
 	}
-	for i := range w.parts {
-		end := len(w.b)
-		if i+1 < len(w.cuts) {
-			end = w.cuts[i+1]
-		}
-		w.parts[i].After = w.b[w.cuts[i]:end]
-	}
-	return w.b, w.b[start:w.cuts[0]], w.parts
+	return w.b, w.b[start:end], w.parts
 }
 
 // Inline copies a whole Fetch response, including its records, into one buffer that it obtains from
@@ -148,7 +165,6 @@ func Inline(head []byte, parts []Part, limit int, get func(n int) []byte) ([]byt
 type fetchWriter struct {
 	encoder
 	version int16
-	cuts    []int // cuts[i] is the position in b at which parts[i] is inserted.
 	parts   []Part
 }
 
@@ -201,8 +217,7 @@ func (w *fetchWriter) partition(p *FetchPartition) {
 	}
 	w.arrayLen(n)
 	if n > 0 {
-		w.cuts = append(w.cuts, len(w.b))
-		w.parts = append(w.parts, Part{Range: p.Records})
+		w.parts = append(w.parts, Part{Range: p.Records, cut: len(w.b)})
 	} else if p.Records != nil {
 		p.Records.Close()
 	}

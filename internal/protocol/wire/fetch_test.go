@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"math"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -176,5 +178,30 @@ func BenchmarkFetchResponse(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		in.Append(buf, 1)
+	}
+}
+
+// With a pool, a response is encoded to the same bytes, and without an allocation.
+func TestEncodeAllocatesNothing(t *testing.T) {
+	for _, count := range []int{0, 1, pooledParts, pooledParts + 1} {
+		partitions := slices.Repeat([]FetchPartition{{Records: &memory{b: []byte("xyz")}}}, count)
+		resp := &FetchResponse{Version: 12, Topics: []FetchTopic{{Topic: "t", Partitions: partitions}}}
+		var pool Pool
+		least := math.Inf(1) // under the race detector, a pool drops objects at random
+		for range 50 {
+			least = min(least, testing.AllocsPerRun(1, func() {
+				all, _, parts := resp.Encode(&pool, 7)
+				pool.Put(all)
+				pool.PutParts(parts)
+			}))
+		}
+		if want := count / (pooledParts + 1); least != float64(want) {
+			t.Errorf("%d partitions need %v allocations, want %d", count, least, want)
+		}
+		_, head, parts := resp.Encode(&pool, 7)
+		_, wantHead, wantParts := resp.Append(nil, 7)
+		if !bytes.Equal(assemble(t, head, parts), assemble(t, wantHead, wantParts)) {
+			t.Errorf("with %d partitions, Encode and Append differ", count)
+		}
 	}
 }

@@ -22,6 +22,7 @@ const (
 type Pool struct {
 	classes [classes]sync.Pool
 	boxes   sync.Pool    // boxes recycles the *[]byte wrappers, so that Put does not allocate.
+	parts   sync.Pool    // parts holds values of the type *[pooledParts]Part.
 	far     atomic.Int64 // far is the total size of the large read-ahead buffers in use.
 }
 
@@ -57,6 +58,28 @@ func (p *Pool) Put(b []byte) {
 	}
 	*box = b[:0]
 	p.classes[c].Put(box)
+}
+
+// pooledParts is the capacity of the pooled lists of parts, which take 3 KB each.
+const pooledParts = 64
+
+// getParts returns an empty list with room for n parts.
+func (p *Pool) getParts(n int) []Part {
+	if n == 0 || n > pooledParts {
+		return make([]Part, 0, n)
+	}
+	if parts, ok := p.parts.Get().(*[pooledParts]Part); ok {
+		return parts[:0]
+	}
+	return make([]Part, 0, pooledParts)
+}
+
+// PutParts returns the parts of [FetchResponse.Encode] to the pool. It does not close their ranges.
+func (p *Pool) PutParts(parts []Part) {
+	if cap(parts) == pooledParts {
+		clear(parts)
+		p.parts.Put((*[pooledParts]Part)(parts[:pooledParts]))
+	}
 }
 
 // class returns the index of the smallest size class that holds n bytes, or -1 if n is too large
