@@ -119,6 +119,7 @@ type Broker struct {
 	shareWork   groupLocks    // serializes changeShareState for each group
 	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
+	fetchBodies sync.Pool         // decoded Fetch requests for reuse
 	appendsPool sync.Pool         // *postponedAppends for reuse
 	control     *zooKeeperControl // nil unless the metadata is in ZooKeeper
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,6 +32,9 @@ type flow struct {
 // startFlows starts three brokers, of which the first leads the topics of all flows.
 func startFlows(t testing.TB, count int) (flows []*flow) {
 	t.Helper()
+	// A server has unused heap too. Without it, the collector would keep emptying the pools.
+	unused := make([]byte, 64<<20)
+	t.Cleanup(func() { runtime.KeepAlive(unused) })
 	c := startCluster(t, 3, 30*time.Second)
 	for i := range count {
 		topic := fmt.Sprint("topic-", i)
@@ -39,6 +43,7 @@ func startFlows(t testing.TB, count int) (flows []*flow) {
 		if got := producer.produce(12, topic, 0, -1, batch("first")); got.ErrorCode != 0 {
 			t.Fatalf("%+v", got)
 		}
+		_ = producer.Net.SetDeadline(time.Time{}) // a benchmark may take longer than a test waits
 		poll := fetchRequest(12, topic, 0x0102030405060708)
 		poll.MaxWaitMillis, poll.MinBytes = 60_000, 1
 		f := &flow{producer: producer.Net, consumer: consumer.Net, fetch: consumer.Encode(poll), offset: 1, answer: make([]byte, 1<<10)}
@@ -127,5 +132,28 @@ func TestReusedProduceHasItsOwnTimeout(t *testing.T) {
 	c.brokers[1].manager.Close()
 	for range 20 {
 		expect("stalled", 1, kerr.RequestTimedOut.Code)
+	}
+}
+
+// A small batch that is replicated twice and consumed must leave little garbage on the three
+// brokers together. With many cores, the collector would otherwise limit the rate of batches.
+func TestReplicatedBatchAllocatesLittle(t *testing.T) {
+	if kit.Race {
+		t.Skip("under the race detector, pools drop objects at random")
+	}
+	const batches, limit = 500, 7000
+	// With one flow, no two batches share a follower's request, so the result does not depend on
+	// the speed of the machine.
+	flows := startFlows(t, 1)
+	least := uint64(math.MaxUint64)
+	for range 3 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		passBatches(t, flows, batches)
+		runtime.ReadMemStats(&after)
+		least = min(least, (after.TotalAlloc-before.TotalAlloc)/batches)
+	}
+	if least > limit {
+		t.Errorf("a batch allocates %d bytes, want at most %d", least, limit)
 	}
 }

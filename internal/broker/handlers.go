@@ -25,7 +25,7 @@ func (b *Broker) apis() []api {
 	return append(b.node.apis(), []api{
 		{server.API{Key: kmsg.Produce, Min: 3, Max: 13, Old: true, Serve: b.produce, Pooled: true, New: b.newProduceState},
 			authorize.CheckedByHandler(toWrite, topics), change.None},
-		{server.API{Key: kmsg.Fetch, Min: 4, Max: 18, Old: true, Serve: b.fetch, Pooled: true},
+		{server.API{Key: kmsg.Fetch, Min: 4, Max: 18, Old: true, Serve: b.fetchAndReuse, Pooled: true, New: b.newFetchBody},
 			authorize.CheckedByHandler(toRead, topics), change.None},
 		{server.API{Key: kmsg.ListOffsets, Min: 1, Max: 11, Old: true, Serve: b.listOffsets}, authorize.OnTopics(toDescribe), change.None},
 		{server.API{Key: kmsg.Metadata, Min: 0, Max: 13, Serve: b.metadata}, authorize.CheckedByHandler(toDescribe, topics), change.None},
