@@ -36,6 +36,11 @@ func startFlows(t testing.TB, count int) (flows []*flow) {
 	unused := make([]byte, 64<<20)
 	t.Cleanup(func() { runtime.KeepAlive(unused) })
 	c := startCluster(t, 3, 30*time.Second)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the leader's log:\n%s", c.brokers[0].logged)
+		}
+	})
 	for i := range count {
 		topic := fmt.Sprint("topic-", i)
 		c.createTopic(topic, 1, 1, 2, 3)
