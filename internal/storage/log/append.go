@@ -86,7 +86,7 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 	if stamped {
 		info.LogAppendTimeMs = nowMs
 	}
-	return l.finishLeader(info, cfg)
+	return l.finishSoon(info, cfg)
 }
 
 // RefuseUnlessDuplicate answers a client's batch that must not be appended. It normally returns the
@@ -126,6 +126,24 @@ func (l *Log) AppendFollower(records []byte) (AppendInfo, error) {
 // segment file, and loses the leadership to B. A then truncates the file and appends B's batches,
 // while the response is still being read from it.
 func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, error) {
+	return l.appendFetched(records, leaderEpoch, l.finish)
+}
+
+// AppendStreamed is like AppendFetched, but with flush.messages=1 it does not wait for the flush if
+// OnFlushed has been called. The end offset then stays below WrittenEnd until that callback.
+func (l *Log) AppendStreamed(records []byte, leaderEpoch int32) (AppendInfo, error) {
+	return l.appendFetched(records, leaderEpoch, l.finishSoon)
+}
+
+// WrittenEnd returns the offset at which the next append continues. It is above the end offset
+// while records wait for their flush.
+func (l *Log) WrittenEnd() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.next
+}
+
+func (l *Log) appendFetched(records []byte, leaderEpoch int32, finish func(AppendInfo, *Config) (AppendInfo, error)) (AppendInfo, error) {
 	if err := l.hasRoom(records, Replication); err != nil {
 		return AppendInfo{}, err
 	}
@@ -178,7 +196,7 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 	if err != nil {
 		return AppendInfo{}, err
 	}
-	return l.finish(info, cfg)
+	return finish(info, cfg)
 }
 
 // appendInParts appends fetched batches one at a time, so that a new segment can begin between
@@ -226,13 +244,13 @@ func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) 
 	if cfg.LogAppendTime {
 		info.LogAppendTimeMs = dup.TimestampMs
 	}
-	return l.finishLeader(info, cfg)
+	return l.finishSoon(info, cfg)
 }
 
-// finishLeader completes a leader's append by flushing the log, if flush.messages requires that. It
+// finishSoon completes an append by flushing the log, if flush.messages requires that. It
 // normally waits for the flush. If flush.messages is 1 and an OnFlushed callback is set, it only
 // starts the flush, and sets Pending in the result.
-func (l *Log) finishLeader(info AppendInfo, cfg *Config) (AppendInfo, error) {
+func (l *Log) finishSoon(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	if cfg.FlushMessages != 1 || info.LastOffset < l.RecoveryPoint() || l.flush.onFlushed.Load() == nil {
 		return l.finish(info, cfg)
 	}

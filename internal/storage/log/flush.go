@@ -136,7 +136,7 @@ func (l *Log) Flush(upTo int64) error {
 	return err
 }
 
-// OnFlushed registers a callback, so that the leader's appends need not wait for the disk when
+// OnFlushed registers a callback, so that appends need not wait for the disk when
 // flush.messages=1. An append then returns at once with AppendInfo.Pending set. When pending
 // appends have been flushed and their records are visible, a background goroutine calls f. One
 // caller can thus have many appends in flight that share a flush.
@@ -161,7 +161,8 @@ func (l *Log) flushPending() {
 	f := &l.flush
 	for {
 		f.mu.Lock()
-		if f.err != nil || f.synced.Load() >= f.pending {
+		// Appends that another caller has flushed meanwhile still need their callback.
+		if f.err != nil || f.synced.Load() >= f.pending && f.arrived == 0 {
 			f.flushing = false
 			f.cond.Broadcast()
 			f.mu.Unlock()

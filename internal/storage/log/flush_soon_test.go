@@ -129,3 +129,32 @@ func TestFailedSyncReleasesPendingAppends(t *testing.T) {
 		}
 	})
 }
+
+// A periodic flush may cover pending appends before their own flush begins.
+func TestCallbackComesIfAnotherCallerHasFlushed(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.opts.Config.FlushMessages = 1
+		l := f.open()
+		var told int64
+		goOn := make(chan struct{})
+		l.OnFlushed(func() {
+			told = l.EndOffset()
+			<-goOn
+		})
+		for range 2 {
+			if _, err := l.AppendLeader(logtest.Batch("x"), 0, Client); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		if err := l.Flush(2); err != nil {
+			t.Fatal(err)
+		}
+		close(goOn)
+		synctest.Wait()
+		if told != 2 {
+			t.Errorf("the callback has seen %d of 2 records", told)
+		}
+	})
+}

@@ -243,7 +243,7 @@ func (r *rangeSearch) findLast(start, bytes, base, next int64) (Slice, error) {
 	if next > r.limit {
 		return Slice{}, nil
 	}
-	slice := Slice{position: start, start: base, bound: r.limit}
+	slice := Slice{position: start, start: base, bound: r.limit, next: next}
 	if bytes > r.maxBytes {
 		if !r.atLeastOne {
 			return Slice{full: true}, nil
@@ -251,8 +251,11 @@ func (r *rangeSearch) findLast(start, bytes, base, next int64) (Slice, error) {
 		slice.n, slice.bound = int(bytes), next
 		return slice, nil
 	}
-	end, err := r.end(start, start+bytes)
+	end, err := r.end(&slice, start+bytes)
 	slice.n = int(end - start)
+	if slice.next == 0 {
+		slice.nearEnd = max(start, r.lastIndexedBefore(end))
+	}
 	if end < r.size {
 		slice.bound = r.bound(end)
 	}
@@ -271,11 +274,25 @@ func (r *rangeSearch) bound(position int64) int64 {
 	return r.limit
 }
 
-// end returns the file position at which a read should stop. It extends the given byte range by
-// whole batches, as long as the range fits into r.maxBytes and its offsets stay below r.limit.
-func (r *rangeSearch) end(start, end int64) (int64, error) {
-	stop := min(start+r.maxBytes, r.size)
+// lastIndexedBefore returns the position of a batch that begins shortly before the given position,
+// or 0 if the segment has no index.
+func (r *rangeSearch) lastIndexedBefore(position int64) int64 {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	if !r.s.loaded {
+		return 0
+	}
+	return r.s.idx.Floor(position - 1)
+}
+
+// end returns the file position at which a read should stop. It extends the slice's first batch,
+// which ends at the given position, by whole batches, as long as the range fits into r.maxBytes and
+// its offsets stay below r.limit. It sets slice.next, or clears it if it has not seen the last
+// batch.
+func (r *rangeSearch) end(slice *Slice, end int64) (int64, error) {
+	stop := min(slice.position+r.maxBytes, r.size)
 	if stop == r.size && r.below {
+		slice.next = 0
 		return r.size, nil
 	}
 	// Jump close to the end of the range, and scan from there. The position comes from the
@@ -283,7 +300,8 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 	r.s.mu.Lock()
 	if last, ok := r.s.recent.before(stop, r.limit-r.s.base); ok && last.end() >= end {
 		end = last.end()
-		if r.s.base+int64(last.last)+1 == r.limit { // the next batch is above the limit
+		slice.next = r.s.base + int64(last.last) + 1
+		if slice.next == r.limit { // the next batch is above the limit
 			stop = end
 		}
 	} else if r.s.loaded {
@@ -291,7 +309,10 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 		if !r.below {
 			near = min(near, r.s.idx.Lookup(r.limit-r.s.base))
 		}
-		end = max(end, near)
+		if near > end {
+			end = near
+			slice.next = 0
+		}
 	}
 	r.s.mu.Unlock()
 	for stop-end >= record.HeaderSize {
@@ -303,6 +324,7 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 			break
 		}
 		end += bytes
+		slice.next = b.NextOffset()
 	}
 	return end, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Slice is a range of complete batches in one segment file, or in memory if it comes from SliceOf.
@@ -20,7 +21,11 @@ type Slice struct {
 	n        int
 	start    int64
 	bound    int64 // bound is an exclusive upper bound of the offsets in the slice.
-	full     bool  // full is true if the slice is empty because the first batch exceeds maxBytes.
+	// next is the offset after the last batch, or 0 if the read has not seen that batch. In that
+	// case nearEnd is the file position of a batch from which NextOffset can search for it.
+	next    int64
+	nearEnd int64
+	full    bool // full is true if the slice is empty because the first batch exceeds maxBytes.
 	// old is true if the whole segment lies below the offset up to which the reader may read.
 	old bool
 }
@@ -31,6 +36,27 @@ func (s Slice) Len() int { return s.n }
 // StartOffset returns the base offset of the first batch, which may lie below the offset that was
 // asked for.
 func (s Slice) StartOffset() int64 { return s.start }
+
+// NextOffset returns the offset after the last batch of a slice that Log.Read has returned, and
+// that is not empty. It may read a few headers from the file.
+func (s Slice) NextOffset() (int64, error) {
+	if s.next > 0 {
+		return s.next, nil
+	}
+	headers := record.NewScanner(s.file, logfile.LookupChunk)
+	defer headers.Close()
+	var next int64
+	end := s.position + int64(s.n)
+	for position := s.nearEnd; position < end; {
+		b, bytes, err := headers.Header(position, end)
+		if err != nil {
+			return 0, err
+		}
+		next = b.NextOffset()
+		position += bytes
+	}
+	return next, nil
+}
 
 // InOldSegment reports whether the slice comes from a rolled segment that the reader may read to
 // its end. A slice never spans segments, so waiting for more records would not enlarge it.

@@ -363,3 +363,40 @@ func TestSlowResponseOfASweptSegmentEndsAtATruncation(t *testing.T) {
 		t.Errorf("%d bytes of a response of %d were sent: %v", n, s.Len(), err)
 	}
 }
+
+// A stream continues at NextOffset, so that offset must be exact. The log has gaps, as after a
+// compaction, and the reads end in every way: at a limit, at a size, and at the end of a segment.
+func TestSliceKnowsTheOffsetAfterItsLastBatch(t *testing.T) {
+	f := newFixture(t)
+	f.opts.Config.SegmentBytes = 8 << 10
+	f.opts.Config.IndexIntervalBytes = 200
+	l := f.open()
+	var offset int64
+	for i := range 300 {
+		b := logtest.Batch([]string{"a", "bb", "ccc"}[:1+i%3]...)
+		b.SetBaseOffset(offset + int64(i%4))
+		if _, err := l.AppendFollower(b); err != nil {
+			t.Fatal(err)
+		}
+		offset = b.NextOffset()
+	}
+	for from := int64(0); from < offset; from += 7 {
+		for _, maxBytes := range []int{1, 150, 333, 1000, 1 << 20} {
+			for _, limit := range []int64{from + 50, offset} {
+				slice, err := l.Read(from, limit, maxBytes, true)
+				if err != nil {
+					t.Fatal(err)
+				}
+				rest, _ := slice.Bytes()
+				var last record.Batch
+				for len(rest) > 0 {
+					last, rest, _ = record.Next(rest)
+				}
+				if got, err := slice.NextOffset(); err != nil || got != last.NextOffset() {
+					t.Fatalf("%d bytes from %d to %d: got %d, %v, want %d", maxBytes, from, limit, got, err, last.NextOffset())
+				}
+				slice.Close()
+			}
+		}
+	}
+}
