@@ -31,7 +31,8 @@ import (
 //   - A size limit never cuts a batch.
 //   - A read_committed response lists only the aborted transactions in the range of its own
 //     records.
-//   - A new request in a session ends the long poll of the previous request.
+//   - A new request in a session ends the long poll of the previous request, unless the session is
+//     a follower's stream (package fetchstream).
 //   - Only a follower itself can use its session, and a follower cannot use the session of a
 //     consumer.
 //   - Local records do not wait for remote records.

@@ -187,7 +187,7 @@ func (r *consumer) poll() {
 			reply(body.ResponseKind())
 			return
 		}
-		p.server.serve(body, reply)
+		p.server.serve(nil, body, reply)
 	}
 	call(r.c.net, r.id, leader, "consume", requestTimeout, serve, func(resp kmsg.Response, err error) {
 		if err == nil {

@@ -32,6 +32,11 @@ type Options struct {
 	Kinds     []fault
 	Trace     io.Writer
 
+	// Distance is the least time of a message between a follower and its leader. The longer it is,
+	// the more records are on their way when a fault happens.
+	Distance time.Duration
+	// Pause is the longest mean pause of a producer. Zero means 400 ms.
+	Pause time.Duration
 	// MetadataFuse restricts crashes in the middle of a write to the metadata log. Without it, most
 	// of these crashes hit writes to partitions.
 	MetadataFuse bool
@@ -57,6 +62,8 @@ type cluster struct {
 	check   *checker
 	clients []*producer
 	readers []*consumer
+
+	interruptions Interruptions
 }
 
 func newCluster(seed uint64, o Options) *cluster {
@@ -65,6 +72,7 @@ func newCluster(seed uint64, o Options) *cluster {
 	c.net = &network{
 		w: w, nodes: map[int32]*node{}, cut: map[[2]int32]bool{}, loss: o.Loss,
 		delay: 2 * time.Millisecond, slow: o.Slow, slowBy: o.SlowBy, late: o.Late,
+		distance: o.Distance, heldUntil: map[[2]int32]time.Duration{},
 	}
 	c.check = newChecker(c)
 	for i := range o.Nodes {

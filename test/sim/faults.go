@@ -26,11 +26,12 @@ const (
 	faultReassign               // replicas of a partition move
 	faultRetention              // a leader deletes the beginning of its log
 	faultWipe                   // a node loses its disk
+	faultOvertake               // a leader's responses are held up, and arrive after another replica has taken over
 	numFaults
 )
 
 var faultNames = [numFaults]string{"kill", "fuse", "power", "pause", "isolate", "one way", "split", "all down", "demote", "elect",
-	"flap", "hand over", "reassign", "retention", "wipe"}
+	"flap", "hand over", "reassign", "retention", "wipe", "overtake"}
 
 // nemesis injects random faults at intervals until the given time, and then ends all faults.
 func (c *cluster) nemesis(until time.Duration) {
@@ -143,6 +144,8 @@ func (c *cluster) fault(kind fault) {
 		c.reassign()
 	case faultRetention:
 		c.retention()
+	case faultOvertake:
+		c.overtake()
 	case faultWipe:
 		if c.mayLosePower() {
 			n.end(true)
@@ -187,18 +190,24 @@ func (c *cluster) reassign() {
 		return
 	}
 	s := c.check.order[c.w.rnd.IntN(len(c.check.order))]
+	var replicas []int32
+	for _, i := range c.w.rnd.Perm(len(c.nodes))[:c.o.Replicas] {
+		replicas = append(replicas, int32(i+1))
+	}
+	if c.w.chance(0.2) {
+		replicas = nil // cancel
+	}
+	c.reassignTo(s, replicas)
+}
+
+func (c *cluster) reassignTo(s *partitionState, replicas []int32) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = 1000
 	t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
 	t.Topic = s.topic
 	p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
 	p.Partition = s.key.index
-	for _, i := range c.w.rnd.Perm(len(c.nodes))[:c.o.Replicas] {
-		p.Replicas = append(p.Replicas, int32(i+1))
-	}
-	if c.w.chance(0.2) {
-		p.Replicas = nil // cancel
-	}
+	p.Replicas = replicas
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	c.askController(req)

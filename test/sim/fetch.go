@@ -38,17 +38,23 @@ func newFetchServer(p *process) *fetchServer {
 
 // serve answers a request, either immediately or when its long poll ends. It returns the request's
 // state for a Fetch, and nil for any other request.
-func (s *fetchServer) serve(req kmsg.Request, reply func(kmsg.Response)) *fetchRequest {
+func (s *fetchServer) serve(conn *remote, req kmsg.Request, reply func(kmsg.Response)) *fetchRequest {
 	body, isFetch := req.(*kmsg.FetchRequest)
 	if !isFetch {
+		if conn.onOtherRequest != nil {
+			conn.onOtherRequest()
+		}
 		reply(s.p.repl.Serve(req))
 		return nil
 	}
 	if body.SessionEpoch == 0 && s.p.n.c.w.chance(0.1) { // as Apache Kafka does if it has no room for a session
 		body.SessionEpoch = -1
 	}
+	if body.SessionEpoch == 0 && s.p.n.c.w.chance(0.1) { // as a leader does that knows no streams
+		body.UnknownTags = kmsg.Tags{}
+	}
 	s.requests++
-	r := &fetchRequest{s: s, number: s.requests, reply: reply}
+	r := &fetchRequest{s: s, conn: conn, number: s.requests, reply: reply}
 	s.service.Serve(new(fetch.Call), r, body)
 	return r
 }
@@ -87,6 +93,7 @@ func (t *timer) Stop() bool {
 // fetchRequest implements [fetch.Request] for a sender who may do everything.
 type fetchRequest struct {
 	s       *fetchServer
+	conn    *remote
 	number  int
 	reply   func(kmsg.Response)
 	task    fetch.Task
@@ -102,6 +109,9 @@ func (r *fetchRequest) MaxBytes(bool) int                   { return math.MaxInt
 func (r *fetchRequest) Throttle(bool, int) (int32, bool)    { return 0, true }
 func (r *fetchRequest) AddLeaders(*wire.FetchResponse)      {}
 func (r *fetchRequest) Ahead() int                          { return 0 }
+func (r *fetchRequest) AwaitTurn()                          {}
+func (r *fetchRequest) RestartTiming()                      {}
+func (r *fetchRequest) OnOtherRequest(f func())             { r.conn.onOtherRequest = f }
 func (r *fetchRequest) Release()                            {}
 func (r *fetchRequest) AllowBlocking()                      {}
 func (r *fetchRequest) OnEnd(closed, _ func())              { r.onClose = closed }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +16,8 @@ var mutantWorlds = flag.Int("sim.mutants", 0, "in how many worlds each mutation 
 // mutation is a deliberate, plausible bug. The simulation's checks must find it when the simulation
 // runs with faults that trigger it.
 type mutation struct {
+	// name is shared by consecutive mutations that make one bug together, because the program has
+	// several guards against it.
 	name     string
 	file     string // the source file, relative to internal/
 	old, new string // the text to replace, which must occur exactly once, and its replacement
@@ -66,6 +69,24 @@ var mutations = []mutation{
 		"if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
 	{"a follower's session does not report new positions", "broker/fetch/session_read.go",
 		"added.options.Replica.Again = !p.newPosition", "added.options.Replica.Again = true", ""},
+	{"stream: take sent records for confirmed ones", "storage/replica/read.go",
+		"ld.fetched(o.Replica, o.LeaderEpoch, o.Offset, end)", "ld.fetched(o.Replica, o.LeaderEpoch, o.From(), end)", inAWindow},
+	{"stream: only confirm after a truncation", "storage/replica/fetcher/request.go",
+		"if fp.flowing {\n\t\treturn fetchstream.Confirm", "if fp.sequence > 0 {\n\t\treturn fetchstream.Confirm", inAWindow},
+	{"stream: do not say how many requests the leader has seen", "broker/fetch/stream.go",
+		"s.requestNo-c.requestNo", "0", inAWindow},
+	{"stream: never make room in the window", "broker/fetch/stream.go",
+		"st.window.handledBefore(c.requestNo - terms.Unanswered)", "", inAWindow},
+	{"stream: append what the old leader has sent", "storage/replica/follower.go",
+		"if !f.IsCurrent() {", "if false {", inAWindow},
+	{"stream: append what the old leader has sent", "storage/replica/become.go",
+		"m.fetchers.Remove(old.follower)", "", inAWindow},
+	{"stream: go on after a lost connection", "storage/replica/fetcher/machine.go",
+		"sortFollowed(m.asking)\n\t}\n\tm.restart()", "sortFollowed(m.asking)\n\t}", inAWindow},
+	{"stream: go on after a lost connection", "storage/replica/fetcher/response.go",
+		"case m.stream.isOn && field.From(index) != fp.Next:", "case false:", inAWindow},
+	{"stream: go on after a lost connection", "broker/fetch/session.go",
+		"case s.epoch != body.SessionEpoch:", "case false:", inAWindow},
 
 	// Each of the following mutants reintroduces a real bug that the simulation found.
 	{"found: leave what a crash left in memory there", "storage/log/flush.go",
@@ -80,11 +101,17 @@ var mutations = []mutation{
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }
 
+const inAWindow = "-test.run=TestFaultsInTheMiddleOfAWindow"
+
 const moduleRoot = "../.."
 
 func allMutants() (all []mutants.Mutant) {
 	for _, m := range mutations {
-		all = append(all, mutants.Mutant{Name: m.name, Changes: []mutants.Change{{File: m.file, Old: m.old, New: m.new}}})
+		if len(all) == 0 || all[len(all)-1].Name != m.name {
+			all = append(all, mutants.Mutant{Name: m.name})
+		}
+		last := &all[len(all)-1]
+		last.Changes = append(last.Changes, mutants.Change{File: m.file, Old: m.old, New: m.new})
 	}
 	return all
 }
@@ -103,7 +130,7 @@ func TestMutants(t *testing.T) {
 		t.Skip("needs -sim.mutants=N")
 	}
 	program := mutants.NewProgram(t, moduleRoot, allMutants())
-	for _, m := range mutations {
+	for _, m := range slices.CompactFunc(slices.Clone(mutations), func(a, b mutation) bool { return a.name == b.name }) {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			args := []string{"-test.run=TestSeeds", fmt.Sprintf("-sim.seeds=%d", *mutantWorlds)}

@@ -16,6 +16,11 @@ type network struct {
 	slow   float64           // the fraction of messages that take up to slowBy
 	slowBy time.Duration
 	late   float64 // the fraction of messages that arrive after their timeout
+	// distance is added to each message between a follower and its leader.
+	distance time.Duration
+	// heldUntil has the time before which no message of a fetcher's connection arrives, by {from,
+	// to}.
+	heldUntil map[[2]int32]time.Duration
 }
 
 var (

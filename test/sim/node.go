@@ -270,7 +270,7 @@ func (p *process) open() (err error) {
 		NodeID: n.id, Dirs: p.dirs, TopicConfig: topicConfig, Logger: logger, Clock: n.now, Inline: true,
 		BrokerEpoch: func() int64 { return p.reg.epoch },
 		LagTime:     func() time.Duration { return values.Millis("replica.lag.time.max.ms") },
-		Fetching:    func() fetcher.Config { return fetching(values) },
+		Fetching:    func() fetcher.Config { return fetching(c.o.Distance) },
 		Alter: func(_ context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
 			p.ask(req, func(resp kmsg.Response, err error) {
 				answer, _ := resp.(*kmsg.AlterPartitionResponse)
@@ -300,9 +300,13 @@ func (p *process) open() (err error) {
 
 func (p *process) tickReplicas() { p.after(p.repl.Tick(), "replicas", p.tickReplicas) }
 
-func fetching(v *config.Values) fetcher.Config {
+// fetching returns small limits, so that responses and windows fill. They grow with the distance,
+// because a follower could otherwise not keep up with the producers, even without faults.
+func fetching(distance time.Duration) fetcher.Config {
 	f := fetcher.DefaultConfig()
-	f.Wait, f.PartitionMax, f.Backoff = 300*time.Millisecond, 2<<10, 500*time.Millisecond
+	f.Wait, f.Backoff = 300*time.Millisecond, 500*time.Millisecond
+	f.PartitionMax = int32(max(distance/(10*time.Millisecond), 1)) * 2 << 10
+	f.MaxBytes = 4 * f.PartitionMax
 	return f
 }
 

@@ -54,6 +54,9 @@ func (r *replication) broken(c *remote, err error) {
 		return
 	}
 	r.p.n.c.w.tracef("node %d: connection to %d: %v", r.p.n.id, broker, err)
+	if c.withRecords > 1 {
+		r.p.n.c.interruptions.LostConnections++
+	}
 	delete(r.remotes, broker)
 	r.not[broker] = r.p.n.c.w.now + r.p.n.c.w.between(10*time.Millisecond, 500*time.Millisecond)
 	r.p.repl.FetchBroken(broker)
@@ -81,10 +84,36 @@ type remote struct {
 	r     *replication
 	from  *process
 	node  *node
-	to    *process      // the leader's process; nil if the leader was down
-	there time.Duration // when the last request arrives
-	back  time.Duration // when the last response arrives
-	slots []*slot       // requests that were not answered, in their order
+	to    *process  // the leader's process; nil if the leader was down
+	there direction // the way of the requests
+	back  direction // the way of the responses
+	slots []*slot   // requests that were not answered, in their order
+
+	unanswered int // the requests for which the follower has no response
+	responses  int // the responses that the follower has got
+	// withRecords counts the responses with records that are on their way.
+	withRecords int
+	// onOtherRequest is the leader's callback for a request that is no Fetch, or nil.
+	onOtherRequest func()
+}
+
+// direction is one way of a connection.
+type direction struct {
+	lastSent time.Duration
+	arrival  time.Duration // when the last message arrives
+	isDead   bool          // a message was lost, so no later one arrives
+}
+
+// carry returns how long a message takes, or false if it is lost. Messages that are sent at the
+// same moment travel together.
+func (d *direction) carry(net *network, from, to int32) (takes time.Duration, arrives bool) {
+	now := net.w.now
+	if now != d.lastSent {
+		d.lastSent = now
+		d.isDead = d.isDead || !net.passes(from, to)
+		d.arrival = max(d.arrival, now+net.distance+net.takes(), net.heldUntil[[2]int32{from, to}])
+	}
+	return d.arrival - now, !d.isDead
 }
 
 // slot reserves a response's position in the order of a connection.
@@ -119,49 +148,63 @@ func (c *remote) send(req kmsg.Request) {
 		req.SetVersion(7)
 	}
 	fresh := transcode(req)
-	answered := false
-	c.from.after(socketTimeout, "socket timeout", func() {
-		if !answered {
-			c.r.broken(c, errTimeout)
-		}
-	})
+	c.unanswered++
+	if c.unanswered == 1 {
+		c.awaitResponse()
+	}
 	if c.to == nil {
 		c.failLater(w.between(0, 5*time.Millisecond), errRefused)
 		return
 	}
-	if !net.passes(c.from.n.id, c.node.id) {
+	takes, arrives := c.there.carry(net, c.from.n.id, c.node.id)
+	if !arrives {
 		c.failLater(w.between(0, socketTimeout), errTimeout)
 		return
 	}
-	c.there = max(c.there, w.now+net.takes())
-	w.after(c.there-w.now, func() {
+	w.after(takes, func() {
 		if c.node.proc != c.to {
 			c.failLater(w.between(0, 5*time.Millisecond), errReset)
 			return
 		}
 		c.to.exec("serve fetch", func() {
-			at := &slot{send: func(resp kmsg.Response) { c.sendBack(resp, fresh, &answered) }}
+			at := &slot{send: func(resp kmsg.Response) { c.sendBack(resp, fresh) }}
 			c.slots = append(c.slots, at)
-			at.fetch = c.to.server.serve(fresh, func(resp kmsg.Response) { c.answer(at, resp) })
+			at.fetch = c.to.server.serve(c, fresh, func(resp kmsg.Response) { c.answer(at, resp) })
 		})
 	})
 }
 
+// awaitResponse breaks the connection unless the next response comes in time.
+func (c *remote) awaitResponse() {
+	before := c.responses
+	c.from.after(socketTimeout, "socket timeout", func() {
+		if c.responses == before {
+			c.r.broken(c, errTimeout)
+		}
+	})
+}
+
 // sendBack delivers a response to the follower.
-func (c *remote) sendBack(resp kmsg.Response, req kmsg.Request, answered *bool) {
+func (c *remote) sendBack(resp kmsg.Response, req kmsg.Request) {
 	w, net := c.from.n.c.w, c.from.n.c.net
 	b := resp.AppendTo(nil)
-	if !net.passes(c.node.id, c.from.n.id) {
+	arrived := c.watchWindow(resp)
+	takes, arrives := c.back.carry(net, c.node.id, c.from.n.id)
+	if !arrives {
 		c.failLater(w.between(0, socketTimeout), errTimeout)
 		return
 	}
-	c.back = max(c.back, w.now+net.takes())
-	w.after(c.back-w.now, func() {
+	w.after(takes, func() {
 		c.from.exec("fetch response", func() {
 			if c.r.remotes[c.node.id] != c {
 				return
 			}
-			*answered = true
+			arrived()
+			c.responses++
+			c.unanswered--
+			if c.unanswered > 0 {
+				c.awaitResponse()
+			}
 			resp := req.ResponseKind()
 			if err := resp.ReadFrom(b); err != nil {
 				panic(err)

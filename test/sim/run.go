@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -56,6 +57,7 @@ func RandomOptions(seed uint64) Options {
 	if rnd.IntN(4) == 0 {
 		o.SlowAwait = rnd.Float64() * 0.3
 	}
+	o.Distance = []time.Duration{0, time.Millisecond, 15 * time.Millisecond, 100 * time.Millisecond}[rnd.IntN(4)]
 	return o
 }
 
@@ -67,6 +69,8 @@ type Result struct {
 	Acked  int // the number of acknowledged batches
 	Epochs int // the number of epochs of the metadata log
 	Terms  int // the number of leader epochs of partitions
+
+	Interruptions Interruptions
 }
 
 func (r Result) String() string {
@@ -106,6 +110,7 @@ func Run(seed uint64, o Options) Result {
 		c.finish()
 	}
 	r := Result{Err: w.err, Hash: w.hash, Events: w.steps, Epochs: len(c.check.leaders), Terms: len(c.check.led)}
+	r.Interruptions = c.interruptions
 	for _, s := range c.check.order {
 		r.Acked += len(s.acked)
 	}
@@ -120,7 +125,7 @@ func (c *cluster) startClients(topics []string, partitions int32) {
 				id++
 				p := &producer{
 					c: c, id: id, topic: topic, index: i, acks: replica.AcksAll, window: 1 + c.w.rnd.IntN(5),
-					pause: c.w.between(20*time.Millisecond, 400*time.Millisecond),
+					pause: c.w.between(20*time.Millisecond, cmp.Or(c.o.Pause, 400*time.Millisecond)),
 				}
 				if j == 1 {
 					p.acks = replica.AcksLeader

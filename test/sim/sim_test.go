@@ -21,6 +21,7 @@ var (
 	late  = flag.Float64("sim.late", -1, "the share of messages that come when nobody waits for them any more")
 	stand = flag.Float64("sim.await", -1, "the share of produce requests that stand still before they wait for their commit")
 	every = flag.Duration("sim.every", 0, "the average time between two faults")
+	far   = flag.Duration("sim.distance", -1, "the least time of a message between a follower and its leader")
 	meta  = flag.Bool("sim.metafuse", false, "a node that dies while writing does so in its metadata log")
 	trace = flag.Bool("sim.trace", false, "print everything that happens")
 )
@@ -75,6 +76,9 @@ func focus(t *testing.T, o Options) Options {
 	}
 	if *every > 0 {
 		o.Every = *every
+	}
+	if *far >= 0 {
+		o.Distance = *far
 	}
 	o.MetadataFuse = *meta
 	if *kinds == "" {

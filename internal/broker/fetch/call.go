@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -46,6 +47,11 @@ type Call struct {
 	session        *session // nil: the request has no session, or creates one
 	createsSession bool
 	superseded     bool // the follower has since fetched on a newer connection
+	// wantsStream is set if a follower's request has the field of a stream.
+	wantsStream bool
+	// isEager is set if a new high watermark alone is reason enough for a stream's response.
+	isEager      bool
+	windowIsFull bool // the stream may send no records until the follower has handled earlier ones
 	// requestNo is the sequence number of this request within its fetch session.
 	requestNo int
 	parts     []part
@@ -78,20 +84,42 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		return
 	}
 	c.init(s, r, body)
+	terms := c.readTerms(body)
 	// Any client can put a replica id into its request. A follower skips the topic ACLs, reads
 	// uncommitted records and moves the high watermark, so this check must precede every use of a
 	// session or partition.
 	if c.follower != nil && !r.MayReplicate() {
+		c.endRefusedStream(body)
 		r.ReplyFetch(failAll(body, kerr.TopicAuthorizationFailed))
 		return
 	}
-	if err := c.joinSession(body); err != nil {
+	if err := c.joinSession(body, &terms); err != nil {
+		c.endRefusedStream(body)
 		r.ReplyFetch(&wire.FetchResponse{Version: body.Version, ErrorCode: err.Code})
 		return
 	}
-	found := c.readFirst(body)
+	if c.isInStream() {
+		c.joinStream()
+		return
+	}
+	found := c.readFirst(body, terms.Modes)
 	c.replyOrWait(&found)
 }
+
+// readTerms reads the tagged fields that gregor's followers add to a request. It returns the field
+// of a stream, or the zero value.
+func (c *Call) readTerms(body *kmsg.FetchRequest) (terms fetchstream.Request) {
+	if c.follower == nil {
+		return terms
+	}
+	terms, c.wantsStream = fetchstream.RequestOf(body)
+	if !c.wantsStream {
+		c.idleWait = fetcher.IdleWait(body)
+	}
+	return terms
+}
+
+func (c *Call) isInStream() bool { return c.session != nil && c.session.stream != nil }
 
 // replyOrWait continues a request after its first read.
 func (c *Call) replyOrWait(found *readResult) {
@@ -113,11 +141,11 @@ func (c *Call) replyOrWait(found *readResult) {
 }
 
 // readFirst authorizes and reads the partitions of a request that has just arrived.
-func (c *Call) readFirst(body *kmsg.FetchRequest) readResult {
+func (c *Call) readFirst(body *kmsg.FetchRequest, modes []byte) readResult {
 	if c.session != nil {
 		return c.readSession()
 	}
-	c.gather(body)
+	c.gather(body, modes)
 	c.authorize()
 	c.moveUnknownLast()
 	return c.read()
@@ -135,7 +163,6 @@ func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 	c.maxWait = time.Duration(max(body.MaxWaitMillis, 0)) * time.Millisecond
 	if c.follower != nil {
 		c.follower.Connection = r.Connection()
-		c.idleWait = fetcher.IdleWait(body)
 	}
 	if c.follower == nil && c.version >= versionFromFollowers {
 		c.memory.client = replica.ClientRead{Rack: strings.Clone(body.Rack), Listener: r.Listener()}

@@ -9,7 +9,8 @@
 // A session (KIP-227) stores the partitions and fetch positions of a consumer or follower between
 // requests. A request in a session reads only the partitions that have changed, so any code that
 // changes the result of a read must wake the partition's waiters. session_changes.go explains why
-// no change is missed.
+// no change is missed. The session of a gregor follower is a stream, in which several requests wait
+// and take turns (stream.go).
 //
 // A partition wakes a session while it holds its role lock, which a read may need. So no partition
 // is read while a session is locked. No other lock is taken under the lock of the session cache or

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
@@ -36,18 +37,26 @@ type fixture struct {
 	*Service
 	t     *testing.T
 	image *metadata.Image
+	// follower is the replica manager of the other broker in a pair, or nil.
+	follower *replica.Manager
 }
 
 // newFixture creates a fixture whose topic has the given partition count and replicas. All replicas
 // are in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
-	dirs, err := logdirs.Open(logdirs.Options{
-		Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now),
-	})
+	f := &fixture{t: t, image: metadata.NewImage("cluster")}
+	f.Service = New(Options{Replicas: newManager(t, 1, vfstest.NewMem(time.Now), options), SessionSlots: 10})
+	f.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch})
+	f.createTopic(testTopicID, partitions, replicas)
+	return f
+}
+
+func newManager(t *testing.T, id int32, disk vfs.FS, options replica.Options) *replica.Manager {
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: id, FS: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
-	options.NodeID = 1
+	options.NodeID = id
 	options.Dirs = dirs
 	options.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
 	if options.TopicConfig == nil {
@@ -62,11 +71,7 @@ func newFixture(t *testing.T, partitions int32, replicas []int32, options replic
 			t.Error(err)
 		}
 	})
-	f := &fixture{t: t, image: metadata.NewImage("cluster")}
-	f.Service = New(Options{Replicas: manager, SessionSlots: 10})
-	f.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch})
-	f.createTopic(testTopicID, partitions, replicas)
-	return f
+	return manager
 }
 
 func (f *fixture) createTopic(id metadata.UUID, partitions int32, replicas []int32) {
@@ -88,6 +93,9 @@ func (f *fixture) publish(records ...metadata.Record) {
 	}
 	f.image = delta.Image(f.image.Offset()+int64(len(records)), 1)
 	f.Replicas.Publish(delta, f.image)
+	if f.follower != nil {
+		f.follower.Publish(delta, f.image)
+	}
 	synctest.Wait()
 }
 
@@ -154,11 +162,13 @@ type testRequest struct {
 	connection uint64
 	overQuota  bool
 	denied     bool
+	inStream   bool // the answer also names an error of the whole request
 	// beforeWait is called after the fetch has read the logs, and before it waits for more records.
 	beforeWait func()
 	// onRegister is called right after a waiting fetch has set the two callbacks below.
 	onRegister       func()
 	closed, draining func()
+	otherRequest     func()
 
 	done    chan struct{}
 	took    time.Duration
@@ -173,13 +183,16 @@ type testRequest struct {
 func (r *testRequest) Listener() string                    { return "PLAINTEXT" }
 func (r *testRequest) Connection() uint64                  { return r.connection }
 func (r *testRequest) DropConn(string)                     { r.end("disconnected") }
-func (r *testRequest) MayReplicate() bool                  { return true }
+func (r *testRequest) MayReplicate() bool                  { return !r.denied }
 func (r *testRequest) MayRead(bool, string, [16]byte) bool { return !r.denied }
 func (r *testRequest) Access() Access                      { return Access{ACLs: r.denied} }
 func (r *testRequest) MaxBytes(bool) int                   { return testMaxBytes }
 func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, !r.overQuota }
 func (r *testRequest) AddLeaders(*wire.FetchResponse)      {}
 func (r *testRequest) Ahead() int                          { return 0 }
+func (r *testRequest) AwaitTurn()                          {}
+func (r *testRequest) RestartTiming()                      {}
+func (r *testRequest) OnOtherRequest(f func())             { r.otherRequest = f }
 func (r *testRequest) AllowBlocking()                      {}
 func (r *testRequest) Drop()                               { r.end("dropped") }
 
@@ -218,6 +231,9 @@ func (r *testRequest) ReplyFetch(resp *wire.FetchResponse) {
 	}
 	if len(resp.Topics) > 0 {
 		r.first = resp.Topics[0].Partitions[0]
+	}
+	if resp.ErrorCode != 0 && r.inStream {
+		told = append(told, kerr.TypedErrorForCode(resp.ErrorCode).Message)
 	}
 	r.session = resp.SessionID
 	r.end(strings.Join(told, ", "))

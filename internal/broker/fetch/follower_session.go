@@ -3,16 +3,59 @@ package fetch
 import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/replica"
 )
 
 // followerPartition is the additional state of a partition in a follower's session.
 type followerPartition struct {
 	newPosition bool // the follower's latest fetch offset has yet to be passed to the partition
-	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
+	// awaitsPosition is set after an answer that the follower must react to with a new position.
+	// Until then, the partition gets no further answer.
+	awaitsPosition bool
+	// sentUpTo is the offset below which a stream has sent the records since the follower opened
+	// the partition, or 0.
+	sentUpTo int64
+	// offsetsRead holds the log's offsets from before the last read for a stream.
+	offsetsRead logOffsets
 	// throttled is set if the leader's last read for this follower returned no records. If the log
 	// does have records for the follower, the replication throttle must be holding them back. So
 	// the follower's long poll keeps waiting until the partition changes again.
 	throttled bool
+}
+
+// logOffsets holds the offsets that a follower adopts from its leader.
+type logOffsets struct{ start, highWatermark int64 }
+
+func offsetsOf(partition *replica.Partition) logOffsets {
+	if partition != nil {
+		if l := partition.Log(); l != nil {
+			return logOffsets{l.StartOffset(), l.HighWatermark()}
+		}
+	}
+	return logOffsets{}
+}
+
+// isUrgent reports whether the difference between two states of a log is reason enough for a
+// stream's response. A new log start always is, because DeleteRecords waits for the followers.
+func (c *Call) isUrgent(before, now logOffsets) bool {
+	return now.start != before.start || c.isEager && now.highWatermark != before.highWatermark
+}
+
+// noteSent decides from where a follower's partition continues after an answer.
+func (p *sessionPartition) noteSent(in *part, answer *wire.FetchPartition) {
+	switch {
+	case answer.Diverging != nil:
+		p.awaitsPosition = true
+	case answer.ErrorCode != 0:
+		// A stream would use up all its requests by repeating the error. Other followers may
+		// expect the repetition, and send no new position.
+		p.awaitsPosition = p.session.stream != nil
+	case answer.Records == nil:
+	case in.options.Replica.Streams:
+		p.sentUpTo = in.next
+	default:
+		p.awaitsPosition = true
+	}
 }
 
 func (s *session) isFollower() bool { return s.followerID != noFollower }
@@ -38,7 +81,7 @@ func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {
 		s.mu.Lock()
 		for _, key := range keys {
 			if p := s.partitions[key]; p != nil {
-				p.newPosition = true
+				s.reportAgain(p)
 				s.markChanged(p)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 
@@ -28,15 +29,22 @@ type position struct {
 	maxBytes         int32
 	leaderEpoch      int32
 	lastFetchedEpoch int32
+	mode             fetchstream.Mode
 }
 
 // eachPosition calls f for each partition that a request names. The topic name in the key points
-// into the request's buffer, so f must clone it to keep it.
-func eachPosition(body *kmsg.FetchRequest, f func(ident.PartitionKey, position)) {
+// into the request's buffer, so f must clone it to keep it. modes is empty unless the request
+// belongs to a stream.
+func eachPosition(body *kmsg.FetchRequest, modes []byte, f func(ident.PartitionKey, position)) {
 	for i := range body.Topics {
 		topic := &body.Topics[i]
 		for j := range topic.Partitions {
 			in := &topic.Partitions[j]
+			mode := fetchstream.Step
+			if len(modes) > 0 {
+				mode = fetchstream.Mode(modes[0])
+				modes = modes[1:]
+			}
 			f(keyOf(body.Version, topic.Topic, topic.TopicID, in.Partition), position{
 				offset:           in.FetchOffset,
 				logStart:         in.LogStartOffset,
@@ -44,6 +52,7 @@ func eachPosition(body *kmsg.FetchRequest, f func(ident.PartitionKey, position))
 				maxBytes:         in.PartitionMaxBytes,
 				leaderEpoch:      max(in.CurrentLeaderEpoch, replica.NoEpoch),
 				lastFetchedEpoch: max(in.LastFetchedEpoch, replica.NoEpoch),
+				mode:             mode,
 			})
 		}
 	}
@@ -63,8 +72,9 @@ type part struct {
 	// partition's fetch position, and this is the count when the read began. If the session's count
 	// differs afterwards, the result of the read is stale.
 	positions  int32
-	awaitsTier bool // the records are in the remote tier, and the last read could not return them
-	role       role // the replica's leader and epoch before the read, to detect a change
+	next       int64 // the offset after the records that were read for a stream
+	awaitsTier bool  // the records are in the remote tier, and the last read could not return them
+	role       role  // the replica's leader and epoch before the read, to detect a change
 }
 
 // refuse sets the partition's error, so that it is not read. The error is an authorization failure,
@@ -91,14 +101,14 @@ func (p *part) unknown() bool {
 
 // gather fills c.parts with the partitions that the request names. It is used for requests without
 // a session.
-func (c *Call) gather(body *kmsg.FetchRequest) {
+func (c *Call) gather(body *kmsg.FetchRequest, modes []byte) {
 	count := 0
 	for i := range body.Topics {
 		count += len(body.Topics[i].Partitions)
 	}
 	c.reserveParts(count)
 	if count <= 1 {
-		eachPosition(body, func(key ident.PartitionKey, at position) { c.add(key, at, nil) })
+		eachPosition(body, modes, func(key ident.PartitionKey, at position) { c.add(key, at, nil) })
 		return
 	}
 	if c.pooled.places == nil {
@@ -106,7 +116,7 @@ func (c *Call) gather(body *kmsg.FetchRequest) {
 	}
 	places := c.pooled.places
 	// If a partition is named twice, the last entry counts, as in Kafka.
-	eachPosition(body, func(key ident.PartitionKey, at position) {
+	eachPosition(body, modes, func(key ident.PartitionKey, at position) {
 		last := len(c.parts)
 		c.add(key, at, nil)
 		place, repeated := places[key]
@@ -140,13 +150,7 @@ func (c *Call) add(key ident.PartitionKey, at position, inSession *sessionPartit
 		Client:           c.client,
 	}
 	if c.follower != nil {
-		p.options.Replica = &replica.ReplicaRead{
-			ID:             c.follower.ID,
-			BrokerEpoch:    c.follower.BrokerEpoch,
-			Connection:     c.follower.Connection,
-			LogStartOffset: at.logStart,
-			Dir:            at.dir,
-		}
+		p.options.Replica = new(c.followerAt(&at))
 	}
 	p.replica, p.err = c.service.partition(c.byID(), key)
 	if p.replica != nil {
@@ -161,6 +165,18 @@ func (c *Call) add(key ident.PartitionKey, at position, inSession *sessionPartit
 		p.key.Topic = strings.Clone(key.Topic)
 	}
 	return p
+}
+
+// followerAt describes the request's follower for the read of one partition.
+func (c *Call) followerAt(at *position) replica.ReplicaRead {
+	return replica.ReplicaRead{
+		ID:             c.follower.ID,
+		BrokerEpoch:    c.follower.BrokerEpoch,
+		Connection:     c.follower.Connection,
+		LogStartOffset: at.logStart,
+		Dir:            at.dir,
+		Streams:        at.mode != fetchstream.Step,
+	}
 }
 
 // authorize sets TOPIC_AUTHORIZATION_FAILED on the partitions that a consumer may not read. The

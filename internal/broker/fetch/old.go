@@ -21,8 +21,6 @@ import (
 // OldRequest is a Fetch request whose records must be converted.
 type OldRequest interface {
 	Request
-	// AwaitTurn blocks until the connection's earlier responses are sent.
-	AwaitTurn()
 	// HoldConn runs wait, and reads no further request of the connection meanwhile.
 	HoldConn(wait func())
 	// Client describes the connection to the converter.
@@ -64,7 +62,7 @@ func (s *Service) ServeOld(c *Call, r OldRequest, body *kmsg.FetchRequest) {
 	c.old = &oldCall{call: c, request: r, client: r.Client()}
 	c.maxBytes = min(c.maxBytes, convert.MaxResponseBytes)
 	c.minBytes = min(c.minBytes, int64(c.maxBytes))
-	c.gather(body)
+	c.gather(body, nil)
 	c.authorize()
 	c.moveUnknownLast()
 	r.Release()

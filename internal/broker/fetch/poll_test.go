@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 )
@@ -46,7 +47,7 @@ func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
 			body := followerBody(id, epoch, 0, offsets...)
 			c := new(Call)
 			c.init(f.Service, &testRequest{}, body)
-			if err := c.joinSession(body); c.session == nil || err != nil {
+			if err := c.joinSession(body, new(fetchstream.Request)); c.session == nil || err != nil {
 				t.Fatal("no session: ", err)
 			}
 			return c

@@ -81,6 +81,7 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult)
 		result, err = c.old.read(p, options, found)
 	}
 	p.awaitsTier = result.Pending != nil
+	p.next = result.Next
 	if result.MovedBack {
 		found.movedBack = append(found.movedBack, p.key)
 	}

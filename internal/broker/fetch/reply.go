@@ -3,6 +3,7 @@ package fetch
 import (
 	"strings"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 
@@ -16,6 +17,9 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 		c.dropSuperseded(answers)
 		return
 	}
+	if c.isInStream() {
+		defer c.session.endTurn()
+	}
 	defer c.releaseParts()
 	throttleMs, send := c.charge(sizeOfRecords(answers))
 	resp := c.emptyResponse()
@@ -28,10 +32,13 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 	c.countTraffic(answers)
 	switch {
 	case c.session != nil:
-		resp.Topics = c.changedTopics(answers)
+		c.addChanged(resp, answers)
 	case c.createsSession:
 		resp.Topics = c.groupByTopic(answers, everyPart)
 		resp.SessionID = c.service.sessions.create(c.follower != nil, len(c.parts), func() *session { return c.buildSession(answers) })
+		if c.wantsStream {
+			resp.Stream = c.firstField()
+		}
 	default:
 		resp.Topics = c.groupByTopic(answers, everyPart)
 	}
@@ -82,38 +89,63 @@ func (c *Call) countTraffic(answers []wire.FetchPartition) {
 	}
 }
 
-// changedTopics returns the answers that differ from the session's last response, grouped by topic,
-// and records them in the session as sent.
-func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
+// addChanged adds the answers that differ from the session's last response to resp, and records
+// them in the session as sent.
+func (c *Call) addChanged(resp *wire.FetchResponse, answers []wire.FetchPartition) {
 	s := c.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.served = 0
-	return c.groupByTopic(answers, func(i int) bool {
-		p := c.parts[i].inSession
-		answer := &answers[i]
-		// Two requests of one fetch session may run at once. Omit this partition if the other
-		// request has changed the partition's fetch offset, or has already sent these records to
-		// the follower. In both cases the client has moved on, and would wrongly assume that the
-		// records start at its new fetch offset.
-		if c.parts[i].positions != p.positions || p.recordsSent {
-			closeRecords(answers[i : i+1])
-			return false
-		}
-		isNews := p.noteAnswer(answer)
-		p.recordsSent = s.isFollower() && (answer.Records != nil || answer.Diverging != nil)
-		if answer.Records != nil {
-			s.moveLast(p)
-			s.served++
+	st := s.stream
+	if st != nil {
+		s.beginField(c)
+	}
+	size := 0
+	resp.Topics = c.groupByTopic(answers, func(i int) bool {
+		isNews := s.noteReply(&c.parts[i], answers[i:i+1])
+		if isNews && st != nil {
+			st.field = fetchstream.AppendFrom(st.field, c.parts[i].options.From())
+			size += sizeOfRecords(answers[i : i+1])
 		}
 		return isNews
 	})
+	if st != nil {
+		st.window.add(c.requestNo, size)
+		resp.Stream = st.field
+	}
+}
+
+// noteReply reports whether a response must include the answer for a part, and records it as sent.
+// one has that answer as its only element. The caller holds s.mu.
+func (s *session) noteReply(in *part, one []wire.FetchPartition) (isNews bool) {
+	p := in.inSession
+	answer := &one[0]
+	// Another request of the session may have come since the read. Omit this partition if that
+	// request has changed its fetch offset, or has already sent these records to the follower. The
+	// client has then moved on, and would wrongly assume that the records start at its new fetch
+	// offset. In a stream, the same holds for a partition that was removed, and may be back
+	// already.
+	if p.removed && s.stream != nil || in.positions != p.positions || p.awaitsPosition {
+		closeRecords(one)
+		return false
+	}
+	if s.isFollower() {
+		p.noteSent(in, answer)
+	}
+	if answer.Records != nil {
+		s.moveLast(p)
+		s.served++
+	}
+	return p.noteAnswer(answer)
 }
 
 // buildSession creates a fetch session from a full Fetch request and the results for its
 // partitions.
 func (c *Call) buildSession(answers []wire.FetchPartition) *session {
 	s := newSession(c.byID(), c.followerID())
+	if c.wantsStream {
+		s.startStream(c)
+	}
 	for i := range c.parts {
 		in := &c.parts[i]
 		p := s.add(in.key)
@@ -127,6 +159,12 @@ func (c *Call) buildSession(answers []wire.FetchPartition) *session {
 		if follower := in.options.Replica; follower != nil {
 			p.logStart = follower.LogStartOffset
 			p.dir = follower.Dir
+			if follower.Streams {
+				p.mode = fetchstream.Open
+			}
+		}
+		if c.wantsStream {
+			p.noteSent(in, &answers[i])
 		}
 		p.noteAnswer(&answers[i])
 	}

@@ -42,6 +42,13 @@ type Request interface {
 
 	// Ahead returns how many responses of the connection have to be sent before this one.
 	Ahead() int
+	// AwaitTurn blocks until the connection's earlier responses are sent.
+	AwaitTurn()
+	// RestartTiming makes the metrics measure the request's time from now.
+	RestartTiming()
+	// OnOtherRequest registers a callback for each later request of the connection that is no
+	// Fetch. The callback replaces an earlier one, and must not block.
+	OnOtherRequest(func())
 	// Release frees the request's buffer. The request body must not be used afterwards.
 	Release()
 	// OnEnd registers two callbacks, which must not block. The first is called when the connection

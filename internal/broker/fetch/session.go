@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
@@ -26,6 +27,7 @@ type session struct {
 	byID       bool
 	followerID int32        // the follower's broker id, or noFollower for a consumer
 	size       atomic.Int64 // len(partitions), readable without mu
+	stream     *stream      // nil unless the follower may keep several requests waiting
 	created    time.Time
 	lastUsed   time.Time // guarded by the cache's mutex
 
@@ -91,7 +93,7 @@ func newSession(byID bool, followerID int32) *session {
 //   - An incremental request applies its changes to the session.
 //   - A full request closes the session. If the request asks for a new session, joinSession only
 //     sets c.createsSession. The new session is created when the response is built.
-func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
+func (c *Call) joinSession(body *kmsg.FetchRequest, terms *fetchstream.Request) *kerr.Error {
 	if body.Version < versionSessions {
 		return nil
 	}
@@ -110,12 +112,12 @@ func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 	if s == nil {
 		return kerr.FetchSessionIDNotFound
 	}
-	previous, err := s.accept(c, body)
+	previous, err := s.accept(c, body, terms)
 	if err != nil {
 		return err
 	}
 	previous.end(woken) // end the previous long poll, because its response must be sent first
-	if s.size.Load() == 0 {
+	if s.size.Load() == 0 && s.stream == nil {
 		cache.drop(s.id)
 		return nil
 	}
@@ -124,8 +126,8 @@ func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 }
 
 // accept checks that a request carries the session's next epoch, and applies its changes. It
-// returns the long poll of the previous request, if that poll is still waiting.
-func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err *kerr.Error) {
+// returns the long poll of the previous request, if that poll must end.
+func (s *session) accept(c *Call, body *kmsg.FetchRequest, terms *fetchstream.Request) (previous *poll, err *kerr.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -135,6 +137,9 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 	// because Serve has authorized every request that claims to come from a follower.
 	case s.closed || s.followerID != c.followerID():
 		return nil, kerr.FetchSessionIDNotFound
+	// The positions of a stream must arrive in order, so they must all come on one connection.
+	case c.wantsStream != (s.stream != nil), c.wantsStream && c.follower.Connection != s.stream.connection:
+		return nil, kerr.FetchSessionIDNotFound
 	case s.epoch != body.SessionEpoch:
 		return nil, kerr.InvalidFetchSessionEpoch
 	case s.byID != c.byID():
@@ -143,7 +148,7 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 	s.epoch = nextEpoch(s.epoch)
 	s.requestNo++
 	c.requestNo = s.requestNo
-	eachPosition(body, s.setPosition)
+	eachPosition(body, terms.Modes, s.setPosition)
 	for i := range body.ForgottenTopics {
 		forgotten := &body.ForgottenTopics[i]
 		for _, partition := range forgotten.Partitions {
@@ -151,13 +156,23 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 		}
 	}
 	s.setView(c.view())
+	if s.stream != nil {
+		s.noteRequest(c, terms)
+		return nil, nil
+	}
 	previous = s.parked
 	s.parked = nil
 	return previous, nil
 }
 
-// isCurrent reports whether the session is open and c is its newest request. The caller holds s.mu.
-func (s *session) isCurrent(c *Call) bool { return !s.closed && c.requestNo == s.requestNo }
+// isCurrent reports whether the session is open, and c is the request that may read it: the newest,
+// or in a stream the one whose turn it is. The caller holds s.mu.
+func (s *session) isCurrent(c *Call) bool {
+	if s.stream != nil {
+		return !s.closed && s.stream.active == c
+	}
+	return !s.closed && c.requestNo == s.requestNo
+}
 
 // setView stores the parameters of a Fetch request that apply to all its partitions. If they differ
 // from those of the previous request, it marks all partitions as changed. The caller holds s.mu.
@@ -172,7 +187,7 @@ func (s *session) setView(v view) {
 	}
 	s.view = v
 	for _, p := range s.partitions {
-		p.newPosition = true
+		s.reportAgain(p)
 		s.markChanged(p)
 	}
 }
@@ -188,15 +203,28 @@ func nextEpoch(epoch int32) int32 {
 // necessary. The caller holds s.mu.
 func (s *session) setPosition(key ident.PartitionKey, at position) {
 	p := s.partitions[key]
+	onlyConfirms := p != nil && at.mode == fetchstream.Confirm
 	if p == nil {
 		key.Topic = strings.Clone(key.Topic)
 		p = s.add(key)
 	}
+	wasFlowing := p.mode != fetchstream.Step
 	p.position = at
+	s.reportAgain(p)
+	if onlyConfirms {
+		return
+	}
 	p.positions++
-	p.newPosition = true
-	p.recordsSent = false
+	p.awaitsPosition = false
+	p.sentUpTo = 0
 	s.markChanged(p)
+	if s.stream != nil {
+		s.stream.mustRead = true
+	}
+	// The follower ignores the answers that are still on their way, and so their offsets.
+	if wasFlowing || at.mode != fetchstream.Step {
+		p.offsetsSent = false
+	}
 }
 
 // add adds a partition to the session, and schedules it for the next read.
@@ -236,8 +264,12 @@ func (s *session) close() {
 		s.remove(key)
 	}
 	parked := s.parked
+	waiting := s.stream.takeWaiting()
 	s.mu.Unlock()
 	parked.end(woken)
+	for _, c := range waiting {
+		c.replySessionClosed()
+	}
 }
 
 func (s *session) state() SessionState {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,7 +30,7 @@ func TestFullCacheEvictsIdleOrSmallSessions(t *testing.T) {
 		req.Version, req.SessionID, req.SessionEpoch = 12, id, epoch
 		call := new(Call)
 		call.init(service, &testRequest{}, req)
-		if err := call.joinSession(req); err != nil {
+		if err := call.joinSession(req, new(fetchstream.Request)); err != nil {
 			return err
 		}
 		return nil

@@ -59,10 +59,15 @@ func (p *sessionPartition) Wake(*replica.Partition) {
 // ends adds the partition's new bytes to a waiting Fetch's count for fetch.min.bytes. It reports
 // whether the Fetch must be answered now. The caller holds the session's mutex.
 func (p *sessionPartition) ends(parked *poll) bool {
-	if p.replica == nil || p.recordsSent || p.throttled {
+	switch {
+	case p.replica == nil || p.awaitsPosition:
+		return false
+	case p.session.stream != nil && parked.call.isUrgent(p.offsetsRead, offsetsOf(p.replica)):
+		return true
+	case p.throttled:
 		return false
 	}
-	return parked.count(&p.watch, p.replica, p.offset, p.maxBytes)
+	return parked.count(&p.watch, p.replica, max(p.offset, p.sentUpTo), p.maxBytes)
 }
 
 // watchReplica subscribes to the changes of the given replica, in place of the previous replica. If
@@ -76,7 +81,7 @@ func (p *sessionPartition) watchReplica(current *replica.Partition) {
 func (s *session) park(waiting *poll) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.isCurrent(waiting.call) {
+	if !s.isCurrent(waiting.call) || s.stream != nil && !s.stream.mayWait(waiting.call) {
 		return false
 	}
 	// Do not begin the long poll if a partition has relevant changes since this request read it.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/wire"
 )
 
@@ -47,6 +48,9 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 		c.skipped = 0
 		return 0
 	}
+	if s.stream != nil {
+		s.stream.mustRead = false
+	}
 	due := len(s.backlog)
 	if !wholeBacklog {
 		due = min(due, 2*s.served+minFromBacklog)
@@ -59,7 +63,7 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	for _, p := range s.changed {
 		p.isChanged = false
 		p.watch.tally.Store(nil)
-		if !p.removed && !p.recordsSent {
+		if !p.removed && !p.awaitsPosition {
 			c.addFromSession(p)
 		}
 	}
@@ -75,7 +79,12 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 func (c *Call) addFromSession(p *sessionPartition) {
 	added := c.add(p.key, p.position, p)
 	added.positions = p.positions
-	if c.follower != nil {
+	switch {
+	case c.isInStream():
+		added.options.Replica.Again = true
+		added.options.Replica.SentUpTo = p.sentUpTo
+		p.offsetsRead = offsetsOf(added.replica)
+	case c.follower != nil:
 		added.options.Replica.Again = !p.newPosition
 		p.newPosition = false
 	}
@@ -95,11 +104,24 @@ func (c *Call) keepChanged(found *readResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	mayBeFull := false
+	isUrgent := false
 	for i := range c.parts {
 		answer := &found.answers[i]
 		c.keep(&c.parts[i], answer, mayBeFull)
 		mayBeFull = mayBeFull || found.ready && answer.Records != nil
+		isUrgent = isUrgent || s.stream != nil && c.hasUrgentOffsets(c.parts[i].inSession, answer)
 	}
+	found.ready = found.ready || isUrgent
+}
+
+// hasUrgentOffsets reports whether a stream must send an answer even if it has no records. The
+// caller holds the session's mutex.
+func (c *Call) hasUrgentOffsets(p *sessionPartition, answer *wire.FetchPartition) bool {
+	if p.mode == fetchstream.Step {
+		return false // The follower may react to each answer with a new position, even without records.
+	}
+	sent := logOffsets{p.logStartOffset, p.highWatermark}
+	return !p.offsetsSent || c.isUrgent(sent, logOffsets{answer.LogStartOffset, answer.HighWatermark})
 }
 
 // keep decides when a fetch session next reads a partition that it has just read:
@@ -123,7 +145,7 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 		// The partition's fetch has failed, so this leader may not have recorded the follower's
 		// offset. An Apache Kafka follower may omit an unchanged offset from its next incremental
 		// fetch. So treat that fetch as if it repeated the offset.
-		p.newPosition = true
+		s.reportAgain(p)
 		s.markChanged(p)
 	case p.hasChanges(answer) || in.awaitsTier:
 		s.markChanged(p)

@@ -65,6 +65,11 @@ type Conn struct {
 	postponedKey int16
 	postponed    Task
 
+	// The reader calls hurryWaiting for each request whose key is not waitingKey; see
+	// Request.OnOtherRequest.
+	waitingKey   int16
+	hurryWaiting func()
+
 	// login is nil if the listener requires no login. Only the reader goroutine uses it.
 	login *loginState
 	// loginBytes is the memory that this connection has used before logging in; see chargeLogin.
@@ -352,6 +357,9 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 			frame.Release()
 			return err
 		}
+	}
+	if c.hurryWaiting != nil && h.Key != c.waitingKey {
+		c.hurryWaiting()
 	}
 	if !served || !api.Pooled {
 		c.flush() // the handler may take long, and finished responses must not wait for it

@@ -135,6 +135,22 @@ func (r *Request) OnEnd(closed, draining func()) { r.Conn.replies.onEnd(r.slot, 
 // already closed. f must not block. The handler must still end the request.
 func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
 
+// OnOtherRequest calls f whenever a request with another API key arrives on the connection. That
+// request's response must wait for the earlier ones, so f should make them finish. f replaces an
+// earlier function, and must not block. Only the handler may call OnOtherRequest.
+func (r *Request) OnOtherRequest(f func()) {
+	r.Conn.waitingKey = r.Key
+	r.Conn.hurryWaiting = f
+}
+
+// RestartTiming makes the metrics measure the request's time from now. It is for a request that was
+// sent in advance, and has only waited for its turn so far.
+func (r *Request) RestartTiming() {
+	if r.began != 0 {
+		r.began = time.Since(r.Conn.server.began)
+	}
+}
+
 // Ahead returns how many responses are queued before this request's response, not counting
 // responses that are already being written.
 func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }

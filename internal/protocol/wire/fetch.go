@@ -39,7 +39,13 @@ type FetchResponse struct {
 	// NodeEndpoint lists the addresses of the brokers named in FetchPartition.CurrentLeader. It
 	// exists since version 16 (KIP-951).
 	NodeEndpoint []FetchNode
+	// Stream is the content of the field FetchStreamTag, or nil. It needs version 12.
+	Stream []byte
 }
+
+// FetchStreamTag is the tagged field of Fetch requests and responses that package fetchstream
+// fills.
+const FetchStreamTag = 26590
 
 // FetchTopic is one topic of a Fetch response. The topic is identified by name up to version 12,
 // and by id from version 13.
@@ -190,14 +196,23 @@ func (w *fetchWriter) response(f *FetchResponse) {
 		}
 		w.noTags()
 	}
-	if !w.flexible {
-		return
+	if w.flexible {
+		w.responseTags(f)
 	}
+}
+
+func (w *fetchWriter) responseTags(f *FetchResponse) {
+	count := len(w.b)
+	w.b = append(w.b, 0)
 	if w.version >= 16 && len(f.NodeEndpoint) > 0 {
-		w.b = append(w.b, 1)
+		w.b[count]++
 		w.tag(0, func() { w.nodes(f.NodeEndpoint) })
-	} else {
-		w.noTags()
+	}
+	if f.Stream != nil {
+		w.b[count]++
+		w.b = binary.AppendUvarint(w.b, FetchStreamTag)
+		w.b = binary.AppendUvarint(w.b, uint64(len(f.Stream)))
+		w.b = append(w.b, f.Stream...)
 	}
 }
 

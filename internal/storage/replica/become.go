@@ -149,10 +149,13 @@ func (p *Partition) lockRole() {
 
 // flushed is called after the log has synced more records to disk. With flush.messages=1, the log
 // end offset advances at the sync and not at the append. So the leader reacts as if the records had
-// just been appended.
+// just been appended, and a follower confirms them.
 func (p *Partition) flushed() {
-	if ld := p.role.Load().leader; ld != nil {
-		ld.appended(0)
+	switch r := p.role.Load(); {
+	case r.leader != nil:
+		r.leader.appended(0)
+	case r.follower != nil:
+		p.manager.fetchers.Flushed(r.follower)
 	}
 }
 

@@ -96,39 +96,44 @@ func (f *follower) Position() (fetcher.Position, error) {
 		f.dir = metadata.DirLost
 	}
 	if next, lastEpoch, found := l.NextMissing(); found {
-		return fetcher.Position{Offset: next, LastEpoch: lastEpoch, Start: min(next, l.StartOffset()), Dir: f.dir, InHole: true}, nil
+		start := min(next, l.StartOffset())
+		return fetcher.Position{Offset: next, LastEpoch: lastEpoch, Start: start, Dir: f.dir, Next: next, Steps: true}, nil
 	}
-	return fetcher.Position{Offset: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Dir: f.dir}, nil
+	return fetcher.Position{
+		Offset:    l.EndOffset(),
+		LastEpoch: l.LatestEpoch(),
+		Start:     l.StartOffset(),
+		Dir:       f.dir,
+		Next:      l.WrittenEnd(),
+		Steps:     f.isTightlyThrottled(),
+	}, nil
 }
 
 // AppendFetched appends the fetched records, if any, and adopts the leader's high watermark and log
-// start offset. With flush.messages=1 it also syncs the records before it returns. The sync cannot
-// wait, because the next fetch acknowledges the records to the leader.
-func (f *follower) AppendFetched(records []byte, highWatermark, leaderStart int64) error {
-	err := f.append(records, highWatermark, leaderStart)
+// start offset. With flush.messages=1 the log's end offset, which the next fetch confirms to the
+// leader, moves only when the records are on the disk.
+func (f *follower) AppendFetched(fetched fetcher.Fetched, patience fetcher.Patience) error {
+	err := f.append(wholeBatches(fetched.Records), fetched.HighWatermark, fetched.LogStart, patience)
 	if err == nil {
-		f.countFetched(len(records))
+		f.countFetched(len(fetched.Records))
 	}
 	return err
 }
 
-func (f *follower) append(records []byte, highWatermark, leaderStart int64) error {
+func (f *follower) append(records []byte, highWatermark, leaderStart int64, patience fetcher.Patience) error {
 	l, release, err := f.lockLog()
 	if err != nil {
 		return err
 	}
 	defer release()
-	records = wholeBatches(records)
 	if _, found := l.Hole(); found {
+		if patience != fetcher.WaitForAll {
+			return fetcher.ErrMustWait
+		}
 		return f.fillHole(l, records, highWatermark, leaderStart)
 	}
 	if len(records) > 0 {
-		_, err := l.AppendFetched(records, f.epoch)
-		if errors.Is(err, log.ErrUnexpectedOffset) {
-			if err = appendAcrossStart(l, records, f.epoch, err); errors.Is(err, log.ErrUnexpectedOffset) {
-				err = f.cutOverlap(l, records, err)
-			}
-		}
+		err := f.appendRecords(l, records, patience)
 		// Adopt the leader's offsets even though the append failed, because they may let retention
 		// free space on the disk.
 		if errors.Is(err, log.ErrNoSpace) {
@@ -140,6 +145,27 @@ func (f *follower) append(records []byte, highWatermark, leaderStart int64) erro
 	}
 	f.p.noteAppended(l, highWatermark)
 	return f.followOffsets(l, highWatermark, leaderStart)
+}
+
+// appendRecords appends batches to a log without a hole. If the first batch begins before the end
+// of the log, the log must be restarted or cut first.
+func (f *follower) appendRecords(l *log.Log, records []byte, patience fetcher.Patience) (err error) {
+	if patience == fetcher.WaitForNothing {
+		_, err = l.AppendStreamed(records, f.epoch)
+	} else {
+		_, err = l.AppendFetched(records, f.epoch)
+	}
+	switch {
+	case !errors.Is(err, log.ErrUnexpectedOffset):
+		return err
+	case patience != fetcher.WaitForAll:
+		return fetcher.ErrMustWait
+	}
+	err = appendAcrossStart(l, records, f.epoch, err)
+	if errors.Is(err, log.ErrUnexpectedOffset) {
+		return f.cutOverlap(l, records, err)
+	}
+	return err
 }
 
 // followOffsets adopts the leader's high watermark and log start offset. It may be called only
@@ -274,21 +300,21 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 }
 
 // TruncateToLeaderEnd truncates the log to leaderEnd if the leader's log ends below the fetch
-// position, and reports whether it did.
-func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
+// position.
+func (f *follower) TruncateToLeaderEnd(leaderEnd int64) error {
 	l, release, err := f.lockLog()
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer release()
 	if next, _, found := l.NextMissing(); leaderEnd >= l.EndOffset() || found && leaderEnd >= next {
-		return false, nil
+		return nil
 	}
 	if err := f.truncateAtHole(l); err != nil {
-		return false, err
+		return err
 	}
 	// The leader was elected uncleanly, and the records that it does not have are lost.
-	return true, f.truncate(l, leaderEnd)
+	return f.truncate(l, leaderEnd)
 }
 
 // RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below that

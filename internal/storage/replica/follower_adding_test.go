@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // In a reassignment, the old replica is deleted once the new one joins the ISR. So the new replica
@@ -136,7 +137,7 @@ func copyLog(t *testing.T, leader, follower *Partition) {
 	defer slice.Close()
 	batches, err := slice.Bytes()
 	if err == nil {
-		err = follower.role.Load().follower.AppendFetched(batches, 0, 0)
+		err = follower.role.Load().follower.AppendFetched(fetcher.Fetched{Records: batches}, fetcher.WaitForAll)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -67,9 +67,47 @@ func (f *follower) IsTiered() bool {
 	return l != nil && (l.Config().Tiering.Enabled || l.HasRemotePart())
 }
 
-func (f *follower) SyncsAppends() bool {
+func (f *follower) SyncsAppends(patience fetcher.Patience) bool {
 	c := f.p.config.Load().Log
-	return c != nil && c.FlushMessages != math.MaxInt64
+	if c == nil || c.FlushMessages == math.MaxInt64 {
+		return false
+	}
+	return c.FlushMessages > 1 || patience != fetcher.WaitForNothing
+}
+
+// InBackground runs work on a worker of the replica's disk, beside the work of other followers. In
+// simulations (Options.Inline) it works synchronously.
+func (f *follower) InBackground(work func() error, done func(error)) {
+	job := func() {
+		err := f.flushWritten()
+		if err == nil {
+			err = work()
+		}
+		done(err)
+	}
+	m := f.p.manager
+	if m.o.Inline {
+		job()
+		return
+	}
+	// The job has no name, so a change of the replica's role need not wait for its turn. The job
+	// then finds the new role, and changes nothing.
+	var r round
+	r.add(laneKey{dir: f.p.dir(), followers: true}, job)
+	m.workers.start(&r, false)
+}
+
+// flushWritten returns when no record of the log is hidden because it waits for its flush.
+func (f *follower) flushWritten() error {
+	l, release, err := f.lockLog()
+	if err != nil {
+		return err
+	}
+	defer release()
+	if written := l.WrittenEnd(); written > l.EndOffset() {
+		return l.Flush(written)
+	}
+	return nil
 }
 
 // FetchDelay returns how long to wait before the next fetch. A newly added replica waits for the

@@ -47,6 +47,20 @@ type ReplicaRead struct {
 	// Again is set for the repeated read at the end of a long poll. The first read has already
 	// recorded the follower's position.
 	Again bool
+	// Streams is set if the leader sends on without waiting for the follower's next position. The
+	// read then sets ReadResult.Next.
+	Streams bool
+	// SentUpTo is the offset below which the leader has already sent the records in a stream. The
+	// read begins there. It says nothing about what the follower has.
+	SentUpTo int64
+}
+
+// From returns the offset of the first record that a read returns.
+func (o *ReadOptions) From() int64 {
+	if o.Replica == nil {
+		return o.Offset
+	}
+	return max(o.Offset, o.Replica.SentUpTo)
 }
 
 // ReadResult is the result of a read. The offsets are set if there is no error.
@@ -55,6 +69,8 @@ type ReadResult struct {
 	HighWatermark    int64
 	LastStableOffset int64
 	LogStartOffset   int64
+	// Next is the offset after Slice. It is set only for ReplicaRead.Streams.
+	Next int64
 	// Diverging is set, and Slice is empty, if the reader's log has diverged from this log.
 	Diverging *EpochEnd
 	// Aborted lists the aborted transactions in Slice, for read_committed.
@@ -164,31 +180,42 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	case o.Committed:
 		limit = res.LastStableOffset
 	}
-	if o.Offset >= limit || o.MaxBytes <= 0 && !o.AtLeastOne {
-		return res, nil
-	}
-	if o.Replica != nil && ld.throttlesRead(o.Replica.ID) {
-		return res, nil
-	}
-	err = p.readRecords(ld.log.Load(), o, limit, &res)
-	if err == nil && o.Replica != nil {
-		ld.countSent(res.Slice.Len())
+	switch {
+	case o.From() >= limit || o.MaxBytes <= 0 && !o.AtLeastOne:
+	case o.Replica == nil:
+		err = p.readRecords(ld.log.Load(), o, limit, &res)
+	case !ld.throttlesRead(o.Replica.ID):
+		err = ld.readForFollower(o, limit, &res)
 	}
 	return res, err
 }
 
-// readRecords reads the records from o.Offset up to limit into res.
+// readForFollower reads the records from o.From() up to limit into res.
+func (ld *leader) readForFollower(o *ReadOptions, limit int64, res *ReadResult) (err error) {
+	res.Slice, err = ld.log.Load().Read(o.From(), limit, o.MaxBytes, o.AtLeastOne)
+	if errors.Is(err, log.ErrNotLocal) {
+		return ld.p.errorf(ErrMovedToTier)
+	}
+	if err == nil && o.Replica.Streams && res.Slice.Len() > 0 {
+		res.Next, err = res.Slice.NextOffset()
+	}
+	if err != nil {
+		res.Slice.Close()
+		return err
+	}
+	ld.countSent(res.Slice.Len())
+	return nil
+}
+
+// readRecords reads the records from o.Offset up to limit into res, for a client.
 func (p *Partition) readRecords(l *log.Log, o *ReadOptions, limit int64, res *ReadResult) (err error) {
-	if o.Committed && o.Replica == nil {
+	if o.Committed {
 		res.Slice, res.Aborted, err = l.ReadCommitted(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
 	} else {
 		res.Slice, err = l.Read(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
 	}
 	if err == nil || !errors.Is(err, log.ErrNotLocal) {
 		return err
-	}
-	if o.Replica != nil {
-		return p.errorf(ErrMovedToTier)
 	}
 	return p.readRemote(l, o, limit, res)
 }
@@ -227,7 +254,7 @@ func (p *Partition) Measure(g *log.Gauge, o *ReadOptions, mayBlock bool) (bytes 
 // IsReadable reports whether a Read would return records. It is cheaper than Available.
 func (p *Partition) IsReadable(o *ReadOptions) bool {
 	_, limit := p.readable(o)
-	return o.Offset < limit
+	return o.From() < limit
 }
 
 // CanWait reports whether it makes sense for a fetch to wait for more records. It returns false if

@@ -13,7 +13,7 @@ import (
 // rack.
 func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 	m := ld.p.manager
-	if c.Rack == "" || !m.sendsToNearest() {
+	if c.Rack == "" || !m.SendsToNearest() {
 		return nil
 	}
 	image := m.current.Load()
@@ -39,12 +39,13 @@ func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 	return new(found)
 }
 
-func (m *Manager) sendsToNearest() bool { return m.o.Nearest != nil && m.o.Nearest() }
+// SendsToNearest reports whether this broker sends consumers to a follower in their rack.
+func (m *Manager) SendsToNearest() bool { return m.o.Nearest != nil && m.o.Nearest() }
 
 // reviewNearest wakes the consumers' waiting fetches, so that they check again for a preferred read
 // replica. It is called, for example, when the ISR or a follower's position changes.
 func (p *Partition) reviewNearest() {
-	if p.manager.sendsToNearest() {
+	if p.manager.SendsToNearest() {
 		p.wakeClients()
 	}
 }
@@ -52,7 +53,7 @@ func (p *Partition) reviewNearest() {
 // reviewNearest wakes the consumers' waiting fetches on all partitions, so that they check again
 // for a preferred read replica. A broker in their rack may be back online.
 func (m *Manager) reviewNearest() {
-	if m.sendsToNearest() {
+	if m.SendsToNearest() {
 		m.All((*Partition).wakeClients)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // inRacks puts the brokers into the given racks, and enables fetching from the nearest replica.
@@ -158,7 +159,8 @@ func TestFollowerWakesClientsForItsLogStart(t *testing.T) {
 	p := w.partition(2, "t")
 	var client wakes
 	p.AddWaiter(new(Watch), &client)
-	if err := p.role.Load().follower.AppendFetched(nil, p.Log().HighWatermark(), 1); err != nil {
+	fetched := fetcher.Fetched{HighWatermark: p.Log().HighWatermark(), LogStart: 1}
+	if err := p.role.Load().follower.AppendFetched(fetched, fetcher.WaitForAll); err != nil {
 		t.Fatal(err)
 	}
 	if client.n != 1 {

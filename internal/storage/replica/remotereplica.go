@@ -32,7 +32,7 @@ type remoteReplica struct {
 	connection uint64
 	lost       bool // lost is set if the metadata marks the follower's log as lost.
 
-	lastFetch    time.Time // lastFetch is the time of the last fetch.
+	lastFetch    time.Time // lastFetch is the time of the last fetch; in a stream, of a recent fetch.
 	lastEnd      int64     // lastEnd is the leader's log end offset at lastFetch.
 	lastCaughtUp time.Time // lastCaughtUp is when the follower last had all records, or zero.
 	// refusedUntil is when the follower may be proposed for the ISR again after the controller has
@@ -64,7 +64,11 @@ func (r *remoteReplica) caughtUp(end int64, now time.Time, lag time.Duration) bo
 // Under steady writes, a follower may never reach the current log end. So it is enough to reach the
 // offset at which the leader's log ended at the previous fetch. The follower then counts as caught
 // up as of that fetch.
-func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
+//
+// In a stream, the previous fetch is less than a round trip ago, so no follower could reach its
+// offset in time. That offset therefore stays the goal while the records below it are on their way.
+// sentUpTo is how far the leader has sent.
+func (r *remoteReplica) fetched(offset, sentUpTo, end int64, now time.Time) {
 	switch {
 	case offset >= end:
 		r.lastCaughtUp = later(r.lastCaughtUp, now)
@@ -72,6 +76,9 @@ func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
 		r.lastCaughtUp = later(r.lastCaughtUp, r.lastFetch)
 	}
 	r.endOffset = offset
+	if offset < r.lastEnd && r.lastEnd <= sentUpTo {
+		return
+	}
 	r.lastEnd = max(r.lastEnd, end)
 	r.lastFetch = now
 }
@@ -157,7 +164,7 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 	r.connection = max(r.connection, f.Connection)
 	movedBack = offset < r.endOffset
 	wasBehind := r.endOffset < ld.log.Load().HighWatermark()
-	r.fetched(offset, end, now)
+	r.fetched(offset, f.SentUpTo, end, now)
 	r.startOffset = max(r.startOffset, f.LogStartOffset)
 	r.brokerEpoch, r.dir = f.BrokerEpoch, f.Dir
 	var todo effects

@@ -117,6 +117,12 @@ func (t *throttle) wait(now time.Time) time.Duration {
 	return t.q.wait(now)
 }
 
+func (t *throttle) isBelow(bytesPerSecond float64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.q.set && t.q.limit < bytesPerSecond
+}
+
 func (t *throttle) exceeded(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -161,6 +167,21 @@ func (f *follower) throttled(lagging bool) time.Duration {
 		return 0
 	}
 	return min(f.p.manager.throttles.follower.wait(f.p.manager.now()), maxThrottlePause)
+}
+
+// windowsPerSecond is how many full windows of a stream a throttle must allow in a second for the
+// stream to send ahead. A follower can pause only after a window is on its way.
+const windowsPerSecond = 2
+
+// isTightlyThrottled reports whether a lagging follower has so low a rate that it must ask for each
+// response, as in Kafka.
+func (f *follower) isTightlyThrottled() bool {
+	c := f.p.config.Load()
+	if c == nil || !c.FollowerThrottled.has(f.p.index) || f.p.inISR.Load() {
+		return false
+	}
+	m := f.p.manager
+	return m.throttles.follower.isBelow(windowsPerSecond * float64(m.fetching().MaxBytes))
 }
 
 // countFetched counts bytes that a throttled replica has fetched.

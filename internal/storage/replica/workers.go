@@ -33,6 +33,8 @@ type workers struct {
 type laneKey struct {
 	dir   metadata.UUID
 	files bool
+	// followers is set for a third queue, in which followers truncate and restart their logs.
+	followers bool
 }
 
 type lane struct {

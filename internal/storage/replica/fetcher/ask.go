@@ -27,7 +27,7 @@ import (
 //   - fetchAskEpoch asks for the leader epoch of the record before that offset. The offset and the
 //     epoch identify a remote segment.
 //
-// The partition then stays in fetchAwaitsTier until Follower.StartAfterTier has replaced its log.
+// The partition then stays in fetchAwaitsDisk until Follower.StartAfterTier has replaced its log.
 // If a question fails, the partition backs off, fetches again, and starts over.
 //
 // Every question carries the leader epoch, so all answers describe the same log. The leader's start
@@ -191,7 +191,7 @@ func (m *Machine) answered(s *sentRequest, answers []leaderAnswer, now time.Time
 			continue
 		}
 		delete(open, fp.key)
-		if err := m.answeredPartition(fp, a, now); err != nil {
+		if err := m.answeredPartition(fp, a); err != nil {
 			m.fail(fp, err, now)
 		}
 	}
@@ -202,7 +202,7 @@ func (m *Machine) answered(s *sentRequest, answers []leaderAnswer, now time.Time
 	}
 }
 
-func (m *Machine) answeredPartition(fp *followedPartition, a leaderAnswer, now time.Time) error {
+func (m *Machine) answeredPartition(fp *followedPartition, a leaderAnswer) error {
 	switch {
 	case fp.state == fetchAskPending && (errors.Is(a.err, kerr.UnsupportedVersion) || a.err == nil && a.offset <= fp.tierStart.LogStart):
 		// The leader cannot tell where its uploaded records end: it is older than Kafka 4.2, has
@@ -218,9 +218,10 @@ func (m *Machine) answeredPartition(fp *followedPartition, a leaderAnswer, now t
 	case a.offset < 0:
 		return fmt.Errorf("%w: offset %d", errProtocol, a.offset)
 	case fp.state == fetchAskEnd:
-		return m.learnedEnd(fp, a.offset, now)
+		m.learnedEnd(fp, a.offset)
+		return nil
 	case fp.state == fetchAskStart:
-		return m.learnedStart(fp, a.offset, now)
+		return m.learnedStart(fp, a.offset)
 	case fp.state == fetchAskPending:
 		fp.tierStart.Offset = a.offset
 		fp.tierStart.Epoch = a.epoch
@@ -231,23 +232,19 @@ func (m *Machine) answeredPartition(fp *followedPartition, a leaderAnswer, now t
 		a.offset = fp.tierStart.Offset
 		a.epoch = fp.tierStart.Epoch
 	}
-	return m.learnedFirstWanted(fp, a, now)
+	return m.learnedFirstWanted(fp, a)
 }
 
-func (m *Machine) learnedEnd(fp *followedPartition, end int64, now time.Time) error {
-	truncated, err := fp.f.TruncateToLeaderEnd(end)
-	switch {
-	case err != nil:
-		return err
-	case truncated:
-		m.queuePosition(fp, now)
-	default:
+func (m *Machine) learnedEnd(fp *followedPartition, end int64) {
+	if end >= fp.Offset {
 		m.askNext(fp, fetchAskStart)
+		return
 	}
-	return nil
+	f := fp.f
+	m.inBackground(fp, func() error { return f.TruncateToLeaderEnd(end) })
 }
 
-func (m *Machine) learnedStart(fp *followedPartition, start int64, now time.Time) error {
+func (m *Machine) learnedStart(fp *followedPartition, start int64) error {
 	fp.tierStart = TierStart{LogStart: start}
 	switch {
 	case m.distrustsStart(fp, start):
@@ -257,30 +254,29 @@ func (m *Machine) learnedStart(fp *followedPartition, start int64, now time.Time
 	case fp.movedToTier:
 		m.askNext(fp, fetchAskLocal)
 	default:
-		return m.continueAtStart(fp, now)
+		m.continueAtStart(fp)
 	}
 	return nil
 }
 
 // continueAtStart resumes fetching without reading state from the remote store. If the follower's
 // log ends before the leader's log starts, it first empties the log and restarts it at that offset.
-func (m *Machine) continueAtStart(fp *followedPartition, now time.Time) error {
-	if err := fp.f.RestartAtLeaderStart(fp.tierStart.LogStart); err != nil {
-		return err
-	}
-	m.queuePosition(fp, now)
-	return nil
+func (m *Machine) continueAtStart(fp *followedPartition) {
+	f := fp.f
+	start := fp.tierStart.LogStart
+	m.inBackground(fp, func() error { return f.RestartAtLeaderStart(start) })
 }
 
 // learnedFirstWanted handles the ListOffsets response that tells a follower of a tiered partition
 // at which offset, and in which leader epoch, its local log should begin.
-func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer, now time.Time) error {
+func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer) error {
 	switch {
 	case a.offset <= fp.Offset && fp.movedToTier:
 		return fmt.Errorf("%w: the leader says that offset %d is in the remote tier, and that its own records begin at %d",
 			errProtocol, fp.Offset, a.offset)
 	case a.offset <= max(fp.Offset, fp.tierStart.LogStart):
-		return m.continueAtStart(fp, now)
+		m.continueAtStart(fp)
+		return nil
 	case a.epoch < 0:
 		return fmt.Errorf("%w: no leader epoch for offset %d", errProtocol, a.offset)
 	}
@@ -308,19 +304,5 @@ func (m *Machine) learnedEpoch(fp *followedPartition, previous leaderAnswer) {
 }
 
 func (m *Machine) awaitTier(fp *followedPartition) {
-	fp.state = fetchAwaitsTier
-	m.startAfterTier(fp)
-}
-
-// continued is called when a follower's log has been reset to begin where the remote segments end.
-// It resumes fetching the partition, or handles the error of the reset.
-func (m *Machine) continued(fp *followedPartition, err error, now time.Time) {
-	switch {
-	case m.parts[fp.key] != fp || fp.state != fetchAwaitsTier:
-	case err != nil:
-		m.fail(fp, err, now)
-	default:
-		m.forgetFailures(fp)
-		m.queuePosition(fp, now)
-	}
+	fp.f.StartAfterTier(fp.tierStart, m.awaitDisk(fp))
 }

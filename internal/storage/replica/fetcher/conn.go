@@ -12,9 +12,9 @@ import (
 // Each request has a callback, which is called exactly once, on any goroutine, and must return
 // quickly. The callback gets an error if the connection breaks.
 type Conn interface {
-	// SendFetch sends a Fetch, and passes the result to done. After a success, the caller must call
-	// release exactly once, and must not use the records afterwards. After an error, release is
-	// nil.
+	// SendFetch sends a Fetch, and passes the result to done. It does not retain req. After a
+	// success, the caller must call release exactly once, and must not use the records afterwards.
+	// After an error, release is nil.
 	SendFetch(req *kmsg.FetchRequest, done func(resp *kmsg.FetchResponse, release func(), err error))
 	// Send sends any other request.
 	Send(req kmsg.Request, done func(kmsg.Response, error))
@@ -29,7 +29,7 @@ func NewPeerConn(c *peer.Conn) Conn { return peerConn{c} }
 type peerConn struct{ *peer.Conn }
 
 func (c peerConn) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
-	if wait := IdleWait(req); wait > 0 && c.RenewsWithin(wait) {
+	if c.RenewsWithin(maxIdleWait) && IdleWait(req) > 0 {
 		// This fetch allows an idle leader to hold it for longer than MaxWaitMillis. Turn that off,
 		// because the connection must soon reauthenticate. Reauthentication has to wait for the
 		// response, and would delay the next fetch.

@@ -8,12 +8,17 @@
 // the leader cannot serve a position, the Machine finds a new position with a series of ListOffsets
 // and OffsetForLeaderEpoch requests, which this package calls questions.
 //
+// With a gregor leader the fetch session is a stream: several fetches wait at the leader, which
+// sends on without waiting for the next position (stream.go). A partition flows from the request
+// that opens it, for as long as the follower appends every answer.
+//
 // The package keeps three invariants:
 //
 //   - A fetch offset acknowledges all records below it. So a position is always read from the
 //     Follower after the append has returned, and is never computed from a response.
-//   - A response is applied to a partition only if it answers that partition's current position.
-//   - A partition that fails is paused alone. The other partitions on the connection continue.
+//   - A response is applied to a partition only if it continues exactly where the log ends.
+//   - A partition that fails, or whose log needs syncs, waits alone. The other partitions on the
+//     connection continue.
 //
 // Adding and removing followers is asynchronous. A Follower must therefore refuse every change of
 // its log as soon as its replica has another role.

@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"errors"
 	"math"
 	"time"
 
@@ -19,8 +20,8 @@ type Follower interface {
 	IsCurrent() bool
 	// IsTiered reports whether the log has tiered storage enabled, or still has remote records.
 	IsTiered() bool
-	// SyncsAppends reports whether AppendFetched may wait for an fsync.
-	SyncsAppends() bool
+	// SyncsAppends reports whether AppendFetched may wait for an fsync, given that patience.
+	SyncsAppends(Patience) bool
 
 	// Position returns where the next fetch begins.
 	Position() (Position, error)
@@ -28,18 +29,21 @@ type Follower interface {
 	// is the high watermark in the leader's last response, or UnknownHighWatermark.
 	FetchDelay(offset, leaderHW int64) time.Duration
 	// AppendFetched appends records, if there are any, and adopts the leader's high watermark and
-	// log start offset.
-	AppendFetched(records []byte, highWatermark, leaderStart int64) error
+	// log start offset. It returns ErrMustWait if that needs more patience.
+	AppendFetched(Fetched, Patience) error
 
+	// InBackground runs work on a worker of the replica's disk, and then calls done. Records that
+	// wait for their flush are flushed first. The next three methods may be called only from there.
+	InBackground(work func() error, done func(error))
 	// TruncateDiverged truncates the log after the leader has reported a diverging epoch and its
 	// end offset.
 	TruncateDiverged(epoch int32, endOffset int64) error
-	// TruncateToLeaderEnd truncates the log if it is longer than the leader's log, and reports
-	// whether it was.
-	TruncateToLeaderEnd(leaderEnd int64) (bool, error)
+	// TruncateToLeaderEnd truncates the log if it is longer than the leader's log.
+	TruncateToLeaderEnd(leaderEnd int64) error
 	// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below
 	// that offset.
 	RestartAtLeaderStart(leaderStart int64) error
+
 	// SkipsCopiedRecords reports whether the follower should skip the records that are in the
 	// remote store, even if the leader still has them on disk (KIP-1023). It can be true only if
 	// the follower's log is empty.
@@ -49,6 +53,28 @@ type Follower interface {
 	// done.
 	StartAfterTier(at TierStart, done func(error))
 }
+
+// Fetched is the leader's answer for one partition.
+type Fetched struct {
+	Records                 []byte
+	HighWatermark, LogStart int64
+}
+
+// Patience says for which syncs an append may wait.
+type Patience int8
+
+const (
+	// WaitForNothing lets the flush of flush.messages=1 run in the background. The follower calls
+	// [Pool.Flushed] when it has ended. A larger flush.messages still makes an append wait.
+	WaitForNothing Patience = iota
+	// WaitForFlush waits for the flush that flush.messages asks for.
+	WaitForFlush
+	// WaitForAll also allows an append to fill a hole, or to cut or restart the log first.
+	WaitForAll
+)
+
+// ErrMustWait means that an append needs WaitForAll.
+var ErrMustWait = errors.New("the append must wait for the disk")
 
 // UnknownHighWatermark stands for the leader's high watermark until the leader has answered a
 // fetch.
@@ -68,9 +94,13 @@ type Position struct {
 	Start     int64      // Start is the log start offset.
 	Dir       ident.UUID // Dir is the id of the log directory.
 
-	// InHole is set if segments are missing from the middle of the follower's log, and the follower
-	// is fetching their records again. Offset is then the first missing offset.
-	InHole bool
+	// Next is the offset at which the next append continues. It is above Offset while records wait
+	// for their flush, because a fetch offset confirms the records below it.
+	Next int64
+	// Steps is set if the leader must not send ahead, but answer each position once. An example is
+	// a follower that fetches the records of missing segments. Offset is then the first missing
+	// offset.
+	Steps bool
 }
 
 // TierStart describes where a follower resumes fetching when it skips the records that are in the

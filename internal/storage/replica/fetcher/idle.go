@@ -24,6 +24,9 @@ import (
 //   - The follower stays in the ISR, because the leader measures its lag from the next append, and
 //     not from its last Fetch.
 //   - TCP keepalive detects a lost machine, and the socket timeout detects a leader that hangs.
+//
+// A stream carries the idle wait in its own field. Its leader answers the waiting fetches when an
+// offset lookup or a login arrives.
 
 // idleWaitTag is the tag of the Fetch request field that SetIdleWait sets. The value is a uint16,
 // in milliseconds.
@@ -33,13 +36,15 @@ const idleWaitTag = 26494
 // does not drop the fetch session as unused.
 const maxIdleWait = 10 * time.Second
 
-// allowIdleWait lets the leader hold an idle Fetch beyond its MaxWaitMillis. It does so only if
-// replica.fetch.wait.max.ms and replica.fetch.min.bytes have their defaults.
-func allowIdleWait(req *kmsg.FetchRequest, c *Config) {
+// idleWait returns how long the leader may hold an idle Fetch, or 0 if MaxWaitMillis applies. A
+// longer wait is allowed only if replica.fetch.wait.max.ms and replica.fetch.min.bytes have their
+// defaults.
+func idleWait(c *Config) time.Duration {
 	wait := min(maxIdleWait, c.SocketTimeout/3)
 	if c.WaitIsDefault && c.MinBytes == 1 && wait > c.Wait {
-		SetIdleWait(req, wait)
+		return wait
 	}
+	return 0
 }
 
 // SetIdleWait allows the leader to hold a follower's Fetch for up to wait, even beyond

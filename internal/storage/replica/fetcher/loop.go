@@ -30,7 +30,7 @@ type loop struct {
 	mu             sync.Mutex
 	pendingChanges []followChange
 	responses      []fetchReply
-	continued      []tierResult
+	continued      []diskResult
 
 	driving    sync.Mutex // driving guards machine and the fields below.
 	conn       Conn
@@ -42,15 +42,22 @@ type loop struct {
 	connErr    error     // why the connection must be closed
 }
 
-// followChange is a queued request to start fetching a partition (follow is true) or to stop.
+// followChange is a queued event of one follower.
 type followChange struct {
-	f      Follower
-	follow bool
+	f     Follower
+	event followEvent
 }
 
-// tierResult is the outcome of resetting a follower's log so that it begins at the end of a remote
-// segment.
-type tierResult struct {
+type followEvent int8
+
+const (
+	followBegins followEvent = iota
+	followEnds
+	recordsFlushed
+)
+
+// diskResult is the outcome of a partition's work in the background.
+type diskResult struct {
 	fp  *followedPartition
 	err error
 }
@@ -65,24 +72,22 @@ type fetchReply struct {
 
 func newLoop(o *Options, broker int32) *loop {
 	l := &loop{o: o, machine: newMachine(o, broker), woken: make(chan struct{}, 1)}
-	l.machine.startAfterTier = l.startAfterTier
+	l.machine.diskDone = l.diskDone
 	return l
 }
 
-func (l *loop) startAfterTier(fp *followedPartition) {
-	fp.f.StartAfterTier(fp.tierStart, func(err error) {
-		l.mu.Lock()
-		l.continued = append(l.continued, tierResult{fp, err})
-		l.mu.Unlock()
-		l.wake()
-	})
+func (l *loop) diskDone(fp *followedPartition, err error) {
+	l.mu.Lock()
+	l.continued = append(l.continued, diskResult{fp, err})
+	l.mu.Unlock()
+	l.wake()
 }
 
 func (l *loop) wake() { wake.Up(l.woken) }
 
-func (l *loop) enqueue(f Follower, follow bool) {
+func (l *loop) enqueue(f Follower, event followEvent) {
 	l.mu.Lock()
-	l.pendingChanges = append(l.pendingChanges, followChange{f, follow})
+	l.pendingChanges = append(l.pendingChanges, followChange{f, event})
 	l.mu.Unlock()
 	l.wake()
 }
@@ -153,9 +158,7 @@ func (l *loop) run() {
 	}
 }
 
-// applyChanges passes two kinds of queued events to the fetcher's state machine:
-//   - This broker has started or stopped following a partition.
-//   - A log has been reset to continue at the end of a remote segment, or the reset has failed.
+// applyChanges passes the queued events of partitions to the fetcher's state machine.
 func (l *loop) applyChanges() {
 	l.mu.Lock()
 	changes := l.pendingChanges
@@ -165,10 +168,13 @@ func (l *loop) applyChanges() {
 	l.mu.Unlock()
 	now := l.o.Clock()
 	for _, c := range changes {
-		if c.follow {
+		switch c.event {
+		case followBegins:
 			l.machine.add(c.f, now)
-		} else {
+		case followEnds:
 			l.machine.remove(c.f)
+		case recordsFlushed:
+			l.machine.flushed(c.f, now)
 		}
 	}
 	for _, r := range continued {

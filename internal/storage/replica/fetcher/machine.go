@@ -19,13 +19,13 @@ import (
 //
 // It uses fetch sessions (KIP-227), so a request lists only the partitions whose position has
 // changed. If something changes during a long poll, the Machine sends a second request, which makes
-// a gregor leader answer the first request at once.
+// a gregor leader answer the first request at once. If the session is a stream, more requests wait.
 type Machine struct {
 	o      *Options
 	broker int32
-	// startAfterTier starts resetting a partition's log so that it begins after the remote
-	// segments. The fetch loop reports the result by calling Machine.continued.
-	startAfterTier func(*followedPartition)
+	// diskDone reports the end of a partition's work in the background, from any goroutine. The
+	// fetch loop then calls Machine.continued.
+	diskDone func(*followedPartition, error)
 	// leaderLacksTiering is set if the leader runs a version of gregor without tiered storage.
 	leaderLacksTiering bool
 
@@ -39,12 +39,16 @@ type Machine struct {
 	paused pauseHeap
 	// asking lists the partitions that wait to send an offset or epoch lookup.
 	asking []*followedPartition
+	// working counts the partitions whose work in the background has not been reported yet.
+	working int
 
 	session     int32 // session is the id of the fetch session, or 0.
 	epoch       int32 // epoch is the session epoch of the next fetch.
 	brokerEpoch int64 // brokerEpoch is the broker epoch that the last fetch carried.
 	sequence    uint64
 	sent        []sentRequest
+	stream      stream
+	writes      []write // memory for the appends of one response
 
 	lastFailure   string // lastFailure is the error that was logged last, at lastFailureAt.
 	lastFailureAt time.Time
@@ -53,6 +57,7 @@ type Machine struct {
 // sentRequest is a request without a response yet.
 type sentRequest struct {
 	sequence uint64
+	at       time.Time
 	full     bool  // full is set for a fetch that opens a session.
 	session  int32 // session is the session id that the fetch carried.
 	// asked lists the partitions of a ListOffsets or OffsetForLeaderEpoch request. It is nil for a
@@ -72,10 +77,18 @@ type followedPartition struct {
 	// Position is the fetch position that was last sent to the leader, or that the next fetch will
 	// send.
 	Position
-	leaderHW  int64 // leaderHW is the leader's high watermark, or UnknownHighWatermark.
-	inSession bool
-	queued    bool   // queued is set while the partition is in Machine.changed.
-	sequence  uint64 // sequence identifies the request that carried Position.
+	leaderHW    int64 // leaderHW is the leader's high watermark, or UnknownHighWatermark.
+	leaderStart int64
+	inSession   bool
+	queued      bool // queued is set while the partition is in Machine.changed.
+	// sequence identifies the request that carried Position, or that opened a flowing partition.
+	sequence uint64
+	// flowing is set while a stream's leader sends ahead, and the follower has appended all answers
+	// since it opened the partition. Later positions only confirm.
+	flowing bool
+	opened  int64 // opened is the offset at which a flowing partition was opened.
+	// answeredIn is the sequence number of the last request whose response was applied.
+	answeredIn uint64
 
 	movedToTier bool // movedToTier is set after OFFSET_MOVED_TO_TIERED_STORAGE.
 	// tierStart collects the leader's answers after OFFSET_MOVED_TO_TIERED_STORAGE. They tell the
@@ -98,8 +111,8 @@ const (
 	// fetchAskLocal waits for the leader's local log start offset.
 	fetchAskLocal
 	fetchAskEpoch // waits for the epoch of the record before the new position
-	// fetchAwaitsTier waits until the log is reset to begin after the remote segments.
-	fetchAwaitsTier
+	// fetchAwaitsDisk waits for work in the background, such as a truncation.
+	fetchAwaitsDisk
 	fetchStopped // not fetched in this leader epoch any more
 )
 
@@ -155,6 +168,7 @@ func (m *Machine) keyOf(topic string, partition int32) ident.TopicIDPartition {
 
 // leave removes a partition from the fetch session and from the heap of paused partitions.
 func (m *Machine) leave(fp *followedPartition) {
+	fp.flowing = false
 	if fp.at >= 0 {
 		heap.Remove(&m.paused, fp.at)
 	}
@@ -164,24 +178,73 @@ func (m *Machine) leave(fp *followedPartition) {
 	}
 }
 
-// queuePosition reads the follower's position, and queues it for the next fetch. It pauses the
-// partition instead if the follower asks for a delay.
+// queuePosition reads the follower's position, and queues it for the next fetch, so that the leader
+// starts anew from there. It pauses the partition instead if the follower asks for a delay.
 func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
+	fp.flowing = false
+	if !m.readPosition(fp, now) {
+		return
+	}
+	if fp.Next > fp.Offset {
+		m.awaitFlush(fp)
+		return
+	}
+	m.queueUnlessDelayed(fp, now)
+}
+
+// confirm reads the position of a flowing partition, and queues it for the next fetch if it is new.
+func (m *Machine) confirm(fp *followedPartition, now time.Time) {
+	before := fp.Position
+	switch {
+	case !m.readPosition(fp, now), fp.state == fetchPaused:
+	case fp.Steps:
+		m.queuePosition(fp, now)
+	case fp.Offset != before.Offset || fp.Start != before.Start:
+		m.queueUnlessDelayed(fp, now)
+		// The records that are on their way are appended even during a pause. To drop them would
+		// waste the link, and hide their bytes from the throttle.
+		fp.flowing = true
+	}
+}
+
+// readPosition updates fp.Position, and reports whether it could. Otherwise it fails the partition.
+func (m *Machine) readPosition(fp *followedPartition, now time.Time) bool {
 	at, err := fp.f.Position()
 	if err != nil {
 		m.fail(fp, err, now)
-		return
+		return false
 	}
 	fp.Position = at
-	if pause := fp.f.FetchDelay(at.Offset, fp.leaderHW); pause > 0 {
+	return true
+}
+
+func (m *Machine) queueUnlessDelayed(fp *followedPartition, now time.Time) {
+	if pause := fp.f.FetchDelay(fp.Offset, fp.leaderHW); pause > 0 {
 		m.pauseUntil(fp, now.Add(pause))
 		return
+	}
+	if fp.at >= 0 {
+		heap.Remove(&m.paused, fp.at)
 	}
 	fp.state = fetchReady
 	if !fp.queued {
 		fp.queued = true
 		m.changed = append(m.changed, fp)
 	}
+}
+
+// flushed confirms the records of a flowing partition that have reached the disk.
+func (m *Machine) flushed(f Follower, now time.Time) {
+	fp := m.parts[f.Assignment().ID]
+	if fp == nil || fp.f != f || !fp.flowing {
+		return
+	}
+	// The log has adopted the leader's offsets only as far as its records were on the disk.
+	if err := f.AppendFetched(Fetched{HighWatermark: fp.leaderHW, LogStart: fp.leaderStart}, WaitForNothing); err != nil {
+		m.fail(fp, err, now)
+		return
+	}
+	m.confirm(fp, now)
 }
 
 // minFetchPause is the pause after a partition's first failed fetch. It is short, because producers
@@ -286,6 +349,7 @@ func (m *Machine) deadline() time.Time {
 // ConnectionLost discards the requests in flight, because the connection has ended.
 func (m *Machine) ConnectionLost() {
 	m.sent = m.sent[:0]
+	m.stream.roundTrip = roundTrip{}
 	m.asking = m.asking[:0]
 	for _, fp := range m.parts {
 		if fp.state.isAsking() {
@@ -301,16 +365,25 @@ func (m *Machine) ConnectionLost() {
 // restart drops the fetch session, so that the next request is a full fetch.
 func (m *Machine) restart() {
 	m.session, m.epoch = 0, initialFetchEpoch
+	m.stream.isOn = false
 	m.forget = m.forget[:0]
 	m.changed = m.changed[:0]
+	var ready []*followedPartition
 	for _, fp := range m.parts {
-		fp.inSession, fp.queued = false, false
+		fp.inSession, fp.queued, fp.flowing = false, false, false
 		if fp.state == fetchReady {
-			fp.queued = true
-			m.changed = append(m.changed, fp)
+			ready = append(ready, fp)
 		}
 	}
 	if m.o.Inline {
-		sortFollowed(m.changed)
+		sortFollowed(ready)
+	}
+	for _, fp := range ready {
+		if fp.Next > fp.Offset {
+			m.awaitFlush(fp)
+			continue
+		}
+		fp.queued = true
+		m.changed = append(m.changed, fp)
 	}
 }

@@ -58,21 +58,27 @@ func (p *Pool) Add(f Follower, dir ident.UUID) {
 			p.wg.Go(l.run)
 		}
 	}
-	l.enqueue(f, true)
+	l.enqueue(f, followBegins)
 }
 
 // Remove stops fetching for a follower. It does not wait for the fetcher, which may still call the
 // follower afterwards.
-func (p *Pool) Remove(f Follower) {
+func (p *Pool) Remove(f Follower) { p.tell(f, followEnds) }
+
+// Flushed tells a follower's fetcher that records have reached the disk after their append has
+// returned. It does not block.
+func (p *Pool) Flushed(f Follower) { p.tell(f, recordsFlushed) }
+
+func (p *Pool) tell(f Follower, event followEvent) {
 	leader := f.Assignment().Leader
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// Tell every fetcher that reads from this leader to drop f. Add chose a fetcher by
-	// num.replica.fetchers and f's log directory. Both may have changed since, so repeating that
-	// choice could give the wrong fetcher.
+	// Tell every fetcher that reads from this leader. Add chose a fetcher by num.replica.fetchers
+	// and f's log directory. Both may have changed since, so repeating that choice could give the
+	// wrong fetcher.
 	for key, l := range p.loops {
 		if key.broker == leader && !p.closed {
-			l.enqueue(f, false)
+			l.enqueue(f, event)
 		}
 	}
 }

@@ -1,27 +1,25 @@
 package fetcher
 
 import (
+	"bytes"
 	"container/heap"
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxFetchesInFlight limits the unanswered requests of a fetch session. The first is a long poll.
-// If the session's partitions change while it waits, a second fetch sends the changes to the
-// leader.
-const maxFetchesInFlight = 2
-
 // Next returns the next request to send to the leader, or nil if there is nothing to send yet.
+// The caller must encode the request before it calls Next again.
 func (m *Machine) Next(now time.Time) kmsg.Request {
 	m.resume(now)
 	if req := m.ask(); req != nil {
 		return req
 	}
-	return m.fetch()
+	return m.fetch(now)
 }
 
 // resume resumes fetching the partitions whose pause has expired.
@@ -33,7 +31,7 @@ func (m *Machine) resume(now time.Time) {
 }
 
 // fetch returns the next Fetch request, or nil if none is due.
-func (m *Machine) fetch() kmsg.Request {
+func (m *Machine) fetch(now time.Time) kmsg.Request {
 	inFlight := 0
 	for i := range m.sent {
 		if m.sent[i].asked == nil {
@@ -48,16 +46,9 @@ func (m *Machine) fetch() kmsg.Request {
 		return false
 	})
 	brokerEpoch := m.o.BrokerEpoch()
-	hasChanges := len(m.changed)+len(m.forget) > 0 || brokerEpoch != m.brokerEpoch
-	switch {
-	case inFlight == 0:
-	case inFlight >= maxFetchesInFlight || m.session == 0 || !hasChanges:
-		return nil
-	}
-	if m.session == 0 && len(m.changed) == 0 {
-		return nil // There is no session, and no partition to open a session with.
-	}
-	if m.session != 0 && len(m.changed) == 0 && m.idle() {
+	depth := m.stream.depth()
+	hasChanges := len(m.changed)+len(m.forget) > 0 || brokerEpoch != m.brokerEpoch || depth < m.stream.sentDepth
+	if !m.isFetchDue(inFlight, depth, hasChanges) {
 		return nil
 	}
 	c := m.o.Config()
@@ -65,48 +56,109 @@ func (m *Machine) fetch() kmsg.Request {
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.o.NodeID, m.o.NodeID, brokerEpoch
 	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
-	// Do not long-poll while a ListOffsets or OffsetForLeaderEpoch request is pending. Its answer
-	// may lead to a second request, which would have to wait behind the long poll. If the leader's
-	// local log start advanced during that wait, the first answer would be useless.
-	//
-	// This causes no busy loop, because the leader answers this fetch only after the pending
-	// request.
-	if m.hasOpenQuestion() {
-		req.MaxWaitMillis = 0
-	}
-	if !hasChanges && len(m.sent) == 0 {
-		allowIdleWait(req, &c)
-	}
 	req.SessionID, req.SessionEpoch = m.session, m.epoch
 	m.sequence++
-	at := make(map[ident.UUID]int)
-	for _, fp := range m.changed {
-		i, ok := at[fp.key.TopicID]
-		if !ok {
-			i = len(req.Topics)
-			at[fp.key.TopicID] = i
-			t := kmsg.NewFetchRequestTopic()
-			t.Topic, t.TopicID = fp.name.Topic, fp.key.TopicID
-			req.Topics = append(req.Topics, t)
-		}
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch = fp.key.Partition, fp.leaderEpoch, fp.Offset, fp.LastEpoch
-		p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = fp.Start, c.PartitionMax, fp.Dir
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
-		fp.queued, fp.inSession, fp.sequence = false, true, m.sequence
-	}
-	m.changed = m.changed[:0]
+	m.stream.sentDepth = depth
+	m.listChanged(req, c.PartitionMax)
 	m.forgetIn(req)
-	m.sent = append(m.sent, sentRequest{sequence: m.sequence, full: m.session == 0, session: m.session})
+	var idle time.Duration
+	if !hasChanges {
+		idle = idleWait(&c)
+	}
+	if m.stream.isOn || m.session == 0 {
+		m.stream.addField(req, inFlight, idle)
+	}
+	if !m.stream.isOn {
+		m.limitLongPoll(req, idle)
+	}
+	m.sent = append(m.sent, sentRequest{sequence: m.sequence, at: now, full: m.session == 0, session: m.session})
 	if m.session != 0 {
 		m.epoch = nextFetchEpoch(m.epoch)
 	}
 	return req
 }
 
-// idle reports whether the fetch session has no partitions left. No fetch is sent then, because it
-// would make the leader close the session.
-func (m *Machine) idle() bool {
+// isFetchDue reports whether to send a fetch while inFlight others have no response. depth is how
+// many should wait at the leader.
+func (m *Machine) isFetchDue(inFlight, depth int, hasChanges bool) bool {
+	switch {
+	case m.session == 0:
+		return inFlight == 0 && len(m.changed) > 0
+	// The leader may be keeping all fetches in flight, so changes go out in one more. If there are
+	// more fetches than the leader may keep, a response is on its way, and the changes wait for it.
+	case inFlight >= depth && (!hasChanges || inFlight > m.stream.sentDepth):
+		return false
+	case len(m.changed) > 0 || !m.isSessionEmpty():
+		return true
+	}
+	// A fetch that leaves a session empty makes the leader close it. A stream stays open, and must
+	// be told to stop sending.
+	return m.stream.isOn && len(m.forget) > 0
+}
+
+// limitLongPoll sets how long a leader may hold a fetch that is no part of a stream.
+func (m *Machine) limitLongPoll(req *kmsg.FetchRequest, idle time.Duration) {
+	// Do not long-poll while a ListOffsets or OffsetForLeaderEpoch request is pending. Its answer
+	// may lead to a second request, which would have to wait behind the long poll. If the leader's
+	// local log start advanced during that wait, the first answer would be useless.
+	//
+	// This causes no busy loop, because the leader answers this fetch only after the pending
+	// request.
+	switch {
+	case m.hasOpenQuestion():
+		req.MaxWaitMillis = 0
+	case m.working > 0:
+		req.MaxWaitMillis = min(req.MaxWaitMillis, maxWaitWhileWorkingMs)
+	case idle > 0 && len(m.sent) == 0 && m.session != 0:
+		SetIdleWait(req, idle)
+	}
+}
+
+// maxWaitWhileWorkingMs limits a long poll while a partition is out of the session for work in the
+// background. Apache Kafka would not see the partition's return before the long poll has ended.
+const maxWaitWhileWorkingMs = 10
+
+// listChanged adds the queued positions to a request, and collects their modes for a stream.
+func (m *Machine) listChanged(req *kmsg.FetchRequest, maxBytes int32) {
+	// A request lists its partitions by topic. A stable sort keeps their order within each topic.
+	slices.SortStableFunc(m.changed, func(a, b *followedPartition) int { return bytes.Compare(a.key.TopicID[:], b.key.TopicID[:]) })
+	m.stream.modes = m.stream.modes[:0]
+	for i, fp := range m.changed {
+		if i == 0 || fp.key.TopicID != m.changed[i-1].key.TopicID {
+			t := kmsg.NewFetchRequestTopic()
+			t.Topic, t.TopicID = fp.name.Topic, fp.key.TopicID
+			req.Topics = append(req.Topics, t)
+		}
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch = fp.key.Partition, fp.leaderEpoch, fp.Offset, fp.LastEpoch
+		p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = fp.Start, maxBytes, fp.Dir
+		topic := &req.Topics[len(req.Topics)-1]
+		topic.Partitions = append(topic.Partitions, p)
+		m.stream.modes = append(m.stream.modes, byte(m.noteListed(fp)))
+	}
+	m.changed = m.changed[:0]
+}
+
+// noteListed records that the newest request carries a partition's position, and returns what that
+// position means in a stream.
+func (m *Machine) noteListed(fp *followedPartition) fetchstream.Mode {
+	fp.queued, fp.inSession = false, true
+	if fp.flowing {
+		return fetchstream.Confirm
+	}
+	fp.sequence = m.sequence
+	fp.opened = fp.Offset
+	// A request that opens a session offers a stream. If the leader declines, sessionStarted ends
+	// the flow.
+	fp.flowing = !fp.Steps && (m.stream.isOn || m.session == 0)
+	if fp.flowing {
+		return fetchstream.Open
+	}
+	return fetchstream.Step
+}
+
+// isSessionEmpty reports whether the fetch session has no partitions left.
+func (m *Machine) isSessionEmpty() bool {
 	for _, fp := range m.parts {
 		if fp.inSession {
 			return false
@@ -117,6 +169,9 @@ func (m *Machine) idle() bool {
 
 // forgetIn lists the partitions that have left the session in the request's forgotten topics.
 func (m *Machine) forgetIn(req *kmsg.FetchRequest) {
+	if len(m.forget) == 0 {
+		return
+	}
 	at := make(map[ident.UUID]int)
 	for _, fp := range m.forget {
 		if now := m.parts[fp.key]; now != nil && now.inSession {
