@@ -192,6 +192,8 @@ type brokenLog struct {
 	err     error
 	offsets logfile.Offsets // offsets are the log's checkpoint entries, which must be preserved.
 	clean   bool            // clean is true if the log was closed by a clean shutdown.
+	// offsetsFromMemory is true if the offsets were taken from the open log, and not from a file.
+	offsetsFromMemory bool
 	// writtenByThisProcess is true if this process was the last to write the log. In that case no
 	// power failure can have happened since.
 	writtenByThisProcess bool

@@ -346,7 +346,7 @@ func TestHistories(t *testing.T) {
 	if kit.Race {
 		histories = 50 // the run without the race detector covers all 500
 	}
-	for seed := range kit.Seeds(histories, 852770808037, 3744, 4084, 9467) {
+	for seed := range kit.Seeds(histories, 852770808037, 798, 3744, 4084, 9467) {
 		h := newHistory(t, seed)
 		h.note("seed %d, gaps %v, segments of %d, flush.messages=%d, preallocate %v",
 			seed, h.gaps, h.cfg.SegmentBytes, h.cfg.FlushMessages, h.cfg.Preallocate)

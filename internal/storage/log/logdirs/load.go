@@ -175,7 +175,7 @@ func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error)
 	o.RecoveryPoint = max(b.offsets[logfile.RecoveryPointCheckpoint], 0)
 	o.LogStartOffset = max(b.offsets[logfile.LogStartCheckpoint], 0)
 	o.StartCheckpointed = b.offsets[logfile.LogStartCheckpoint] >= 0
-	o.StartFromMemory = b.writtenByThisProcess
+	o.StartFromMemory = b.offsetsFromMemory
 	o.Foreign = b.dir.noBoot && !b.writtenByThisProcess
 	o.HighWatermark = max(b.offsets[logfile.HighWatermarkCheckpoint], 0)
 	o.CleanShutdown, o.SameBoot = b.clean, b.dir.sameBoot || b.writtenByThisProcess

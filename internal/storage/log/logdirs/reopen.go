@@ -114,7 +114,7 @@ func (d *Dirs) closeFailed(key ident.TopicPartition) {
 	p.l.Maintenance().Abandon()
 	status := p.l.Maintenance().Status()
 	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), offsets: status.Offsets,
-		writtenByThisProcess: true, minEnd: status.CommittedEnd}
+		offsetsFromMemory: true, writtenByThisProcess: true, minEnd: status.CommittedEnd}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.logs, key)

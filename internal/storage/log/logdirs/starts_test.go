@@ -44,6 +44,8 @@ func TestRaisedStartStaysWhenTheLogIsOpenedAgain(t *testing.T) {
 		},
 		"from the trash": func(f *dirsFixture, d *Dirs) *Dirs {
 			f.must(d.MoveToTrash(topicT))
+			f.powerFails()
+			d = f.open()
 			f.must(d.Restore(topicT, idOfT))
 			return d
 		},
@@ -96,6 +98,9 @@ func TestTieredStartIsSavedInTheBackgroundBeforeItIsConfirmed(t *testing.T) {
 	confirmed := [2]chan error{make(chan error, 1), make(chan error, 1)}
 	for i, l := range logs {
 		f.must(l.FollowStart(2))
+		if i == 0 && !l.SavingStart() {
+			t.Fatal("the start offset is not being saved")
+		}
 		l.AfterStartSaved(func(err error) { confirmed[i] <- err })
 		<-held
 	}
