@@ -80,9 +80,9 @@ func (d *distantCluster) play(l layout, syncTime time.Duration) {
 	// A transaction takes 5.5 round trips: one each to commit the new partitions, the records, the
 	// decision and the markers, and half a round trip each for the markers, their response, and the
 	// response to the verification.
-	d.expect("a transaction alone", d.measure(producers[:1], 5), 9)
-	d.expect("a transaction among 20", d.measure(producers, 5), 9)
-	d.expect("an offset commit among 50", d.measure(committers, 5), 2.1)
+	d.expect("a transaction alone", d.measure(producers[:1], 5), 6)
+	d.expect("a transaction among 20", d.measure(producers, 5), 6)
+	d.expect("an offset commit among 50", d.measure(committers, 5), 1.15)
 	d.expect("a change of the metadata among 20", d.measure(d.newAdmins(20), 3), 5)
 	d.pause(15 * time.Second)
 	if after := d.leadersAndISRs(); after != before {
