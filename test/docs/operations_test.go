@@ -50,6 +50,16 @@ func TestClusterOnThreeMachines(t *testing.T) {
 	s.AwaitBrokers(9092, 9093, 9094)
 }
 
+func TestZonesPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/operate/zones.md")
+	for i, zone := range []string{"zone-a", "zone-b", "zone-c"} {
+		p.Append(fmt.Sprintf("config/kraft/server%d.properties", i+1), strings.Replace(p.Block("broker.rack"), "zone-a", zone, 1))
+	}
+	p.Cluster()
+	p.Rest()
+}
+
 func TestRestartPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/restart.md", "curl")

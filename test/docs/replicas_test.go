@@ -22,7 +22,7 @@ func assertOrdersAreWhole(s *page.Site) {
 func TestReplicationPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/reference/replication.md")
-	p.Cluster("default.replication.factor=1", "min.insync.replicas=1", p.Block("broker.rack"))
+	p.Cluster("default.replication.factor=1", "min.insync.replicas=1")
 	p.Await("--describe", "ReplicationFactor: 3", "min.insync.replicas=2")
 }
 
