@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -375,5 +376,57 @@ func (p *pair) skipTo(start int64) {
 	l.SetHighWatermark(start)
 	if err := l.SetStartOffset(start); err != nil {
 		p.t.Fatal(err)
+	}
+}
+
+// Compaction leaves gaps between batches and at the ends of segments. They must neither be taken for
+// omitted records, nor interrupt the stream.
+func TestStreamCrossesTheGapsOfACompactedLog(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		o := pairOptions{roundTrip: farAway, follower: smallLimits()}
+		o.leader.TopicConfig = topicWith(func(c *replica.TopicConfig) { c.Log.SegmentBytes = 3 * len(largeBatch) })
+		p := newPair(t, o)
+		for i := range int64(50) {
+			b := slices.Clone(largeBatch)
+			b.SetBaseOffset(i * 7)
+			b.SetLeaderEpoch(testEpoch)
+			if _, err := p.replica(0).Log().AppendFollower(b); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p.write(0, largeBatch)
+		p.catchUp(0)
+		if _, sent := p.traffic(); sent != 51*len(largeBatch) {
+			t.Errorf("%d batches were sent, want each of 51 once", sent/len(largeBatch))
+		}
+	})
+}
+
+// DeleteRecords waits for the follower's log start. With tiered storage, the follower must have
+// saved that offset before it confirms it.
+func TestFollowerConfirmsANewLogStartAtOnceUnlessItMustSaveIt(t *testing.T) {
+	const syncTime = 10 * farAway
+	for _, isTiered := range []bool{false, true} {
+		kit.Bubble(t, func(t *testing.T) {
+			p := newPair(t, pairOptions{roundTrip: farAway})
+			p.commit(0, smallBatch)
+			p.commit(0, smallBatch)
+			if isTiered {
+				if err := p.copyOf(0).DoubtStart(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			p.syncTime.Store(int64(syncTime))
+			result := make(chan error, 1)
+			took := p.timeOf(func() {
+				p.replica(0).DeleteRecords(1, time.Minute, func(_ int64, err error) { result <- err })
+				if err := <-result; err != nil {
+					t.Error(err)
+				}
+			})
+			if isTiered && took < syncTime || !isTiered && p.trips(took) > 1.1 {
+				t.Errorf("tiered: %v: DeleteRecords takes %v", isTiered, took)
+			}
+		})
 	}
 }

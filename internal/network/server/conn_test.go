@@ -248,3 +248,42 @@ func TestConnectionIsNotIdleWhileItsResponseIsWritten(t *testing.T) {
 		}
 	})
 }
+
+// A login or a lookup must not queue behind requests that were sent in advance.
+func TestOnlyARequestOfAnotherAPIHurriesTheWaitingOnes(t *testing.T) {
+	values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	kit.Bubble(t, func(t *testing.T) {
+		var waiting []*Request
+		wait := func(_ context.Context, r *Request) {
+			waiting = append(waiting, r)
+			r.OnOtherRequest(func() {
+				for _, r := range waiting {
+					r.Reply(r.Body.ResponseKind())
+				}
+			})
+		}
+		s := New(Options{Config: config.NewLive(values), APIs: NewTable(
+			API{Key: kmsg.Metadata, Min: 0, Max: 13, Serve: wait},
+			API{Key: kmsg.ApiVersions, Min: 0, Max: 4, Serve: func(_ context.Context, r *Request) { r.Reply(r.Body.ResponseKind()) }},
+		)})
+		defer s.Close(t.Context())
+		l := make(pipes)
+		defer close(l)
+		go s.Serve("PLAINTEXT", l)
+		near, far := net.Pipe()
+		l <- far
+		c := kit.Over(t, near)
+		req, other := kmsg.NewPtrMetadataRequest(), kmsg.NewPtrApiVersionsRequest()
+		c.Send(req, req)
+		if !c.Silent(time.Minute) {
+			t.Fatal("a request of the same API has ended the wait")
+		}
+		c.Send(other)
+		c.Receive(req, c.Corr-2)
+		c.Receive(req, c.Corr-1)
+		c.Receive(other, c.Corr)
+	})
+}

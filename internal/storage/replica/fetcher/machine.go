@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"gregor/internal/base/backoff"
@@ -23,6 +24,7 @@ import (
 type Machine struct {
 	o      *Options
 	broker int32
+	cores  int
 	// diskDone reports the end of a partition's work in the background, from any goroutine. The
 	// fetch loop then calls Machine.continued.
 	diskDone func(*followedPartition, error)
@@ -123,6 +125,7 @@ func newMachine(o *Options, broker int32) *Machine {
 	return &Machine{
 		o:      o,
 		broker: broker,
+		cores:  runtime.GOMAXPROCS(0),
 		parts:  make(map[ident.TopicIDPartition]*followedPartition),
 		byName: make(map[ident.TopicPartition]*followedPartition),
 	}

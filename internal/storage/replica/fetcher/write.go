@@ -1,8 +1,6 @@
 package fetcher
 
 import (
-	"runtime"
-
 	"gregor/internal/storage/log/logio"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,7 +15,7 @@ type write struct {
 
 const (
 	// syncsAtOnce limits the concurrent appends that wait for an fsync.
-	syncsAtOnce = 64
+	syncsAtOnce = logio.SideBySide
 	// bytesPerCore is how many bytes of a response are worth another goroutine. Checking and
 	// writing them takes many times as long as starting one.
 	bytesPerCore = 128 << 10
@@ -60,8 +58,5 @@ func (m *Machine) writersFor(writes []write, patience Patience) int {
 			syncing++
 		}
 	}
-	if size < 2*bytesPerCore {
-		return min(syncing, syncsAtOnce)
-	}
-	return max(min(syncing, syncsAtOnce), min(size/bytesPerCore, runtime.GOMAXPROCS(0)/2))
+	return max(min(syncing, syncsAtOnce), min(size/bytesPerCore, m.cores/2))
 }
