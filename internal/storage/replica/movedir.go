@@ -129,6 +129,7 @@ type move struct {
 	begun  bool // begun is set once this process has started to copy.
 	// caughtUp is true if the last chunk has reached the end that the log had before that chunk.
 	caughtUp bool
+	ended    bool
 }
 
 func (ms *moves) remove(p *Partition) {
@@ -198,9 +199,12 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 	ms.stepping.Lock()
 	defer ms.stepping.Unlock()
 	m := ms.manager
-	ms.runSideBySide(m.beginMove, func(mv *move) bool { return !mv.begun })
+	ms.mu.Lock()
+	list := slices.Collect(maps.Values(ms.inProgress))
+	ms.mu.Unlock()
+	ms.runSideBySide(m.beginMove, lists.Filter(list, func(mv *move) bool { return !mv.begun }))
 	wait = time.Second
-	for _, mv := range ms.list() {
+	for _, mv := range list {
 		now := m.now()
 		if pause := m.throttles.moves.wait(now); pause > 0 {
 			wait = min(wait, pause, maxThrottlePause)
@@ -208,7 +212,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 		}
 		wait = min(wait, ms.runStage(m.advanceMove, mv))
 	}
-	wait = min(wait, ms.runSideBySide(m.completeMove, func(mv *move) bool { return mv.caughtUp }))
+	wait = min(wait, ms.runSideBySide(m.completeMove, lists.Filter(list, func(mv *move) bool { return mv.caughtUp })))
 	if m.ticker.ctx.Err() != nil {
 		return 0, false
 	}
@@ -221,19 +225,12 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 	return wait, true
 }
 
-func (ms *moves) list() []*move {
-	ms.mu.Lock()
-	defer ms.mu.Unlock()
-	return slices.Collect(maps.Values(ms.inProgress))
-}
-
 // moveStage is a part of a move. The done result is true if the move is over: it is complete, the
 // replica was removed, or one of the two logs has failed.
 type moveStage func(*move) (done, progress bool, err error)
 
-// runSideBySide is like runStage for all moves that are ready for the stage.
-func (ms *moves) runSideBySide(stage moveStage, isReady func(*move) bool) (wait time.Duration) {
-	ready := lists.Filter(ms.list(), isReady)
+// runSideBySide is like runStage for several moves.
+func (ms *moves) runSideBySide(stage moveStage, ready []*move) (wait time.Duration) {
 	waits := make([]time.Duration, len(ready))
 	logio.Parallel(len(ready), ms.manager.o.Dirs.SideBySide(), func(i int) { waits[i] = ms.runStage(stage, ready[i]) })
 	return slices.Min(append(waits, time.Second))
@@ -244,7 +241,10 @@ func (ms *moves) runSideBySide(stage moveStage, isReady func(*move) bool) (wait 
 func (ms *moves) runStage(stage moveStage, mv *move) (wait time.Duration) {
 	m := ms.manager
 	now := m.now()
-	if m.ticker.ctx.Err() != nil || now.Before(mv.until) {
+	if mv.ended || m.ticker.ctx.Err() != nil {
+		return 0
+	}
+	if now.Before(mv.until) {
 		return mv.until.Sub(now)
 	}
 	done, progress, err := m.runUnlessHung(stage, mv)
@@ -272,6 +272,7 @@ func (ms *moves) runStage(stage moveStage, mv *move) (wait time.Duration) {
 }
 
 func (ms *moves) end(mv *move) {
+	mv.ended = true
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	if ms.inProgress[mv.p.key()] == mv {
