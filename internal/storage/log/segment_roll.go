@@ -25,8 +25,8 @@ func (l *Log) segmentFor(size int, info *AppendInfo, cfg *Config, nowMs int64) (
 	return l.roll(max(info.FirstOffset, l.next), cfg)
 }
 
-// isTooOld reports whether the active segment exceeds segment.ms. It uses record timestamps if there
-// are any, so that a follower rolls where its leader did, and otherwise the clock.
+// isTooOld reports whether the active segment exceeds segment.ms. It uses record timestamps if
+// there are any, so that a follower rolls where its leader did, and otherwise the clock.
 func (l *Log) isTooOld(s *segment, cfg *Config, maxTimestampMs, nowMs int64) bool {
 	ageMs := nowMs - s.createdMs
 	if s.firstTs >= 0 && maxTimestampMs >= 0 {

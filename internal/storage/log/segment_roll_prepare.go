@@ -5,10 +5,10 @@ package log
 //   - the first roll of a log that was never flushed (see syncFirstName)
 //   - the roll of a segment that is already flushed to its end (see sealForRoll)
 //
-// The partitions of a topic tend to roll together, within one Produce request or one Fetch response.
-// They would then wait one after the other. This file does the same syncs ahead of the roll, in the
-// background and without the lock. That is only an optimization: the roll checks for itself what is
-// still missing.
+// The partitions of a topic tend to roll together, within one Produce request or one Fetch
+// response. They would then wait one after the other. This file does the same syncs ahead of the
+// roll, in the background and without the lock. That is only an optimization: the roll checks for
+// itself what is still missing.
 
 // lacksFirstName reports whether the directory entry of the first segment may not be durable.
 func (l *Log) lacksFirstName() bool {

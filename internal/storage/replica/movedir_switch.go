@@ -100,9 +100,9 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	}
 	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
 	defer p.switchingTo.Store(nil)
-	// Copy the records that were appended while the caller flushed the future log, now that appends,
-	// truncations and DeleteRecords are blocked. Otherwise a log that gets a record more often than
-	// its disk can sync would never move. If more than two chunks are missing, return and let the
+	// Copy the records that were appended while the caller flushed the future log, now that
+	// appends, truncations and DeleteRecords are blocked. Otherwise a log that gets a record more
+	// often than its disk can sync would never move. If more than two chunks are missing, let the
 	// future log catch up without the lock, so that clients never wait long for copying.
 	err := alignFuture(l, f)
 	for chunks := 0; chunks < 2 && err == nil; chunks++ {

@@ -276,3 +276,32 @@ func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
 		})
 	}
 }
+
+// A record arrives during each flush of the future log, so the copy is never complete when the
+// switch begins.
+func TestBusyReplicaMovesToASlowDisk(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		d.fill(p, 0, 3)
+		records := 3
+		hook := func(op vfs.Op, name string) error {
+			if op == vfs.OpSync && strings.Contains(name, "-future/") && records < 100 && p.roleMu.TryRLock() {
+				p.roleMu.RUnlock()
+				d.fill(p, records, 1)
+				records++
+			}
+			return nil
+		}
+		d.short.Store(&hook)
+		if err := d.manager.MoveReplica("t", 0, d.dirID("/b")); err != nil {
+			d.t.Fatal(err)
+		}
+		d.finishMoves()
+		d.short.Store(nil)
+		if got := d.pathOf(p); got != "/b" || records == 3 || records == 100 {
+			d.t.Errorf("the replica is in %s with %d records, want /b while records arrive", got, records)
+		}
+		d.wantValues(p, records)
+	})
+}

@@ -41,7 +41,8 @@ func (b *background) flusher(dir *logDir) {
 		offsets := b.takeFlushes(dir)
 		for _, group := range flushGroups(slices.Collect(maps.Keys(offsets)), rolledBytes) {
 			logio.Parallel(len(group), b.d.SideBySide(), func(i int) {
-				if l := group[i]; b.ctx.Err() == nil {
+				l := group[i]
+				if b.ctx.Err() == nil {
 					b.reportFlush(dir, l, l.Maintenance().FlushRolled(b.ctx, offsets[l]))
 				}
 			})
