@@ -90,7 +90,7 @@ var mutations = []mutation{
 
 	// Each of the following mutants reintroduces a real bug that the simulation found.
 	{"found: leave what a crash left in memory there", "storage/log/flush.go",
-		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false",
+		"if end := l.EndOffset(); l.reaches", "if end := l.EndOffset(); false && l.reaches",
 		"-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "storage/replica/fetcher/machine.go",
 		"if fp.state.isAsking() {", "if fp.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},

@@ -17,9 +17,9 @@ import (
 // The first batch of a transaction needs the guard that StartVerification returned. The zero guard
 // is enough if the transaction is already open.
 //
-// With flush.messages=1, readers see the batches only once they are durable, and AppendGuarded
-// waits for that. If OnFlushed has been called, AppendGuarded returns early instead, and sets
-// AppendInfo.Pending.
+// If the batches reach flush.messages, readers see them only once they are durable, and
+// AppendGuarded waits for that. If OnFlushed has been called, AppendGuarded returns early instead,
+// and sets AppendInfo.Pending.
 //
 // Errors: those of record.ValidateProduced and of package producer, ErrTooLarge,
 // ErrTooLargeForSegment, ErrInvalidTxnState if the guard is no longer valid, ErrNoSpace,
@@ -129,7 +129,7 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 	return l.appendFetched(records, leaderEpoch, l.finish)
 }
 
-// AppendStreamed is like AppendFetched, but with flush.messages=1 it does not wait for the flush if
+// AppendStreamed is like AppendFetched, but does not wait for the flush of flush.messages if
 // OnFlushed has been called. The end offset then stays below WrittenEnd until that callback.
 func (l *Log) AppendStreamed(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	return l.appendFetched(records, leaderEpoch, l.finishSoon)
@@ -247,11 +247,22 @@ func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) 
 	return l.finishSoon(info, cfg)
 }
 
-// finishSoon completes an append by flushing the log, if flush.messages requires that. It
-// normally waits for the flush. If flush.messages is 1 and an OnFlushed callback is set, it only
-// starts the flush, and sets Pending in the result.
+// reachesFlushMessages reports whether the records below end include flush.messages unflushed ones.
+func (l *Log) reachesFlushMessages(end int64, cfg *Config) bool {
+	return cfg.FlushMessages != math.MaxInt64 && end-l.RecoveryPoint() >= cfg.FlushMessages
+}
+
+// mustFlush reports whether an append must be flushed. That includes one that write has hidden,
+// even if a concurrent flush of earlier records has since brought the log below flush.messages.
+// Otherwise nothing would make the records visible.
+func (l *Log) mustFlush(info *AppendInfo, cfg *Config) bool {
+	return info.LastOffset >= l.EndOffset() || l.reachesFlushMessages(info.LastOffset+1, cfg)
+}
+
+// finishSoon is like finish, but if an OnFlushed callback is set, it only starts the flush, and
+// sets Pending in the result.
 func (l *Log) finishSoon(info AppendInfo, cfg *Config) (AppendInfo, error) {
-	if cfg.FlushMessages != 1 || info.LastOffset < l.RecoveryPoint() || l.flush.onFlushed.Load() == nil {
+	if !l.mustFlush(&info, cfg) || l.flush.onFlushed.Load() == nil {
 		return l.finish(info, cfg)
 	}
 	info.Pending = true
@@ -262,7 +273,7 @@ func (l *Log) finishSoon(info AppendInfo, cfg *Config) (AppendInfo, error) {
 // finish completes an append by flushing the log, if flush.messages requires that. The caller does
 // not hold mu.
 func (l *Log) finish(info AppendInfo, cfg *Config) (AppendInfo, error) {
-	if cfg.FlushMessages != math.MaxInt64 && info.LastOffset+1-l.RecoveryPoint() >= cfg.FlushMessages {
+	if l.mustFlush(&info, cfg) {
 		if err := l.flushAcknowledged(info.LastOffset + 1); err != nil {
 			return AppendInfo{}, err
 		}
@@ -348,9 +359,11 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 	// records as soon as they are visible, and a read_committed consumer would otherwise get the
 	// records of a transaction that this append has just opened.
 	l.publishTxns()
-	// With flush.messages=1, records become visible only after the flush. That way no consumer or
-	// follower sees a record that this replica could still lose in a power failure.
-	if cfg.FlushMessages > 1 {
+	// Records that reach flush.messages become visible only after the flush. An acknowledgement
+	// waits for the end offset, so fewer than flush.messages acknowledged records can be lost in a
+	// power failure. That also holds if an append that stays below the limit publishes earlier
+	// records whose flush is still running.
+	if !l.reachesFlushMessages(l.next, cfg) {
 		l.publishWritten()
 	}
 	return nil
@@ -358,8 +371,7 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 
 // publishWritten makes all written records visible to readers. The caller holds mu.
 //
-// Sealed segments may have hidden records too, if the topic had flush.messages=1 until just now.
-// That setting hides records until they are flushed.
+// Sealed segments may have hidden records too, which were waiting for a flush.
 func (l *Log) publishWritten() {
 	list := *l.segments.Load()
 	for i := len(list) - 1; i >= 0 && list[i].size.Load() < list[i].written; i-- {

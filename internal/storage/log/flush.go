@@ -136,10 +136,10 @@ func (l *Log) Flush(upTo int64) error {
 	return err
 }
 
-// OnFlushed registers a callback, so that appends need not wait for the disk when
-// flush.messages=1. An append then returns at once with AppendInfo.Pending set. When pending
-// appends have been flushed and their records are visible, a background goroutine calls f. One
-// caller can thus have many appends in flight that share a flush.
+// OnFlushed registers a callback, so that appends need not wait for the flush that flush.messages
+// asks for. Such an append then returns at once with AppendInfo.Pending set. When pending appends
+// have been flushed and their records are visible, a background goroutine calls f. One caller can
+// thus have many appends in flight that share a flush.
 func (l *Log) OnFlushed(f func()) { l.flush.onFlushed.Store(&f) }
 
 // flushSoon starts a background flush up to upTo, unless one is running. Appends that arrive during
@@ -238,8 +238,7 @@ func (l Maintenance) IsFlushDue(now time.Time) bool {
 // A killed process may leave records that are only in the page cache. Without this flush they could
 // be committed, and then be lost in a power failure.
 func (l *Log) FlushRecovered() error {
-	n := l.config.Load().FlushMessages
-	if end := l.EndOffset(); n != math.MaxInt64 && end-l.RecoveryPoint() >= n {
+	if end := l.EndOffset(); l.reachesFlushMessages(end, l.config.Load()) {
 		return l.Flush(end)
 	}
 	return nil

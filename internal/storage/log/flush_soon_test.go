@@ -158,3 +158,34 @@ func TestCallbackComesIfAnotherCallerHasFlushed(t *testing.T) {
 		}
 	})
 }
+
+// With flush.messages=3, the append that reaches three unflushed records does not wait for the
+// disk, but stays hidden. No acknowledgement can therefore pass the flush.
+func TestAppendThatReachesFlushMessagesIsHiddenUntilItsFlush(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t)
+		gate := f.gated()
+		f.opts.Config.FlushMessages = 3
+		l := f.open()
+		l.OnFlushed(func() {})
+		put := func(wantPending bool, wantEnd int64) {
+			t.Helper()
+			info := f.append(l, logtest.Batch("x"))
+			synctest.Wait()
+			if info.Pending != wantPending || l.EndOffset() != wantEnd {
+				t.Errorf("offset %d: pending %v with the end %d, want %v and %d",
+					info.LastOffset, info.Pending, l.EndOffset(), wantPending, wantEnd)
+			}
+		}
+		put(false, 1)
+		put(false, 2)
+		put(true, 2)
+		put(true, 2)
+		close(gate)
+		l.FlushPending()
+		put(false, 5)
+		if l.RecoveryPoint() != 4 {
+			t.Errorf("the recovery point is %d, want 4", l.RecoveryPoint())
+		}
+	})
+}

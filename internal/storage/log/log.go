@@ -61,7 +61,7 @@ type Log struct {
 
 	// mu serializes appends, and is held for every change of the list of segments.
 	mu sync.Mutex
-	// next is the offset after the last written record. With flush.messages=1, the end offset that
+	// next is the offset after the last written record. With flush.messages, the end offset that
 	// readers see (l.end) catches up with it only after the fsync.
 	next      int64
 	epochs    *epochs
@@ -239,7 +239,7 @@ func (l *Log) changesRemotePart(c *Config) bool {
 // StartOffset returns the first offset that may be read, locally or from the remote tier.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
-// EndOffset returns the offset after the last record. With flush.messages=1, it advances only after
+// EndOffset returns the offset after the last record. With flush.messages, it advances only after
 // the fsync.
 func (l *Log) EndOffset() int64 { return l.end.Load() }
 

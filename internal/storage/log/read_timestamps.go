@@ -194,7 +194,7 @@ func (s *segment) planSearch(ts, from, end int64) searchPlan {
 	p.beforeOlder = s.idx.Lookup(int64(p.older.Offset) - 1)
 	p.first, _ = s.idx.Entry(from - s.base - 1)
 	p.shortcut, _ = s.idx.Entry(min(int64(newer.Offset), end-s.base) - 1)
-	// With flush.messages=1, the indexes also cover batches that still wait for their flush.
+	// With flush.messages, the indexes also cover batches that still wait for their flush.
 	for _, e := range [...]*logfile.TimeEntry{&p.older, &p.newer} {
 		if s.base+int64(e.Offset) >= end {
 			e.TimestampMs = -1

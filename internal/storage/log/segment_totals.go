@@ -32,7 +32,7 @@ func (l *Log) totalsOf(list *[]*segment) *sealedTotals {
 // sealedBytes returns the size of the sealed segments (*published)[from:to].
 func (l *Log) sealedBytes(published *[]*segment, from, to int) (n int64) {
 	list := *published
-	// The cached totals assume that sealed segments do not grow. But with flush.messages=1, bytes
+	// The cached totals assume that sealed segments do not grow. But with flush.messages, bytes
 	// count towards a segment's size only once they are flushed, which can be after the roll. So
 	// bypass the cache until the visible log end offset has reached the active segment.
 	if from >= to || l.end.Load() < list[len(list)-1].base {

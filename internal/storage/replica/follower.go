@@ -110,7 +110,7 @@ func (f *follower) Position() (fetcher.Position, error) {
 }
 
 // AppendFetched appends the fetched records, if any, and adopts the leader's high watermark and log
-// start offset. With flush.messages=1 the log's end offset, which the next fetch confirms to the
+// start offset. With flush.messages the log's end offset, which the next fetch confirms to the
 // leader, moves only when the records are on the disk.
 func (f *follower) AppendFetched(fetched fetcher.Fetched, patience fetcher.Patience) error {
 	err := f.append(wholeBatches(fetched.Records), fetched.HighWatermark, fetched.LogStart, patience)

@@ -69,10 +69,7 @@ func (f *follower) IsTiered() bool {
 
 func (f *follower) SyncsAppends(patience fetcher.Patience) bool {
 	c := f.p.config.Load().Log
-	if c == nil || c.FlushMessages == math.MaxInt64 {
-		return false
-	}
-	return c.FlushMessages > 1 || patience != fetcher.WaitForNothing
+	return c != nil && c.FlushMessages != math.MaxInt64 && patience != fetcher.WaitForNothing
 }
 
 // InBackground runs work on a worker of the replica's disk, beside the work of other followers. In

@@ -47,7 +47,7 @@ type leader struct {
 	// deletions holds the DeleteRecords requests that wait for the followers to raise their log
 	// starts.
 	deletions ackQueue
-	// flushes holds the acks=1 requests that wait for an fsync (flush.messages=1).
+	// flushes holds the acks=1 requests that wait for an fsync (flush.messages).
 	flushes ackQueue
 	// recovering is true while the metadata has the leader recovery state RECOVERING for this
 	// tiered partition. That state makes every new leader compare its log with tiered storage

@@ -64,8 +64,8 @@ type Fetched struct {
 type Patience int8
 
 const (
-	// WaitForNothing lets the flush of flush.messages=1 run in the background. The follower calls
-	// [Pool.Flushed] when it has ended. A larger flush.messages still makes an append wait.
+	// WaitForNothing lets the flush of flush.messages run in the background. The follower calls
+	// [Pool.Flushed] when it has ended.
 	WaitForNothing Patience = iota
 	// WaitForFlush waits for the flush that flush.messages asks for.
 	WaitForFlush
