@@ -60,6 +60,10 @@ type Options struct {
 	// If Later is nil, files are deleted at once.
 	Later func(delay time.Duration, remove func())
 
+	// RecoveryThreads has one element for each Open that is reading segments after a crash, so its
+	// capacity limits these reads. It may be nil.
+	RecoveryThreads chan struct{}
+
 	// Flusher is a callback that must schedule a call of l.FlushRolled(offset). The log invokes it
 	// after each segment roll, and once before the first roll. If Flusher is nil, the next Flush
 	// syncs the rolled segments.

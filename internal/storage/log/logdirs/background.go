@@ -39,6 +39,8 @@ type background struct {
 type dirWork struct {
 	wg   sync.WaitGroup
 	turn chan struct{} // turn lets only one read-heavy task run at a time; see inTurn.
+
+	recoveryThreads chan struct{} // recoveryThreads is log.Options.RecoveryThreads.
 	// syncing has one element for each running task of background.soon.
 	syncing chan struct{}
 
@@ -73,6 +75,7 @@ func (b *background) start(d *Dirs) {
 		dir.watchdog = d.newWatchdog(dir)
 		dir.work.turn = make(chan struct{}, 1)
 		dir.work.syncing = make(chan struct{}, d.SideBySide())
+		dir.work.recoveryThreads = make(chan struct{}, d.o.RecoveryThreads)
 		dir.work.flushes = map[*log.Log]int64{}
 		dir.work.wakeRemover = make(chan struct{}, 1)
 		dir.work.wakeFlusher = make(chan struct{}, 1)

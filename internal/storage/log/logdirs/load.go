@@ -128,10 +128,14 @@ const (
 )
 
 // loadThreads returns how many logs of a directory are loaded concurrently. It may exceed
-// num.recovery.threads.per.data.dir, which is meant for reading whole segments: a cleanly closed
-// log needs only a few blocks, and a disk serves many such reads in parallel.
+// num.recovery.threads.per.data.dir, which limits only the reading of whole segments (see
+// log.Options.RecoveryThreads). A cleanly closed log needs only a few blocks, and a disk serves
+// many such reads in parallel. After a crash, each log may have to sync its directory.
 func (d *Dirs) loadThreads(dir *logDir, logs int) int {
-	if d.o.Stepped || !dir.clean || logs < manyLogs {
+	switch {
+	case !dir.clean:
+		return max(d.o.RecoveryThreads, d.SideBySide())
+	case d.o.Stepped || logs < manyLogs:
 		return d.o.RecoveryThreads
 	}
 	return max(d.o.RecoveryThreads, cleanLoadThreads)
@@ -185,6 +189,7 @@ func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error)
 	o.EpochsShowStart = b.dir.epochsShowStart && !b.writtenByThisProcess
 	o.MovedIn = b.dir.isMovedIn(b)
 	o.MustExist = true
+	o.RecoveryThreads = b.dir.work.recoveryThreads
 	// A checkpointed high watermark above 0 normally proves that the log must have a segment. That
 	// does not hold after a power failure, which can lose files that were never flushed.
 	o.HadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot)

@@ -30,7 +30,7 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []ident.TopicPartition, c checkp
 		return nil
 	}
 	dir.lastNewIDs, err = readNewIDs(d.fs, dir.path)
-	logio.Parallel(len(keys), d.o.RecoveryThreads, func(i int) {
+	logio.Parallel(len(keys), d.SideBySide(), func(i int) {
 		_ = d.restoreLostID(brokenLog{path: dir.pathOf(keys[i]), dir: dir, offsets: c.of(keys[i])})
 	})
 	return err
