@@ -111,6 +111,7 @@ func (c *conn) send(data []byte) {
 		// Keep the random part small, so that times can be counted in round trips.
 		delay = delay/20 + n.distance(c.port.host, c.peer.port.host)/2
 	}
+	delay /= c.port.network.speedup
 	if c.peer.closed {
 		hasRebooted := !c.failsAt.IsZero() && !c.port.network.off[c.peer.port.host]
 		if hasRebooted && c.cutSince.IsZero() {

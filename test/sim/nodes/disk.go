@@ -43,6 +43,7 @@ func (d *processDisk) usable(op, name string) error {
 func (d *processDisk) change(op, name string) error {
 	if op == "sync" {
 		d.wait(syncs, name)
+		d.process.world.syncMeter.sync(d.process.killed)
 	} else {
 		d.wait(changes, name)
 	}

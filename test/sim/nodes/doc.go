@@ -157,6 +157,14 @@
 //
 //	go test ./test/sim/nodes -run 'TestLastCopy$' -nodes.seeds=50 -nodes.processes=2 -nodes.mistakes=trash,decommission
 //
+// # Serial syncs
+//
+// TestSerialSyncs has no faults and no random steps. Each sync takes a fixed time, and the test
+// counts how many syncs an operation performs one after the other. syncs_test.go explains the
+// figures, and syncs_operations_test.go has the operations with their limits.
+//
+//	go test ./test/sim/nodes -run TestSerialSyncs -v -nodes.clusters=compaction
+//
 // # Replay
 //
 // The seed determines the operator's steps, the network delays, which data survives a power

@@ -41,6 +41,7 @@ type network struct {
 	// roundTrip is the distance between two servers. Zero means a local network. It must be set
 	// before a server starts.
 	roundTrip time.Duration
+	speedup   time.Duration // divides the latency of each write
 
 	mu        sync.Mutex // also guards all listeners and connections
 	listeners map[string]*listener
@@ -53,7 +54,7 @@ type network struct {
 }
 
 func newNetwork(seed uint64) *network {
-	return &network{seed: seed, listeners: map[string]*listener{}, ports: map[*port]bool{}, off: map[string]bool{},
+	return &network{seed: seed, speedup: 1, listeners: map[string]*listener{}, ports: map[*port]bool{}, off: map[string]bool{},
 		cut: map[string]bool{}, stalled: map[string]bool{}, dials: map[[2]string]uint64{}}
 }
 

@@ -71,6 +71,8 @@ type world struct {
 	bucket   *bucket  // nil without tiered storage
 	overlaps overlaps // nil if faults and operator steps do not overlap
 
+	syncMeter *syncMeter // nil if syncs take no time
+
 	ledger ledger
 	seen   observations
 	known  knowledge
