@@ -26,8 +26,13 @@ func (r *run) timed(broker int32, work func() error) (harness.Figures, error) {
 	return harness.Figures{seconds: time.Since(began).Seconds(), syncs: float64(r.host(broker).Syncs() - before)}, err
 }
 
-// deleteRecords measures one request that raises the start of many partitions.
+// deleteRecords measures one request that raises the start of many partitions. The answer waits for
+// the followers. A producer of another topic keeps them fetching, as in a busy cluster.
 func deleteRecords(r *run) error {
+	other, err := r.create(1, on(1, 2, 3))
+	if err != nil {
+		return err
+	}
 	t, err := r.create(r.Partitions, on(1, 2, 3))
 	if err != nil {
 		return err
@@ -36,13 +41,17 @@ func deleteRecords(r *run) error {
 		return err
 	}
 	start := int64(0)
-	return r.Rounds(func() (harness.Figures, error) {
+	return r.Rounds(func() (f harness.Figures, err error) {
 		if err := r.slowSyncs(); err != nil {
 			return nil, err
 		}
 		start++
 		defer r.Measured()() // for the profile
-		return r.timed(1, func() error { return r.deleteBefore(t, start) })
+		_, err = r.beside(other, func() (err error) {
+			f, err = r.timed(1, func() error { return r.deleteBefore(t, start) })
+			return err
+		})
+		return f, err
 	})
 }
 
