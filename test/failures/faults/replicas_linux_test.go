@@ -24,12 +24,21 @@ func (w comparingReplicas) finish() {
 	w.workload.finish()
 	t := w.c.t
 	topics := kit.MustGet(w.c.admin.ListTopics(kit.Context(t)))
+	compared := 0
 	for _, detail := range topics {
 		for _, p := range detail.Partitions {
 			// The high watermark of a follower may still be behind that of its leader.
-			kit.Eventually(t, func() error { return w.c.compareReplicas(kit.Context(t), detail.ID, p) })
+			kit.Eventually(t, func() error {
+				batches, err := w.c.compareReplicas(kit.Context(t), detail.ID, p)
+				compared += batches
+				return err
+			})
 		}
 	}
+	if compared == 0 {
+		t.Error("no replica has a batch: the comparison shows nothing")
+	}
+	t.Logf("all replicas have the same %d batches", compared)
 }
 
 // batchID identifies a batch and its content. The checksum covers neither the offset nor the epoch.
@@ -39,12 +48,13 @@ type batchID struct {
 	checksum uint32
 }
 
-func (c *cluster) compareReplicas(ctx context.Context, id kadm.TopicID, p kadm.PartitionDetail) error {
+// compareReplicas returns the number of batches in a partition, or an error if its replicas differ.
+func (c *cluster) compareReplicas(ctx context.Context, id kadm.TopicID, p kadm.PartitionDetail) (int, error) {
 	var first []batchID
 	for i, replica := range p.Replicas {
 		batches, err := c.batchesOf(ctx, replica, id, p)
 		if err != nil {
-			return fmt.Errorf("read %s-%d from node %d: %w", p.Topic, p.Partition, replica, err)
+			return 0, fmt.Errorf("read %s-%d from node %d: %w", p.Topic, p.Partition, replica, err)
 		}
 		if i == 0 {
 			first = batches
@@ -56,10 +66,10 @@ func (c *cluster) compareReplicas(ctx context.Context, id kadm.TopicID, p kadm.P
 		for same < min(len(first), len(batches)) && first[same] == batches[same] {
 			same++
 		}
-		return fmt.Errorf("%s-%d: after %d equal batches, node %d has %+v and node %d has %+v", p.Topic, p.Partition, same,
+		return 0, fmt.Errorf("%s-%d: after %d equal batches, node %d has %+v and node %d has %+v", p.Topic, p.Partition, same,
 			p.Replicas[0], first[same:min(same+1, len(first))], replica, batches[same:min(same+1, len(batches))])
 	}
-	return nil
+	return len(first), nil
 }
 
 // batchesOf returns the committed batches of one replica.
