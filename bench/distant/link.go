@@ -39,7 +39,8 @@ func (r *run) pair() (first, second net.Conn, err error) {
 	return first, second, errors.Join(first.SetDeadline(deadline), second.SetDeadline(deadline))
 }
 
-// ping returns the median round trip of one byte between two hosts.
+// ping returns the round trip of one byte between two hosts. It takes the lower quartile, because
+// other work on the machine would make the brokers look faster.
 func (r *run) ping() (time.Duration, error) {
 	first, second, err := r.pair()
 	if err != nil {
@@ -60,10 +61,10 @@ func (r *run) ping() (time.Duration, error) {
 		took = append(took, time.Since(began))
 	}
 	// The wire rounds the time of each direction to a millisecond.
-	if took.percentile(50) < r.delay-2*time.Millisecond {
-		return 0, fmt.Errorf("the round trip is %v in place of %v", took.percentile(50), r.delay)
+	if took.percentile(25) < r.delay-2*time.Millisecond {
+		return 0, fmt.Errorf("the round trip is %v in place of %v", took.percentile(25), r.delay)
 	}
-	return took.percentile(50), nil
+	return took.percentile(25), nil
 }
 
 // copyPlainly copies bytes over a new TCP connection with the kernel's own buffer sizes. Like a

@@ -21,7 +21,7 @@ func largeBatch() []byte { return load.Batch(recordsInLargeBatch, 1000, time.Now
 // steady measures producers with acks=all that keep 16 MB in flight, more than a link holds.
 func steady(partitions int) func(*run) error {
 	return func(r *run) error {
-		return r.WarmRounds(func() (harness.Figures, error) {
+		return r.Rounds(func() (harness.Figures, error) {
 			t, err := r.create(partitions, on(1, 2, 3))
 			if err != nil {
 				return nil, err
@@ -51,7 +51,8 @@ func (r *run) commitRate(t topic) (float64, error) {
 	var used harness.Usage
 	stop := func() harness.Usage { return used }
 	p := load.Produce{
-		Addrs: t.leaders(), Topic: t.name, Acks: -1, Batch: largeBatch(), Conns: 16, InFlight: 4, Time: r.Time,
+		Addrs: t.leaders(), Topic: t.name, Acks: -1, Batch: largeBatch(), Conns: 16, InFlight: 4,
+		Time:   2 * r.Time,   // a slow follower confirms megabytes at once, and less than once a second
 		Warmup: 30 * r.delay, // TCP opens its window meanwhile
 		Began: func() {
 			first, errFirst = committedRecords(c, t)

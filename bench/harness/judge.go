@@ -58,9 +58,9 @@ func (r Row) goal(v, apache, tolerance float64) (text string, missed bool) {
 	case r.Ratio == 0:
 		return "", false
 	case more:
-		return fmt.Sprint("a ratio of ", r.Ratio), v*tolerance < apache*r.Ratio
+		return fmt.Sprint("ratio at least ", r.Ratio), v*tolerance < apache*r.Ratio
 	}
-	return fmt.Sprint("a ratio of ", r.Ratio), v*r.Ratio > apache*tolerance
+	return fmt.Sprint("ratio at least ", r.Ratio), v*r.Ratio > apache*tolerance
 }
 
 // precise formats a value with three digits, because 1.1 and 1.2 round trips differ for a goal.

@@ -19,14 +19,14 @@ func TestJudgeMarksTheGoalsThatAreMissed(t *testing.T) {
 	}{
 		{Millis, new(1.15), 0, 1, "| 1.16 | 4.64 | 4.0 | at most 1.15: **missed** |"},
 		{Millis, new(1.15), 0, 1.1, "| at most 1.15 |"},
-		{Millis, nil, 5, 1, "| a ratio of 5: **missed** |"},
-		{Millis, nil, 3, 1, "| a ratio of 3 |"},
+		{Millis, nil, 5, 1, "| ratio at least 5: **missed** |"},
+		{Millis, nil, 3, 1, "| ratio at least 3 |"},
 		{MBps, new(61.0), 0, 1, "| at least 61: **missed** |"},
 		{MBps, new(60.0), 0, 1, "| at least 60 |"},
-		{MBps, nil, 0.7, 1, "| 60 | 100 | 0.60 | a ratio of 0.7: **missed** |"},
-		{MBps, nil, 0.7, 1.2, "| a ratio of 0.7 |"},
+		{MBps, nil, 0.7, 1, "| 60 | 100 | 0.60 | ratio at least 0.7: **missed** |"},
+		{MBps, nil, 0.7, 1.2, "| ratio at least 0.7 |"},
 		{"refused", new(0.0), 0, 1, "| 0 | 2 |  | at most 0 |"},
-		{"alone", nil, 5, 1, "| 3 |  |  | a ratio of 5 |"},
+		{"alone", nil, 5, 1, "| 3 |  |  | ratio at least 5 |"},
 	} {
 		row := Row{Line{Text: "text", Case: "c", Figure: c.figure}, c.bound, c.ratio}
 		table, missed := Judge([]Row{row}, outcomes, "gregor", []Peer{{ApacheName, "Apache Kafka"}}, c.tolerance)
