@@ -30,7 +30,8 @@ type load struct {
 	writers []*writer
 	members []*member
 
-	total atomic.Int64 // acknowledged records
+	total  atomic.Int64 // acknowledged records
+	ending atomic.Bool  // the writers begin no more records
 }
 
 // writer is an idempotent producer with acks=all. It writes increasing numbers to the partitions,
@@ -90,7 +91,7 @@ func startLoad(t testing.TB, c *cluster) *load {
 func (l *load) write(w *writer) {
 	tick := time.NewTicker(pause)
 	defer tick.Stop()
-	for n := int64(0); ; n++ {
+	for n := int64(0); !l.ending.Load(); n++ {
 		p := int32(n % partitions)
 		r := &kgo.Record{Topic: topic, Partition: p, Value: fmt.Appendf(nil, "%d-%d", w.id, n)}
 		if l.c.distant {
@@ -157,6 +158,8 @@ func (l *load) finish() {
 	t := l.t
 	t.Helper()
 	// Wait for the records in flight to be acknowledged, and then for the group to read everything.
+	// A writer that went on would always have records in flight if the nodes are distant.
+	l.ending.Store(true)
 	for _, w := range l.writers {
 		ctx, cancel := context.WithTimeout(l.ctx, kit.Patience)
 		_ = w.client.Flush(ctx)
