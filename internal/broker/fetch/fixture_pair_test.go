@@ -29,6 +29,8 @@ type pair struct {
 	pairOptions
 
 	syncTime atomic.Int64 // how long a sync takes on the follower's disk, in nanoseconds
+	// restartFollower stops the follower, lets a function change its disk, and starts it again.
+	restartFollower func(meanwhile func(*vfstest.Mem))
 
 	mu          sync.Mutex
 	links       []*link
@@ -51,16 +53,33 @@ type pairOptions struct {
 
 func newPair(t *testing.T, o pairOptions) *pair {
 	p := &pair{fixture: &fixture{t: t, image: metadata.NewImage("cluster")}, pairOptions: o}
-	p.Service = New(Options{Replicas: newManager(t, 1, vfstest.NewMem(time.Now), o.leader), SessionSlots: 10})
-	disk := &vfs.Fault{FS: vfstest.NewMem(time.Now), Hook: func(op vfs.Op, _ string) error {
+	p.Service = New(Options{Replicas: newLeader(t, o.leader), SessionSlots: 10})
+	files := vfstest.NewMem(time.Now)
+	disk := &vfs.Fault{FS: files, Hook: func(op vfs.Op, _ string) error {
 		if op == vfs.OpSync || op == vfs.OpSyncDir {
 			time.Sleep(time.Duration(p.syncTime.Load()))
 		}
 		return nil
 	}}
 	o.follower.Connect = p.connect
-	o.follower.BrokerEpoch = func() int64 { return followerEpoch }
-	p.fixture.follower = newManager(t, testFollower, disk, o.follower)
+	if o.follower.BrokerEpoch == nil {
+		o.follower.BrokerEpoch = func() int64 { return followerEpoch }
+	}
+	var stop func()
+	p.fixture.follower, stop = newManager(t, testFollower, disk, o.follower)
+	p.restartFollower = func(meanwhile func(*vfstest.Mem)) {
+		stop()
+		p.fixture.follower = nil
+		meanwhile(files)
+		p.fixture.follower, stop = newManager(t, testFollower, disk, o.follower)
+		delta := metadata.NewDelta(metadata.NewImage("cluster"))
+		for _, r := range p.records {
+			if err := delta.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p.fixture.follower.Publish(delta, delta.Image(p.image.Offset(), 1))
+	}
 	t.Cleanup(func() { p.syncTime.Store(0) })
 	p.publish(&metadata.RegisterBrokerRecord{BrokerID: 1})
 	p.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,20 +40,27 @@ type fixture struct {
 	image *metadata.Image
 	// follower is the replica manager of the other broker in a pair, or nil.
 	follower *replica.Manager
+	records  []metadata.Record // all that was published
 }
 
 // newFixture creates a fixture whose topic has the given partition count and replicas. All replicas
 // are in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
 	f := &fixture{t: t, image: metadata.NewImage("cluster")}
-	f.Service = New(Options{Replicas: newManager(t, 1, vfstest.NewMem(time.Now), options), SessionSlots: 10})
+	f.Service = New(Options{Replicas: newLeader(t, options), SessionSlots: 10})
 	f.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch})
 	f.createTopic(testTopicID, partitions, replicas)
 	return f
 }
 
-func newManager(t *testing.T, id int32, disk vfs.FS, options replica.Options) *replica.Manager {
-	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: id, FS: disk})
+func newLeader(t *testing.T, options replica.Options) *replica.Manager {
+	manager, _ := newManager(t, 1, vfstest.NewMem(time.Now), options)
+	return manager
+}
+
+// newManager starts the replicas of a broker. They stop when the test ends, or when stop is called.
+func newManager(t *testing.T, id int32, disk vfs.FS, options replica.Options) (_ *replica.Manager, stop func()) {
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/data"}, ClusterID: ident.UUID{2}.String(), NodeID: id, FS: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,13 +73,15 @@ func newManager(t *testing.T, id int32, disk vfs.FS, options replica.Options) *r
 		}
 	}
 	manager := replica.NewManager(options)
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		manager.Close()
+		dirs.SetBrokerEpoch(followerEpoch)
 		if err := dirs.Close(); err != nil {
 			t.Error(err)
 		}
 	})
-	return manager
+	t.Cleanup(stop)
+	return manager, stop
 }
 
 func (f *fixture) createTopic(id metadata.UUID, partitions int32, replicas []int32) {
@@ -85,6 +95,7 @@ func (f *fixture) createTopic(id metadata.UUID, partitions int32, replicas []int
 }
 
 func (f *fixture) publish(records ...metadata.Record) {
+	f.records = append(f.records, records...)
 	delta := metadata.NewDelta(f.image)
 	for _, r := range records {
 		if err := delta.Apply(r); err != nil {

@@ -20,7 +20,8 @@ type followerPartition struct {
 	// throttled is set if the leader's last read for this follower returned no records. If the log
 	// does have records for the follower, the replication throttle must be holding them back. So
 	// the follower's long poll keeps waiting until the partition changes again.
-	throttled bool
+	throttled  bool
+	isHeldBack bool // the partition is in stream.heldBack
 }
 
 // logOffsets holds the offsets that a follower adopts from its leader.

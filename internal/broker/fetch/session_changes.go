@@ -94,7 +94,7 @@ func (s *session) park(waiting *poll) bool {
 			return false
 		}
 	}
-	if len(s.changed) == 0 && waiting.call.idleWait > waiting.timeout {
+	if s.isIdle() && waiting.call.idleWait > waiting.timeout {
 		waiting.idle = true
 		waiting.timeout = waiting.call.idleWait
 	}

@@ -50,6 +50,9 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	}
 	if s.stream != nil {
 		s.stream.mustRead = false
+		s.retryHeldBack()
+		// The follower may have registered again since it sent this request.
+		c.follower.BrokerEpoch = s.view.brokerEpoch
 	}
 	due := len(s.backlog)
 	if !wholeBacklog {
@@ -152,6 +155,8 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	case !in.replica.IsReadable(&in.options):
 	case mayBeFull:
 		s.backlog.add(p)
+	case p.throttled && s.stream != nil:
+		s.holdBack(p)
 	default:
 		s.markChanged(p)
 	}

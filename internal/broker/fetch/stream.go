@@ -37,7 +37,8 @@ type stream struct {
 	pause     *streamPause // nil unless the next turn is delayed
 
 	positionReports
-	field []byte // the memory for the stream's field of the active request's response
+	heldBack heldBack
+	field    []byte // the memory for the stream's field of the active request's response
 
 	// These are methods of the session. They are stored so that a request allocates no closures.
 	hurry, end func()
@@ -97,8 +98,8 @@ func (c *Call) joinStream() {
 	isAlone := next == c && st.depth == 1
 	s.mu.Unlock()
 	outdated.end(woken)
-	// With several requests on the way, this goroutine must go back to reading them. It must not
-	// write a large response, which takes as long as the link needs.
+	// With several requests on the way, this goroutine must go back to reading them. So it leaves
+	// the response to a worker, because writing a large one takes as long as the link needs.
 	if isAlone {
 		c.takeTurn()
 	} else {
@@ -202,7 +203,7 @@ func (st *stream) stopPause() {
 	}
 }
 
-// activate gives the turn to the oldest waiting request. The request gets the newest limits,
+// activate gives the turn to the oldest waiting request. The request gets the newest parameters,
 // because it may have arrived long ago.
 func (st *stream) activate() *Call {
 	st.stopPause()

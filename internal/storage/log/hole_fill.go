@@ -47,7 +47,7 @@ type refill struct {
 const patchRetryDelay = 5 * time.Minute
 
 // patchSyncBytes is the number of bytes between two flushes while missing segments are fetched. It
-// keeps each flush short, because the fetcher's other partitions wait for it.
+// keeps each flush short, because a change of the replica's role waits for it.
 const patchSyncBytes = 16 << 20
 
 // NextMissing returns the offset that FillHole needs next, and the leader epoch of the record

@@ -43,11 +43,21 @@ func (s Slice) NextOffset() (int64, error) {
 	if s.next > 0 {
 		return s.next, nil
 	}
+	// nearEnd comes from an index entry that the read may not have checked.
+	if next, err := s.scanToEnd(s.nearEnd); err == nil && next > s.start && next <= s.bound {
+		return next, nil
+	}
+	return s.scanToEnd(s.position)
+}
+
+// scanToEnd reads the headers from a batch's position on, and returns the offset after the last
+// one.
+func (s Slice) scanToEnd(position int64) (int64, error) {
 	headers := record.NewScanner(s.file, logfile.LookupChunk)
 	defer headers.Close()
 	var next int64
 	end := s.position + int64(s.n)
-	for position := s.nearEnd; position < end; {
+	for position < end {
 		b, bytes, err := headers.Header(position, end)
 		if err != nil {
 			return 0, err

@@ -400,3 +400,25 @@ func TestSliceKnowsTheOffsetAfterItsLastBatch(t *testing.T) {
 		}
 	}
 }
+
+func TestSliceFindsItsEndDespiteAWrongIndexEntry(t *testing.T) {
+	f := newFixture(t)
+	f.opts.Config.IndexIntervalBytes = 200
+	l := f.open()
+	for range 600 {
+		if _, err := l.AppendLeader(logtest.Batch("a"), 0, Client); err != nil {
+			t.Fatal(err)
+		}
+	}
+	size := len(logtest.Batch("a"))
+	entries := l.active().idx.Entries
+	entries[10].Position += 3
+	slice, err := l.Read(0, 600, int(entries[11].Position)+size-1, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slice.Close()
+	if next, err := slice.NextOffset(); err != nil || next != int64(slice.Len()/size) {
+		t.Errorf("got %d, %v after %d batches", next, err, slice.Len()/size)
+	}
+}

@@ -75,19 +75,36 @@ func (f *follower) lockLog() (l *log.Log, release func(), err error) {
 	return l, release, nil
 }
 
-// Position returns where the next fetch begins. A log from before Kafka 0.11 has no leader epochs,
-// and cannot be compared with the leader's log, so Position first truncates it to the
-// high watermark.
+// lacksEpochs reports whether a log has uncommitted records, but no leader epochs by which to
+// compare them with the leader's log. That is true of a log from before Kafka 0.11.
+func lacksEpochs(l *log.Log) bool { return l.LatestEpoch() < 0 && l.EndOffset() > l.HighWatermark() }
+
+// settle flushes the records that are hidden because they wait for their flush. It truncates a log
+// without leader epochs to the high watermark.
+func (f *follower) settle() error {
+	l, release, err := f.lockLog()
+	if err != nil {
+		return err
+	}
+	defer release()
+	if written := l.WrittenEnd(); written > l.EndOffset() {
+		err = l.Flush(written)
+	}
+	if err == nil && lacksEpochs(l) {
+		err = l.TruncateAndKeep(l.HighWatermark(), "the log has no leader epochs to compare with the leader's")
+	}
+	return err
+}
+
+// Position returns where the next fetch begins.
 func (f *follower) Position() (fetcher.Position, error) {
 	l, release, err := f.lockLog()
 	if err != nil {
 		return fetcher.Position{}, err
 	}
 	defer release()
-	if l.LatestEpoch() < 0 && l.EndOffset() > l.HighWatermark() {
-		if err := l.TruncateAndKeep(l.HighWatermark(), "the log has no leader epochs to compare with the leader's"); err != nil {
-			return fetcher.Position{}, err
-		}
+	if lacksEpochs(l) {
+		return fetcher.Position{}, fetcher.ErrMustWait
 	}
 	if f.log != l {
 		f.log, f.dir = l, f.p.manager.o.Dirs.DirOf(l)
@@ -127,10 +144,7 @@ func (f *follower) append(records []byte, highWatermark, leaderStart int64, pati
 	}
 	defer release()
 	if _, found := l.Hole(); found {
-		if patience != fetcher.WaitForAll {
-			return fetcher.ErrMustWait
-		}
-		return f.fillHole(l, records, highWatermark, leaderStart)
+		return f.fillHole(l, records, highWatermark, leaderStart, patience)
 	}
 	if len(records) > 0 {
 		err := f.appendRecords(l, records, patience)

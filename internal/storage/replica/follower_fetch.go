@@ -76,7 +76,7 @@ func (f *follower) SyncsAppends(patience fetcher.Patience) bool {
 // simulations (Options.Inline) it works synchronously.
 func (f *follower) InBackground(work func() error, done func(error)) {
 	job := func() {
-		err := f.flushWritten()
+		err := f.settle()
 		if err == nil {
 			err = work()
 		}
@@ -92,19 +92,6 @@ func (f *follower) InBackground(work func() error, done func(error)) {
 	var r round
 	r.add(laneKey{dir: f.p.dir(), followers: true}, job)
 	m.workers.start(&r, false)
-}
-
-// flushWritten returns when no record of the log is hidden because it waits for its flush.
-func (f *follower) flushWritten() error {
-	l, release, err := f.lockLog()
-	if err != nil {
-		return err
-	}
-	defer release()
-	if written := l.WrittenEnd(); written > l.EndOffset() {
-		return l.Flush(written)
-	}
-	return nil
 }
 
 // FetchDelay returns how long to wait before the next fetch. A newly added replica waits for the

@@ -20,7 +20,15 @@ import (
 
 // fillHole writes fetched records into the gap that removed segment files have left in the log. If
 // the leader's records do not fit into the gap, it truncates the log where the gap begins.
-func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64) error {
+func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64, patience fetcher.Patience) error {
+	if patience != fetcher.WaitForAll {
+		// An answer that changes nothing must not take the partition out of the fetch session. Its
+		// return would bring the same answer again at once, for example under a throttle.
+		if next, _, found := l.NextMissing(); found && len(records) == 0 && leaderStart <= next && next < highWatermark {
+			return nil
+		}
+		return fetcher.ErrMustWait
+	}
 	err := l.FillHole(records, f.epoch)
 	if err == nil {
 		err = l.SkipMissing(leaderStart)

@@ -24,6 +24,7 @@ func (m *Machine) awaitDisk(fp *followedPartition) (done func(error)) {
 	m.leave(fp)
 	fp.state = fetchAwaitsDisk
 	m.working++
+	m.workingWait = firstWorkingWait
 	return func(err error) { m.diskDone(fp, err) }
 }
 
@@ -40,10 +41,12 @@ func (m *Machine) continued(fp *followedPartition, err error, now time.Time) {
 	}
 }
 
-// awaitFlush delays the opening of a partition until its records are on the disk. The leader sends
-// from the fetch offset, so that offset must be the end of the written records, and it confirms
-// them.
-func (m *Machine) awaitFlush(fp *followedPartition) { m.inBackground(fp, func() error { return nil }) }
+// awaitSettled delays the opening of a partition until its log is settled; see
+// Follower.InBackground. The leader sends from the fetch offset, so that offset must be the end of
+// the written records. It also confirms them, so they must be on the disk.
+func (m *Machine) awaitSettled(fp *followedPartition) {
+	m.inBackground(fp, func() error { return nil })
+}
 
 // truncateDiverged truncates a log that the leader has found to differ from its own.
 func (m *Machine) truncateDiverged(fp *followedPartition, at kmsg.FetchResponseTopicPartitionDivergingEpoch) {

@@ -23,7 +23,8 @@ type Follower interface {
 	// SyncsAppends reports whether AppendFetched may wait for an fsync, given that patience.
 	SyncsAppends(Patience) bool
 
-	// Position returns where the next fetch begins.
+	// Position returns where the next fetch begins, or ErrMustWait if the log must be settled
+	// first.
 	Position() (Position, error)
 	// FetchDelay returns how long to wait before a fetch from offset, or 0 to fetch now. leaderHW
 	// is the high watermark in the leader's last response, or UnknownHighWatermark.
@@ -32,8 +33,9 @@ type Follower interface {
 	// log start offset. It returns ErrMustWait if that needs more patience.
 	AppendFetched(Fetched, Patience) error
 
-	// InBackground runs work on a worker of the replica's disk, and then calls done. Records that
-	// wait for their flush are flushed first. The next three methods may be called only from there.
+	// InBackground runs work on a worker of the replica's disk, and then calls done. It first
+	// settles the log: it flushes the records that wait for that, and removes those that cannot be
+	// compared with the leader's. The next three methods may be called only from work.
 	InBackground(work func() error, done func(error))
 	// TruncateDiverged truncates the log after the leader has reported a diverging epoch and its
 	// end offset.
@@ -73,8 +75,8 @@ const (
 	WaitForAll
 )
 
-// ErrMustWait means that an append needs WaitForAll.
-var ErrMustWait = errors.New("the append must wait for the disk")
+// ErrMustWait means that a call needs syncs, and must be left to [Follower.InBackground].
+var ErrMustWait = errors.New("the follower must wait for the disk")
 
 // UnknownHighWatermark stands for the leader's high watermark until the leader has answered a
 // fetch.

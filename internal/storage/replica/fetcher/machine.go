@@ -43,6 +43,8 @@ type Machine struct {
 	asking []*followedPartition
 	// working counts the partitions whose work in the background has not been reported yet.
 	working int
+	// workingWait limits the next long poll while there is such work; see limitLongPoll.
+	workingWait time.Duration
 
 	session     int32 // session is the id of the fetch session, or 0.
 	epoch       int32 // epoch is the session epoch of the next fetch.
@@ -85,10 +87,13 @@ type followedPartition struct {
 	queued      bool // queued is set while the partition is in Machine.changed.
 	// sequence identifies the request that carried Position, or that opened a flowing partition.
 	sequence uint64
-	// flowing is set while a stream's leader sends ahead, and the follower has appended all answers
-	// since it opened the partition. Later positions only confirm.
+	// flowing is set from the request that opens the partition in a stream, for as long as the
+	// follower appends every answer. Later positions only confirm.
 	flowing bool
-	opened  int64 // opened is the offset at which a flowing partition was opened.
+	// isPrefix is set once an answer since the opening has shown that the log is a prefix of the
+	// leader's log. Before that, the log may yet be truncated.
+	isPrefix bool
+	opened   int64 // opened is the offset at which a flowing partition was opened.
 	// answeredIn is the sequence number of the last request whose response was applied.
 	answeredIn uint64
 
@@ -189,7 +194,7 @@ func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
 		return
 	}
 	if fp.Next > fp.Offset {
-		m.awaitFlush(fp)
+		m.awaitSettled(fp)
 		return
 	}
 	m.queueUnlessDelayed(fp, now)
@@ -210,19 +215,26 @@ func (m *Machine) confirm(fp *followedPartition, now time.Time) {
 	}
 }
 
-// readPosition updates fp.Position, and reports whether it could. Otherwise it fails the partition.
+// readPosition updates fp.Position, and reports whether it could. Otherwise the partition waits.
 func (m *Machine) readPosition(fp *followedPartition, now time.Time) bool {
 	at, err := fp.f.Position()
-	if err != nil {
+	switch {
+	case errors.Is(err, ErrMustWait):
+		m.awaitSettled(fp)
+	case err != nil:
 		m.fail(fp, err, now)
-		return false
+	default:
+		fp.Position = at
 	}
-	fp.Position = at
-	return true
+	return err == nil
 }
 
 func (m *Machine) queueUnlessDelayed(fp *followedPartition, now time.Time) {
 	if pause := fp.f.FetchDelay(fp.Offset, fp.leaderHW); pause > 0 {
+		// To open the partition again sooner would drop the records that are still on their way.
+		if fp.flowing && fp.Offset < fp.leaderHW {
+			pause = max(pause, m.stream.roundTrip.estimate()*5/4)
+		}
 		m.pauseUntil(fp, now.Add(pause))
 		return
 	}
@@ -239,7 +251,9 @@ func (m *Machine) queueUnlessDelayed(fp *followedPartition, now time.Time) {
 // flushed confirms the records of a flowing partition that have reached the disk.
 func (m *Machine) flushed(f Follower, now time.Time) {
 	fp := m.parts[f.Assignment().ID]
-	if fp == nil || fp.f != f || !fp.flowing {
+	// The flush may belong to the replica's previous role, and come before the leader's first
+	// answer. The follower must not adopt a high watermark then.
+	if fp == nil || fp.f != f || !fp.flowing || !fp.isPrefix {
 		return
 	}
 	// The log has adopted the leader's offsets only as far as its records were on the disk.
@@ -383,7 +397,7 @@ func (m *Machine) restart() {
 	}
 	for _, fp := range ready {
 		if fp.Next > fp.Offset {
-			m.awaitFlush(fp)
+			m.awaitSettled(fp)
 			continue
 		}
 		fp.queued = true

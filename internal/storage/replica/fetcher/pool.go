@@ -19,8 +19,11 @@ type Pool struct {
 	brokerEpoch atomic.Int64 // brokerEpoch is the epoch that CheckBrokerEpoch saw last.
 	wg          sync.WaitGroup
 
-	mu     sync.Mutex
-	loops  map[loopKey]*loop
+	mu    sync.Mutex
+	loops map[loopKey]*loop
+	// loopOf has the fetcher of each follower. The choice cannot be repeated, because
+	// num.replica.fetchers may have changed.
+	loopOf map[Follower]*loop
 	closed bool
 }
 
@@ -31,7 +34,9 @@ type loopKey struct {
 }
 
 // NewPool returns a Pool without fetchers.
-func NewPool(o Options) *Pool { return &Pool{o: o, loops: make(map[loopKey]*loop)} }
+func NewPool(o Options) *Pool {
+	return &Pool{o: o, loops: make(map[loopKey]*loop), loopOf: make(map[Follower]*loop)}
+}
 
 // Add starts to fetch for a follower whose log is in the log directory dir. It does not block.
 func (p *Pool) Add(f Follower, dir ident.UUID) {
@@ -47,7 +52,8 @@ func (p *Pool) Add(f Follower, dir ident.UUID) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
+	// A role ends before Remove is called. So if f is still current, that call is yet to come.
+	if p.closed || !f.IsCurrent() {
 		return
 	}
 	l := p.loops[key]
@@ -58,6 +64,7 @@ func (p *Pool) Add(f Follower, dir ident.UUID) {
 			p.wg.Go(l.run)
 		}
 	}
+	p.loopOf[f] = l
 	l.enqueue(f, followBegins)
 }
 
@@ -70,16 +77,13 @@ func (p *Pool) Remove(f Follower) { p.tell(f, followEnds) }
 func (p *Pool) Flushed(f Follower) { p.tell(f, recordsFlushed) }
 
 func (p *Pool) tell(f Follower, event followEvent) {
-	leader := f.Assignment().Leader
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// Tell every fetcher that reads from this leader. Add chose a fetcher by num.replica.fetchers
-	// and f's log directory. Both may have changed since, so repeating that choice could give the
-	// wrong fetcher.
-	for key, l := range p.loops {
-		if key.broker == leader && !p.closed {
-			l.enqueue(f, event)
-		}
+	if l := p.loopOf[f]; l != nil && !p.closed {
+		l.enqueue(f, event)
+	}
+	if event == followEnds {
+		delete(p.loopOf, f)
 	}
 }
 

@@ -84,9 +84,10 @@ func (m *Machine) isFetchDue(inFlight, depth int, hasChanges bool) bool {
 	switch {
 	case m.session == 0:
 		return inFlight == 0 && len(m.changed) > 0
-	// The leader may be keeping all fetches in flight, so changes go out in one more. If there are
-	// more fetches than the leader may keep, a response is on its way, and the changes wait for it.
-	case inFlight >= depth && (!hasChanges || inFlight > m.stream.sentDepth):
+	// The leader may be keeping all fetches in flight, so changes go out in further ones: one, or
+	// in a stream up to half as many again. Beyond that the changes wait for a response. One is on
+	// its way, because there are more fetches than the leader may keep.
+	case inFlight >= depth && (!hasChanges || inFlight > m.stream.sentDepth*3/2):
 		return false
 	case len(m.changed) > 0 || !m.isSessionEmpty():
 		return true
@@ -107,16 +108,18 @@ func (m *Machine) limitLongPoll(req *kmsg.FetchRequest, idle time.Duration) {
 	switch {
 	case m.hasOpenQuestion():
 		req.MaxWaitMillis = 0
-	case m.working > 0:
-		req.MaxWaitMillis = min(req.MaxWaitMillis, maxWaitWhileWorkingMs)
+	// A partition is out of the session for work in the background. Apache Kafka would not see its
+	// return before the long poll has ended. The longer the work takes, the less that matters.
+	case m.working > 0 && m.workingWait.Milliseconds() < int64(req.MaxWaitMillis):
+		req.MaxWaitMillis = int32(m.workingWait.Milliseconds())
+		m.workingWait *= 2
 	case idle > 0 && len(m.sent) == 0 && m.session != 0:
 		SetIdleWait(req, idle)
 	}
 }
 
-// maxWaitWhileWorkingMs limits a long poll while a partition is out of the session for work in the
-// background. Apache Kafka would not see the partition's return before the long poll has ended.
-const maxWaitWhileWorkingMs = 10
+// firstWorkingWait limits the first long poll after work in the background has begun.
+const firstWorkingWait = 5 * time.Millisecond
 
 // listChanged adds the queued positions to a request, and collects their modes for a stream.
 func (m *Machine) listChanged(req *kmsg.FetchRequest, maxBytes int32) {
@@ -148,6 +151,7 @@ func (m *Machine) noteListed(fp *followedPartition) fetchstream.Mode {
 	}
 	fp.sequence = m.sequence
 	fp.opened = fp.Offset
+	fp.isPrefix = false
 	// A request that opens a session offers a stream. If the leader declines, sessionStarted ends
 	// the flow.
 	fp.flowing = !fp.Steps && (m.stream.isOn || m.session == 0)

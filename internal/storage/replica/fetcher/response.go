@@ -202,6 +202,7 @@ func (m *Machine) appended(w *write, now time.Time) {
 		return
 	}
 	m.forgetFailures(fp)
+	fp.isPrefix = true
 	switch {
 	case len(p.RecordBatches) == 0 && p.LogStartOffset <= fp.Start:
 	case fp.flowing:

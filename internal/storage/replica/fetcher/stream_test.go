@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -77,5 +78,19 @@ func TestOnlyLargeOrSyncingResponsesAreAppendedSideBySide(t *testing.T) {
 				t.Errorf("20 answers of %d bytes, syncs %v: %d appends at once, want %d", c.bytes, c.syncs, f.most, c.want)
 			}
 		})
+	}
+}
+
+// A former leader's flush may be reported after the replica has opened its partition at the new
+// leader. The log may yet be truncated, so the follower must adopt no high watermark.
+func TestFlushBeforeTheFirstAnswerCommitsNothing(t *testing.T) {
+	pool := inlinePool(DefaultConfig())
+	f := &slowFollower{Follower: emptyFollower{topic: "t"}}
+	pool.Add(f, ident.UUID{})
+	nextFetch(t, pool)
+	pool.Flushed(f)
+	pool.Machine(1)
+	if f.most > 0 {
+		t.Error("the follower was given the leader's offsets before the leader had answered")
 	}
 }
