@@ -379,8 +379,8 @@ func (p *pair) skipTo(start int64) {
 	}
 }
 
-// Compaction leaves gaps between batches and at the ends of segments. They must neither be taken for
-// omitted records, nor interrupt the stream.
+// Compaction leaves gaps between batches and at the ends of segments. They must neither be taken
+// for omitted records, nor interrupt the stream.
 func TestStreamCrossesTheGapsOfACompactedLog(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		o := pairOptions{roundTrip: farAway, follower: smallLimits()}
