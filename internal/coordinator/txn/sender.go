@@ -33,6 +33,11 @@ const (
 	maxRetry = 2 * time.Second
 	// maxMarkers is the maximum number of markers in flight to one broker.
 	maxMarkers = 5000
+	// maxRequests is the maximum number of requests in flight to one broker. A broker stops reading
+	// a connection that has 1,024 unanswered requests. It could then read a marker long after the
+	// connection has timed out, when a repeated marker has ended the transaction. In transaction
+	// version 1, that would end the producer's next transaction.
+	maxRequests = 512
 )
 
 // sender delivers commit and abort markers to the leaders of the transactions' partitions. It sends
@@ -92,6 +97,7 @@ type marker struct {
 type brokerQueue struct {
 	broker   int32
 	inFlight int // the number of markers in unanswered requests
+	requests int // the number of unanswered requests
 	waiting  []marker
 }
 
@@ -218,7 +224,7 @@ func (s *sender) flush(q *brokerQueue) {
 	n := min(len(q.waiting), maxMarkers-q.inFlight)
 	// A broker that handles one request at a time would commit pipelined markers one after the
 	// other. It is faster to collect them for one request.
-	if n == 0 || q.inFlight > 0 && !s.cluster.HandlesManyAtOnce(q.broker) {
+	if n == 0 || q.requests == maxRequests || q.requests > 0 && !s.cluster.HandlesManyAtOnce(q.broker) {
 		return
 	}
 	batch := make([]marker, 0, n)
@@ -233,11 +239,13 @@ func (s *sender) flush(q *brokerQueue) {
 		return
 	}
 	q.inFlight += len(batch)
+	q.requests++
 	req := markersRequest(batch)
 	s.calls = append(s.calls, func() {
 		s.cluster.WriteMarkers(q.broker, req, func(resp *kmsg.WriteTxnMarkersResponse, err error) {
 			s.do(func() {
 				q.inFlight -= len(batch)
+				q.requests--
 				s.handleResponse(q, batch, resp, err)
 				s.flush(q)
 			})

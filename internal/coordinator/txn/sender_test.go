@@ -390,6 +390,28 @@ func TestManyMarkersGoInParts(t *testing.T) {
 	})
 }
 
+// A leader stops reading a connection with 1,024 unanswered requests. Unread markers could be
+// written long after the connection has failed and they were repeated.
+func TestLeaderCanReadAllMarkersInFlight(t *testing.T) {
+	send(t, func(s *senderTest) {
+		p := ident.TopicPartition{Topic: "slow"}
+		s.lead(1, p)
+		s.handleManyAtOnce = true
+		const transactions = 1100
+		for i := range transactions {
+			s.send(0, 5, markersOf(fmt.Sprint(i), int64(i), 1, true, p))
+		}
+		first, _ := s.take()
+		if len(first) >= 1024 {
+			t.Fatalf("got %d requests in flight, want fewer than 1024", len(first))
+		}
+		first[0].answer(allWritten)
+		if rest, _ := s.take(); len(rest) != 1 || len(rest[0].req.Markers) != transactions-len(first) {
+			t.Errorf("got %d more requests, want one with all other markers", len(rest))
+		}
+	})
+}
+
 func TestTransactionWithoutPartitionsIsReportedAtOnce(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.send(0, 5, markersOf("a", 10, 1, false))
