@@ -18,6 +18,9 @@ import (
 // either adds partitions, or only verifies that they are already in the transaction.
 func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AddPartitionsToTxnRequest)
+	if r.Version > response.LastProducerVersion {
+		r.FreeWork() // one connection carries the verifications of all producers of a broker
+	}
 	// The coordinator may delay its response, unless that would hold up the requests of other
 	// producers. A broker sends requests for many producers on one connection, and sometimes in one
 	// request.

@@ -189,6 +189,7 @@ func New(o Options) *Broker {
 		Login:          b.loginsFrom(o.Logins),
 		Authorize:      b.beforeHandler(),
 		OnLogin:        b.onLogin(),
+		IsFromNode:     b.recognizeNodes(),
 		Quota:          workQuota{b.quotas.worked, b.now},
 	})
 	if b.control != nil {

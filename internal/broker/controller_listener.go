@@ -86,8 +86,8 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.server = server.New(server.Options{
 		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections,
 		Login: l.loginsFrom(login.NewTable(o.Config, o.Logins, l.log)), Authorize: l.beforeHandler(),
-		OnLogin: l.onLogin(),
-		Quota:   workQuota{l.quotas.worked, l.now}, Logger: l.log,
+		OnLogin: l.onLogin(), IsFromNode: l.recognizeNodes(),
+		Quota: workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})
 	l.watch.server = l.server
 	return l

@@ -127,6 +127,7 @@ type connBudget struct {
 	// budget should be complete, or 0.
 	frameDue atomic.Int64
 	progress frameProgress
+	reserved int64 // what the current frame has of Server.nodeReserve; only the reader uses it
 	// isOldProducer is set by the reader at the first Produce request of an old version.
 	isOldProducer bool
 }
@@ -137,6 +138,9 @@ type connBudget struct {
 func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.mustLogIn() {
 		return 0, c.conn.chargeLogin(max(n, minLoginCharge))
+	}
+	if c.reserved > 0 {
+		return 0, nil
 	}
 	l := c.conn.server.limits.Load()
 	if l.heapBudgetBytes > 0 {

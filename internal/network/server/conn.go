@@ -175,6 +175,7 @@ func (c *Conn) read() {
 		}
 		err = c.serveRequests()
 	}
+	c.budget.releaseReserve()
 	c.frames.Close()
 	c.end(err)
 }
@@ -233,6 +234,7 @@ func (c *Conn) serveRequests() error {
 		if c.draining.Load() {
 			return nil
 		}
+		c.budget.reserveForNode(l)
 		if err := c.nextFrame(frames, &c.frame, l.requestMaxBytes); err != nil {
 			return c.unlessDraining(err)
 		}
@@ -241,6 +243,7 @@ func (c *Conn) serveRequests() error {
 		if err := c.dispatch(&c.frame); err != nil {
 			return err
 		}
+		c.budget.releaseReserve()
 		c.frame = wire.Frame{} // the Request owns the frame now
 	}
 }

@@ -17,9 +17,9 @@
 // # Memory
 //
 // Requests are charged to a budget (queued.max.request.bytes) as their bytes arrive. Clients that
-// have not authenticated share a separate, small budget. The server stops reading from a client
-// that does not read its responses, and from a client that exceeds a quota. In the second case the
-// connection is called muted.
+// have not authenticated share a separate, small budget, and other nodes have a reserve. The server
+// stops reading from a client that does not read its responses, and from a client that exceeds a
+// quota. In the second case the connection is called muted.
 //
 // # Handlers
 //

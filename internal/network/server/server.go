@@ -43,6 +43,10 @@ type Options struct {
 	// request is denied, Authorize ends it and returns false. If Authorize is nil, all requests are
 	// allowed.
 	Authorize func(*Request) bool
+	// IsFromNode reports whether a request, of which only the header has arrived, is one that
+	// another node sends for its own work. Such a request does not wait for the memory of clients.
+	// IsFromNode must not block. It may be nil.
+	IsFromNode func(*Conn, wire.RequestHeader) bool
 	// Quota limits the time that the server works for a client. nil: there is no limit.
 	Quota  TimeQuota
 	Logger *slog.Logger // nil: nothing is logged
@@ -57,6 +61,8 @@ type Server struct {
 	login          func(listener string) Login
 	onLogin        func(*Conn, LoginResult)
 	authorize      func(*Request) bool
+	isFromNode     func(*Conn, wire.RequestHeader) bool
+	nodeReserve    *budget // see reserveForNode
 	quota          TimeQuota
 	began          time.Time // origin of the monotonic times in Conn and Request
 	log            *slog.Logger
@@ -123,7 +129,7 @@ func New(o Options) *Server {
 		apis: o.APIs, ready: o.Ready, maxConnections: o.MaxConnections, newState: o.NewState, login: o.Login,
 		authorize: o.Authorize, quota: o.Quota, began: time.Now(), log: o.Logger, shapes: wire.NewShapes(),
 		listeners: make(map[net.Listener]string), conns: make(map[*Conn]struct{}), quotas: newConnQuotas(),
-		workers: newWorkers(),
+		workers: newWorkers(), isFromNode: o.IsFromNode, nodeReserve: newBudget(nodeReserveBytes),
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)

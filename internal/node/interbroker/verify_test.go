@@ -177,7 +177,6 @@ func TestCoordinatorThatNeverWaitsIsAskedAgainForALimitedTime(t *testing.T) {
 		want     int32
 	}{
 		{nil, 250},
-		{map[string]string{"queued.max.request.bytes": "200000000"}, 50},
 		{map[string]string{"add.partitions.to.txn.retry.backoff.max.ms": "100"}, 5},
 		{map[string]string{"add.partitions.to.txn.retry.backoff.max.ms": "0"}, 1},
 	} {

@@ -47,12 +47,8 @@ func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 // cluster, and well below the request timeouts of clients.
 func MarkerWait(v *config.Values) time.Duration {
 	const key = "add.partitions.to.txn.retry.backoff.max.ms"
-	switch {
-	case v.Source(key) != config.SourceDefault:
+	if v.Source(key) != config.SourceDefault {
 		return v.Millis(key)
-	case v.Int64("queued.max.request.bytes") > 0:
-		// A Produce request that waits holds memory, for which all other requests may be waiting.
-		return time.Second
 	}
 	return 5 * time.Second
 }

@@ -153,6 +153,26 @@ func (fr *FrameReader) Whole() bool {
 	return ok && size >= 0 && size <= fr.end-fr.pos-4
 }
 
+// PeekSize waits for the length of the next frame, and returns it unchecked. It returns 0 if reading
+// fails, and leaves the error to Next.
+func (fr *FrameReader) PeekSize() int {
+	fr.Peek(0)
+	size, _ := fr.size()
+	return size
+}
+
+// Peek waits for the first n bytes of the next frame, which must be at most 256 and at most its
+// length. They are valid until the next use of the reader. Peek returns nil if reading fails, and
+// leaves the error to Next.
+func (fr *FrameReader) Peek(n int) []byte {
+	for fr.end-fr.pos < 4+n {
+		if fr.more() != nil {
+			return nil
+		}
+	}
+	return fr.buf[fr.pos+4:][:n]
+}
+
 // size returns the length of the next frame if its four bytes have arrived.
 func (fr *FrameReader) size() (n int, ok bool) {
 	if fr.end-fr.pos < 4 {
