@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/internal/base/neterr"
 	"gregor/internal/config"
@@ -55,7 +56,8 @@ type Facts struct {
 // itself.
 type Answer struct {
 	peer.Identity
-	Err error
+	Err  error
+	Took time.Duration // including the time to connect
 }
 
 // Caller is a node that has contacted this node's controller listeners while this node was

@@ -17,6 +17,7 @@ const (
 	helloTimeout    = 2 * time.Second        // the timeout of each step of a Hello
 	firstHelloPause = 20 * time.Millisecond  // first pause between two requests to a node
 	maxHelloPause   = 500 * time.Millisecond // longest pause between two requests to a node
+	refusedPause    = 250 * time.Millisecond // longest time between two connections to a closed port
 	warnAfter       = 2 * time.Second        // how long a node waits for other nodes before it warns
 	warnInterval    = 30 * time.Second       // the interval at which warnings are repeated
 )

@@ -54,6 +54,7 @@ type Member struct {
 	who           atomic.Pointer[peer.Identity]   // what this node reports to others, see Hello
 	journal       atomic.Pointer[journal.Journal] // nil until the metadata log is open
 	startupServer *startupServer
+	joiningTook   time.Duration // how long JoinZooKeeper took, which shows how far away ZooKeeper is
 	peers         *peers
 	history       *history
 	stateWriter   *stateWriter

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"gregor/internal/base/backoff"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/neterr"
 	"gregor/internal/base/wake"
 	"gregor/internal/network/peer"
 )
@@ -107,8 +109,9 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 	skewed := false
 	pauses := backoff.Backoff{First: firstHelloPause, Max: maxHelloPause}
 	for {
-		asked := p.m.o.Now()
+		asked, began := p.m.o.Now(), time.Now()
 		who, err := a.hello(ctx, other.Addr)
+		took := time.Since(began)
 		if ctx.Err() != nil {
 			return
 		}
@@ -116,7 +119,7 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 			p.m.noteWitness(who)
 			skewed = p.compareClocks(other, who, asked, skewed)
 		}
-		started := p.store(other.Addr, Answer{who, err})
+		started := p.store(other.Addr, Answer{who, err, took})
 		switch {
 		case !started || who.ClusterID == "":
 		case skewed || !p.isExpected(other, who): // Keep polling, to clear the problem once it is fixed.
@@ -124,7 +127,11 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 		default:
 			p.m.history.awaitNoLeader(ctx)
 		}
-		if !pauses.Wait(ctx) {
+		pause := pauses.Next()
+		if neterr.IsRefused(err) {
+			pause = min(pause, refusedPause-time.Since(began)) // see listenForCallers
+		}
+		if !clock.Sleep(ctx, pause) {
 			return
 		}
 	}

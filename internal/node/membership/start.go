@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/wake"
-	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/format"
@@ -22,8 +22,12 @@ import (
 
 const (
 	// listenForCallers is how long a sole voter waits for requests from an existing cluster before
-	// it creates a new cluster.
-	listenForCallers = raft.ListenForCallers
+	// it creates a new cluster. That is enough for a node 300 ms away to open a connection, because
+	// such a node tries again after refusedPause.
+	listenForCallers = 700 * time.Millisecond
+	// listenToCallers is how much longer the voter waits while a connection is open. With TLS and
+	// SCRAM, the caller needs seven more round trips to say who it is.
+	listenToCallers = 3 * time.Second
 	// surveyAgain is how often a waiting node reads its directories again, in case a disk was
 	// mounted meanwhile.
 	surveyAgain = 2 * time.Second
@@ -59,7 +63,7 @@ func (m *Member) decide(ctx context.Context, refresh func()) error {
 			nextWarning = time.Now().Add(warnAfter)
 		}
 		lastCase = d.Case
-		if time.Until(nextWarning) <= 0 {
+		if time.Since(nextWarning) >= m.distanceAllowance(d.Ask) {
 			m.warn(d.Finding)
 			nextWarning = time.Now().Add(warnInterval)
 		}
@@ -72,6 +76,22 @@ func (m *Member) decide(ctx context.Context, refresh func()) error {
 			return fmt.Errorf("the start ended while %s: %w", d.Cause, ctx.Err())
 		}
 	}
+}
+
+// distanceAllowance returns how much later than usual a waiting node warns, because other nodes are
+// far away. A healthy start opens a few connections in a row, and each takes as long as a Hello.
+func (m *Member) distanceAllowance(asked []Peer) time.Duration {
+	const longest = 10 * time.Second
+	if !newSituation(m.facts).allTried(asked) {
+		return longest // A Hello to a silent node fails after helloTimeout.
+	}
+	slowest := m.joiningTook
+	for _, a := range m.facts.Answers {
+		if a.Err == nil {
+			slowest = max(slowest, a.Took)
+		}
+	}
+	return min(4*slowest, longest)
 }
 
 func (m *Member) warnOnce(findings []Finding) {
@@ -94,11 +114,18 @@ func (m *Member) warn(f Finding) {
 // JoinQuorum finds out which cluster this node belongs to, and may wait for other nodes. It writes
 // nothing.
 func (m *Member) JoinQuorum(ctx context.Context) error {
-	began, surveyed := time.Now(), time.Now()
-	listened := time.AfterFunc(listenForCallers, func() { wake.Up(m.news) })
-	defer listened.Stop()
+	surveyed := time.Now()
+	listening, stopListening := context.WithCancel(ctx)
+	defer stopListening()
+	var listened atomic.Bool
+	server := m.startupServer
+	m.background.Go(func() {
+		server.awaitCallers(listening)
+		listened.Store(listening.Err() == nil)
+		wake.Up(m.news)
+	})
 	err := m.decide(ctx, func() {
-		m.facts.Listened = m.facts.Listened || time.Since(began) >= listenForCallers
+		m.facts.Listened = m.facts.Listened || listened.Load()
 		if time.Since(surveyed) >= surveyAgain {
 			m.facts.Disks, surveyed = SurveyDisks(m.o.Disk, m.o.Live.Load()), time.Now()
 			m.reportDisks()

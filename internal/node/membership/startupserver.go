@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/network/listeners"
@@ -111,6 +113,25 @@ func (s *startupServer) stop() listeners.Early {
 	}
 	s.conns = nil
 	return early
+}
+
+// awaitCallers returns when the nodes of an existing cluster have had the time to connect and to
+// identify themselves, or when ctx ends. s may be nil.
+func (s *startupServer) awaitCallers(ctx context.Context) {
+	clock.Sleep(ctx, listenForCallers)
+	ctx, cancel := context.WithTimeout(ctx, listenToCallers)
+	defer cancel()
+	for s != nil && s.hasConns() {
+		if !clock.Sleep(ctx, 10*time.Millisecond) {
+			return
+		}
+	}
+}
+
+func (s *startupServer) hasConns() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.conns) > 0
 }
 
 func (s *startupServer) accept(b *listeners.Bound) {

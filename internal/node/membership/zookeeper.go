@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
@@ -18,6 +19,7 @@ import (
 //
 // The caller must close a non-nil client, even if there is an error.
 func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, error) {
+	began := time.Now()
 	o.BeginAnew = m.BeginAnew()
 	o.Check = func(found zk.Cluster) error {
 		m.facts.ZooKeeper = &found
@@ -50,6 +52,7 @@ func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, e
 	}
 	m.o.Live.SetStatic(v)
 	m.joined(found)
+	m.joiningTook = time.Since(began)
 	return zoo, nil
 }
 

@@ -35,9 +35,13 @@ type Witness struct {
 	Seen   journal.Mark // Seen is a batch that the node knows to be committed, or zero.
 }
 
-// ListenForCallers is how long a starting node waits for other nodes to contact it. That is long
-// enough, because a node that knows no Raft leader tries to connect at least every half second.
-const ListenForCallers = 700 * time.Millisecond
+// witnessWait returns how long a starting voter waits for witnesses while another voter is absent.
+// A node that knows no Raft leader tries to connect at least every half second. With TLS and SCRAM,
+// its Hello arrives eight round trips later. So the default of 3.5 s is enough at 300 ms. Operators
+// raise the election timeout for nodes that are farther apart.
+func (o *Options) witnessWait() time.Duration {
+	return min(max(o.ElectionTimeout*7/2, 700*time.Millisecond), 10*time.Second)
+}
 
 // heedsWitnesses reports whether this voter still applies an extra check in elections: a candidate
 // must have every batch that other nodes report as committed.
@@ -63,7 +67,7 @@ func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	}
 	running := time.Duration(e.guard.ticks) * e.o.ElectionTimeout / electionTicks
 	// Shortly after the start, other nodes may not have reported their committed batches yet.
-	if running < ListenForCallers && !e.hasHeardAllVoters() {
+	if running < e.o.witnessWait() && !e.hasHeardAllVoters() {
 		return false
 	}
 	_, found := e.witnessAgainst(epoch, end)

@@ -23,14 +23,15 @@ func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witnes
 
 // One voter was restored from a backup, a second one lags, and the third is down. A broker reports
 // that it has seen committed metadata which the first two lack. They must wait for the third voter
-// instead of electing a leader, even if the report arrives half a second after they start.
+// instead of electing a leader, even if the report arrives three seconds after they start, as
+// that of a distant broker does.
 func TestRestoredVoterHeedsAWitness(t *testing.T) {
 	s, restore, witnesses := witnessedScene(t)
 	restore()
 	broker := *witnesses
 	*witnesses = nil
 	s.start(s.voters[1:]...)
-	s.run(electionTicks / 2)
+	s.run(3 * electionTicks)
 	*witnesses = broker
 	s.run(4 * deferTicks)
 	if l := s.leader(); l != nil {
