@@ -14,7 +14,7 @@ const Key = 26493
 type Step int8
 
 const (
-	// AwaitTurn waits until it is the sending broker's turn to write, for at most longestWait.
+	// AwaitTurn waits until it is the sending broker's turn to write, for at most LongestWait.
 	AwaitTurn Step = 0
 	// Append writes a batch and waits until it is committed. Then the next broker may write.
 	Append Step = 1
@@ -34,7 +34,9 @@ type Head struct {
 	BrokerID    int32
 	TopicID     [16]byte
 	LeaderEpoch int32
-	Offset      int64 // the expected log end offset; only for Append
+	// Offset is the expected log end offset for Append. For AwaitTurn it is how many milliseconds
+	// the sender waits for its turn; older releases send 0.
+	Offset int64
 }
 
 // Response is the answer to AppendSchemas.

@@ -47,7 +47,8 @@ func (s *Sequencer) Serve(ctx context.Context, req *Request) *Response {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	if req.Step == AwaitTurn {
-		return answer(s.turns.await(ctx, req.BrokerID), false)
+		waitMs := min(max(req.Offset, oldLongestWait.Milliseconds()), LongestWait.Milliseconds())
+		return answer(s.turns.await(ctx, req.BrokerID, time.Duration(waitMs)*time.Millisecond), false)
 	}
 	defer s.turns.end(s.turns.of(req.BrokerID))
 	if req.Step == Pass {

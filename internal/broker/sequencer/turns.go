@@ -9,16 +9,18 @@ import (
 )
 
 // longestTurn is how long a write lease lasts, so that a broker that dies while holding it does not
-// block the others.
-const longestTurn = time.Second
+// block the others. A writer needs up to seven round trips, which is 2.1 s at 300 ms.
+const longestTurn = 3 * time.Second
 
-// longestWait is how long a writer waits for its turn. The writer then goes on without the lease,
-// which is safe, because an append is conditional.
-//
-// A writer abandons its request after 2 s, and sends another. If the abandoned requests stayed in
-// the queue, each would hold the lease for longestTurn, and three writers could keep the queue full
-// for ever.
-const longestWait = longestTurn * 3 / 2
+// LongestWait is how long a writer waits for its turn. The writer then goes on without the lease,
+// which is safe, because an append is conditional. But it may defeat the holder of the lease, so
+// the wait allows for the turns of several distant writers.
+const LongestWait = 6 * time.Second
+
+// oldLongestWait replaces LongestWait for older releases, which abandon their request after 2 s and
+// send another. If the abandoned requests stayed in the queue, each would hold the lease for
+// longestTurn, and could keep the queue full for ever.
+const oldLongestWait = 1500 * time.Millisecond
 
 // turns is a first-come, first-served lock that lets one broker at a time write to the schema
 // registry's topic. Without it, the topic's leader would win every race, and starve the other
@@ -36,8 +38,8 @@ type lease struct {
 	expiry *time.Timer
 }
 
-// await blocks until it is the given broker's turn to write, longestWait has passed, or ctx ends.
-func (t *turns) await(ctx context.Context, broker int32) error {
+// await blocks until it is the given broker's turn to write, the time is up, or ctx ends.
+func (t *turns) await(ctx context.Context, broker int32, longestWait time.Duration) error {
 	// The broker may already hold the write lease, if the response to its previous request was
 	// lost. End that lease first, or the broker would wait for itself.
 	t.end(t.of(broker))

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,6 +37,7 @@ const (
 type cluster struct {
 	t         *testing.T
 	sequencer *sequencer.Sequencer
+	distance  atomic.Int64 // an additional delay of reads, in nanoseconds
 
 	mu           sync.Mutex
 	image        *metadata.Image
@@ -143,7 +145,7 @@ func (c *cluster) AwaitCommit(_ int64, _ int32, done func(error)) func() bool {
 
 // answer handles a request immediately, but delays the response.
 func (c *cluster) answer(of Leadership, serve func() error) error {
-	defer time.Sleep(latency)
+	defer time.Sleep(latency + time.Duration(c.distance.Load()))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++

@@ -90,6 +90,26 @@ func TestRecentNeverHasASchemaWhoseDeletionWasAcknowledged(t *testing.T) {
 	})
 }
 
+// A lookup waits for the running read and then for its own. At a distance the two take longer than
+// outageTimeout, but that is no outage.
+func TestRecentWaitsForADistantLeader(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.broker(1).mustRegister("a", 1)
+		reader := c.broker(2)
+		reader.current()
+		c.distance.Store(int64(300 * time.Millisecond))
+		c.produce(schemaRecord("b", 2))
+		go reader.current()
+		time.Sleep(350 * time.Millisecond)
+		c.produce(tombstone("a"))
+		time.Sleep(lease)
+		c.distance.Store(int64(400 * time.Millisecond))
+		if state, err := reader.Recent(reader.limited()); err != nil || has(state, "a", 1) {
+			t.Fatalf("the deleted schema is still served; the error is %v", err)
+		}
+	})
+}
+
 func TestInAnOutageOnlyRecentAnswersAndItWaitsOnce(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		b := c.broker(2)

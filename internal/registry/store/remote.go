@@ -45,7 +45,10 @@ func (r Remote) Read(ctx context.Context, of Leadership, from Position) ([]byte,
 // Sequence implements [Broker].
 func (r Remote) Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error) {
 	timeout := answerTimeout
-	if req.Step == sequencer.Append {
+	switch req.Step {
+	case sequencer.AwaitTurn:
+		timeout += sequencer.LongestWait
+	case sequencer.Append:
 		timeout += sequencer.Timeout
 	}
 	return request.Send[*sequencer.Response](ctx, r.Writes, timeout, req)

@@ -158,16 +158,33 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	if age < lease {
 		return v.state, nil
 	}
+	// The read that is running may be too old, so wait for it and for the next one. Each gets the
+	// whole outageTimeout, because a distant leader needs more than that for both.
+	begun := s.rounds.Load()
+	wake.Up(s.wanted)
+	for {
+		v = s.view.Load()
+		if v.round > begun || !s.awaitReplacement(ctx, v) {
+			return s.view.Load().state, nil
+		}
+	}
+}
+
+// awaitReplacement waits until a read of the schemas topic replaces v. It returns false if reading
+// fails or hangs for outageTimeout.
+func (s *Store) awaitReplacement(ctx context.Context, v *view) bool {
 	timeout := outageTimeout
 	if pending := s.pending.Load(); pending != nil {
 		timeout -= time.Since(pending.since)
 	}
-	if timeout > 0 {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		_, _ = s.nextView(ctx) // on failure, fall back to the last known state
+	select {
+	case <-v.replaced:
+		return true
+	case <-time.After(timeout):
+	case <-s.ctx.Done():
+	case <-ctx.Done():
 	}
-	return s.view.Load().state, nil
+	return false
 }
 
 // nextView requests a fresh read of the schemas topic, and waits for the resulting state. A read

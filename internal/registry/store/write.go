@@ -207,7 +207,7 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 		w.s.writing.Unlock()
 	})
 	if l == w.s.leadership() {
-		_, err = w.s.sequence(w.s.ctx, l, sequencer.AwaitTurn, 0, nil)
+		_, err = w.s.sequence(w.s.ctx, l, sequencer.AwaitTurn, sequencer.LongestWait.Milliseconds(), nil)
 	} else {
 		err = request.Transient(kerr.NotLeaderForPartition)
 	}

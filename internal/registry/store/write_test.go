@@ -99,13 +99,13 @@ func TestWriteInDoubtIsNotRepeated(t *testing.T) {
 	})
 }
 
-func TestBrokerThatDiesInItsTurnDelaysOthersForASecond(t *testing.T) {
+func TestBrokerThatDiesInItsTurnDelaysOthersBriefly(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		c.sequencer.Serve(t.Context(), &sequencer.Request{Head: sequencer.Head{Step: sequencer.AwaitTurn, BrokerID: 9}})
 		began := time.Now()
 		c.broker(1).mustRegister("a", 1)
-		if took := time.Since(began); took.Truncate(100*time.Millisecond) != time.Second {
-			t.Fatalf("the write took %v, want a second", took)
+		if took := time.Since(began); took.Truncate(100*time.Millisecond) != 3*time.Second {
+			t.Fatalf("the write took %v, want three seconds", took)
 		}
 	})
 }
