@@ -1,12 +1,15 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,7 +29,7 @@ import (
 // TestDistance runs healthy clusters with default timeouts, whose nodes are far apart and have slow
 // disks. No request may be refused, no node may warn, and no leader or ISR may change. Transactions
 // and offset commits must take no more round trips than their steps need. A rolling restart must
-// be controlled, and the loss of the active controller must get no other broker fenced.
+// be controlled and quiet. The loss of the active controller must get no other broker fenced.
 func TestDistance(t *testing.T) {
 	if ranRebuilt(t) {
 		return
@@ -59,6 +62,43 @@ func TestDistance(t *testing.T) {
 	}
 }
 
+// The only voter has lost its disk. It must hear its distant broker in time, whenever that broker
+// has last tried to connect, and must never begin a second cluster.
+func TestDistanceHidesNoCallerOfAnEmptyVoter(t *testing.T) {
+	if ranRebuilt(t) {
+		return
+	}
+	cryptotest.SetGlobalRandom(t, *firstSeed)
+	kit.Bubble(t, func(t *testing.T) {
+		w := newWorld(*firstSeed, optionsFromFlags(t))
+		defer w.close()
+		d := &distantCluster{world: w, t: t, roundTrip: 300 * time.Millisecond}
+		d.startEmptyVoter()
+		if err := context.Cause(w.failed); err != nil {
+			t.Errorf("%v\n%v", err, w.history)
+		}
+	})
+}
+
+func (d *distantCluster) startEmptyVoter() {
+	defer recoverAbort()
+	d.setUp(layout{name: "sole voter", roles: []string{"controller", "broker", "broker"}}, time.Millisecond)
+	voter := d.controllers()[0]
+	d.stop(d.brokers()[1])
+	d.stop(voter)
+	d.erase(voter, voter.allDirs()...)
+	d.blame(voter)
+	for range 20 {
+		d.pause(10*time.Second + d.upTo(time.Second))
+		d.launch(voter)
+		d.pause(10 * time.Second)
+		if voter.process.started.Load() {
+			d.fail("%v has begun a second cluster", voter)
+		}
+		d.kill(voter)
+	}
+}
+
 // distantCluster is a world whose servers are one roundTrip apart. Clients are near all servers.
 type distantCluster struct {
 	*world
@@ -73,6 +113,8 @@ func (d *distantCluster) play(l layout, syncTime time.Duration) {
 	// The first requests create internal topics and open connections, which takes longer.
 	producers := d.newProducers(20)
 	committers := d.newCommitters(50)
+	registrars := d.newRegistrars()
+	sharers := d.newShareConsumers()
 	d.measure(producers, 1)
 	before := d.leadersAndISRs()
 	firstLine := d.history.end()
@@ -84,6 +126,8 @@ func (d *distantCluster) play(l layout, syncTime time.Duration) {
 	d.expect("a transaction among 20", d.measure(producers, 5), 6)
 	d.expect("an offset commit among 50", d.measure(committers, 5), 1.15)
 	d.expect("a change of the metadata among 20", d.measure(d.newAdmins(20), 3), 5)
+	d.measure(sharers, 5)
+	d.expect("a new schema among 3", d.measure(registrars, 10), 20)
 	d.pause(15 * time.Second)
 	if after := d.leadersAndISRs(); after != before {
 		d.fail("leaders or ISRs have changed from\n%s\nto\n%s", before, after)
@@ -96,6 +140,8 @@ func (d *distantCluster) play(l layout, syncTime time.Duration) {
 		d.awaitService()
 	}
 	d.forbidLines(firstLine, `stopping without a controlled shutdown|stopping before all leaderships|could not hand over`)
+	d.forbidLines(firstLine, `^WARN.*waiting`)
+	d.forbidLines(0, `^WARN \[node\] waiting`)
 
 	d.pause(10 * time.Second)
 	lost := d.activeControllers()[0]
@@ -116,6 +162,10 @@ func (d *distantCluster) setUp(l layout, syncTime time.Duration) {
 		m.settings["log.index.size.max.bytes"] = "1024"
 		m.settings["offsets.topic.num.partitions"] = "3"
 		m.settings["transaction.state.log.num.partitions"] = "3"
+		m.settings["share.coordinator.state.topic.num.partitions"] = "3"
+		if m.isBroker() {
+			m.settings["schema.registry.listener"] = registryURL(m)
+		}
 	}
 	for _, m := range d.machines {
 		m.diskFault.Store(&diskFault{dir: dataRoot, affects: syncs, longest: syncTime, random: newRandom(d.random.Uint64())})
@@ -268,6 +318,88 @@ func (d *distantCluster) newAdmins(n int) (steps []step) {
 			_, err := askBroker[kmsg.Response](c, via, alterRequest(metadata.TopicConfig, d.topic.name, values))
 			return err
 		})
+	}
+	return steps
+}
+
+// newShareConsumers returns a member of a share group for each partition. Its step is to write a
+// record, and to fetch it with the acceptance of the previous one.
+func (d *distantCluster) newShareConsumers() (steps []step) {
+	group := "shared"
+	topicID := d.bootstrap.newestImage().Topic(d.topic.name).ID
+	for i, name := range d.topic.partitions() {
+		c, member, leader := d.newPatientClient(), fmt.Sprint("member-", i), d.brokers()[i].brokerAddress()
+		join := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: member, SubscribedTopicNames: []string{d.topic.name}}
+		req := &kmsg.ShareFetchRequest{
+			Version: 1, GroupID: &group, MemberID: &member,
+			MaxWaitMillis: 5000, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 100, BatchSize: 100,
+		}
+		partitions := []kmsg.ShareFetchRequestTopicPartition{{Partition: int32(i)}}
+		req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: partitions}}
+		consume := func() error {
+			write := produceRequest(name, -1, newBatch(nil, false, nil, "record"))
+			write.TimeoutMillis = milliseconds(operatorTimeout)
+			if _, err := c.client.produce(leader, write); err != nil {
+				return err
+			}
+			resp, err := askBroker[*kmsg.ShareFetchResponse](c, leader, req)
+			req.ShareSessionEpoch++
+			if err != nil || len(resp.Topics) == 0 {
+				return cmp.Or(err, errors.New("a share consumer has got no partition"))
+			}
+			got, wanted := resp.Topics[0].Partitions[0], &partitions[0]
+			wanted.AcknowledgementBatches = nil
+			for _, r := range got.AcquiredRecords {
+				accepted := kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
+					FirstOffset: r.FirstOffset, LastOffset: r.LastOffset, AcknowledgeTypes: []int8{acceptRecord},
+				}
+				wanted.AcknowledgementBatches = append(wanted.AcknowledgementBatches, accepted)
+			}
+			if got.AcknowledgeErrorCode != 0 || len(got.AcquiredRecords) == 0 {
+				return fmt.Errorf("a share consumer has got %+v", got)
+			}
+			return nil
+		}
+		d.await("the share group does not consume", func() error {
+			req.ShareSessionEpoch = 0
+			if _, err := askCoordinator[*kmsg.ShareGroupHeartbeatResponse](c, group, join); err != nil {
+				return err
+			}
+			return consume()
+		})
+		partitions[0].AcknowledgementBatches = nil // the locks may expire before the first step
+		steps = append(steps, consume)
+	}
+	return steps
+}
+
+func registryURL(m *machine) string { return "http://" + net.JoinHostPort(m.host, "8081") }
+
+// newRegistrars returns a client of each broker's schema registry, whose step is to register a new
+// schema. The clients compete for the turn to write.
+func (d *distantCluster) newRegistrars() (steps []step) {
+	web := &http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return d.clientPort.dial(ctx, addr) },
+	}}
+	for _, m := range d.brokers() {
+		count := 0
+		register := func() error {
+			count++
+			name := fmt.Sprint(m, "_", count)
+			schema := fmt.Sprintf(`{"schema": "{\"type\": \"fixed\", \"size\": 1, \"name\": \"%s\"}"}`, name)
+			resp, err := web.Post(registryURL(m)+"/subjects/"+name+"/versions", "application/json", strings.NewReader(schema))
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+				return fmt.Errorf("the registry of %v has answered %s", m, body)
+			}
+			return nil
+		}
+		d.await("the registry takes no schema", register)
+		steps = append(steps, register)
 	}
 	return steps
 }
