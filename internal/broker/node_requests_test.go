@@ -177,7 +177,8 @@ func TestHeldVerificationStallsNoLogin(t *testing.T) {
 		return kerr.ErrorForCode(kit.Do[*kmsg.InitProducerIDResponse](producer.Conn, req).ErrorCode)
 	})
 	producer.Ask(5, verifyRequest(7, 0))
-	ended := kit.Do[*kmsg.EndTxnResponse](producer.Conn, &kmsg.EndTxnRequest{Version: 5, TransactionalID: "tx", ProducerID: 7, Commit: true})
+	commit := &kmsg.EndTxnRequest{Version: 5, TransactionalID: "tx", ProducerID: 7, Commit: true}
+	ended := kit.Do[*kmsg.EndTxnResponse](producer.Conn, commit)
 	if ended.ErrorCode != 0 {
 		t.Fatalf("EndTxn: %+v", ended)
 	}

@@ -153,8 +153,8 @@ func (fr *FrameReader) Whole() bool {
 	return ok && size >= 0 && size <= fr.end-fr.pos-4
 }
 
-// PeekSize waits for the length of the next frame, and returns it unchecked. It returns 0 if reading
-// fails, and leaves the error to Next.
+// PeekSize waits for the length of the next frame, and returns it unchecked. It returns 0 if
+// reading fails, and leaves the error to Next.
 func (fr *FrameReader) PeekSize() int {
 	fr.Peek(0)
 	size, _ := fr.size()

@@ -393,7 +393,8 @@ func (d *distantCluster) newRegistrars() (steps []step) {
 				return err
 			}
 			defer resp.Body.Close()
-			if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+			if resp.StatusCode != http.StatusOK {
+				body, _ := io.ReadAll(resp.Body)
 				return fmt.Errorf("the registry of %v has answered %s", m, body)
 			}
 			return nil
