@@ -30,6 +30,7 @@ type session struct {
 	stream     *stream      // nil unless the follower may keep several requests waiting
 	created    time.Time
 	lastUsed   time.Time // guarded by the cache's mutex
+	inbox      inbox
 
 	mu         sync.Mutex // guards the fields below, and every sessionPartition
 	epoch      int32      // the session epoch that the next request must carry
@@ -80,6 +81,7 @@ type sessionPartition struct {
 	refusedIn int  // the number of the request to which refusal applies
 	inBacklog int  // the index in session.backlog plus one, or 0 if not in the backlog
 	isChanged bool // the partition is in session.changed
+	isInInbox bool // the partition is in session.inbox, whose mutex guards this field
 	removed   bool // the partition was removed from the session
 
 	followerPartition
@@ -275,6 +277,7 @@ func (s *session) close() {
 func (s *session) state() SessionState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.emptyInbox(s.parked != nil)
 	return SessionState{ID: s.id, Waiting: s.parked != nil, Changed: len(s.changed) + len(s.backlog)}
 }
 

@@ -42,18 +42,39 @@ func (s *session) markChanged(p *sessionPartition) {
 // Wake implements [replica.Waiter].
 func (p *sessionPartition) Wake(*replica.Partition) {
 	s := p.session
-	s.mu.Lock()
-	parked := s.parked
-	if parked == nil && p.isChanged {
-		p.watch.Stop()
+	switch s.inbox.add(p) {
+	case delivered:
+		return
+	case deliveredBefore:
+		// The rest only stops the watch. A session that is locked is in use, and keeps it.
+		if !s.mu.TryLock() {
+			return
+		}
+	case inboxClosed:
+		s.mu.Lock()
 	}
-	s.markChanged(p)
-	p.throttled = false
+	parked := s.parked
+	if parked == nil {
+		s.emptyInbox(false)
+		if p.isChanged {
+			p.watch.Stop()
+		}
+	}
+	p.noteWake()
 	ends := parked != nil && (parked.idle || p.ends(parked))
+	if ends {
+		s.emptyInbox(false)
+	}
 	s.mu.Unlock()
 	if ends {
 		parked.end(woken)
 	}
+}
+
+// noteWake records that the partition's replica has changed. The caller holds the session's mutex.
+func (p *sessionPartition) noteWake() {
+	p.session.markChanged(p)
+	p.throttled = false
 }
 
 // ends adds the partition's new bytes to a waiting Fetch's count for fetch.min.bytes. It reports
@@ -84,6 +105,7 @@ func (s *session) park(waiting *poll) bool {
 	if !s.isCurrent(waiting.call) || s.stream != nil && !s.stream.mayWait(waiting.call) {
 		return false
 	}
+	s.emptyInbox(true)
 	// Do not begin the long poll if a partition has relevant changes since this request read it.
 	// The partitions in s.changed may have stopped watching their replicas, so renew each watch
 	// before the check. No change can slip in after the check, because s.mu is held until the poll
@@ -107,6 +129,7 @@ func (s *session) unpark(p *poll) {
 	defer s.mu.Unlock()
 	if s.parked == p {
 		s.parked = nil
+		s.emptyInbox(false)
 	}
 }
 

@@ -54,6 +54,7 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 		// The follower may have registered again since it sent this request.
 		c.follower.BrokerEpoch = s.view.brokerEpoch
 	}
+	s.emptyInbox(s.parked != nil)
 	due := len(s.backlog)
 	if !wholeBacklog {
 		due = min(due, 2*s.served+minFromBacklog)
@@ -106,6 +107,7 @@ func (c *Call) keepChanged(found *readResult) {
 	s := c.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.emptyInbox(s.parked != nil)
 	mayBeFull := false
 	isUrgent := false
 	for i := range c.parts {
