@@ -29,7 +29,7 @@ type session struct {
 	size       atomic.Int64 // len(partitions), readable without mu
 	stream     *stream      // nil unless the follower may keep several requests waiting
 	created    time.Time
-	lastUsed   time.Time // guarded by the cache's mutex
+	usedAfter  atomic.Int64 // the nanoseconds from created to the last use
 	inbox      inbox
 
 	mu         sync.Mutex // guards the fields below, and every sessionPartition

@@ -31,7 +31,7 @@ type sessionCache struct {
 	now   func() time.Time
 	newID func() int32
 
-	mu        sync.Mutex
+	mu        sync.RWMutex
 	sessions  map[int32]*session
 	followers []*session // the subset of sessions that belong to followers
 	reserved  int        // slots for sessions that are being built
@@ -48,14 +48,16 @@ func newSessionCache(slots int, now func() time.Time, newID func() int32) *sessi
 // use returns the session with this id, or nil. It marks the session as recently used.
 func (c *sessionCache) use(id int32) *session {
 	now := c.now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	s := c.sessions[id]
 	if s != nil {
-		s.lastUsed = now
+		s.usedAfter.Store(int64(now.Sub(s.created)))
 	}
 	return s
 }
+
+func (s *session) lastUsed() time.Time { return s.created.Add(time.Duration(s.usedAfter.Load())) }
 
 // drop ends the session with this id, if there is one.
 func (c *sessionCache) drop(id int32) {
@@ -100,7 +102,6 @@ func (c *sessionCache) create(follower bool, size int, build func() *session) in
 		s.id = c.newID()
 	}
 	s.created = now
-	s.lastUsed = now
 	c.sessions[s.id] = s
 	return s.id
 }
@@ -137,7 +138,7 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 		if s.isFollower() {
 			continue
 		}
-		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) {
+		if oldest == nil || s.lastUsed().Before(oldest.lastUsed()) {
 			oldest = s
 		}
 		if n := s.size.Load(); n < least && now.Sub(s.created) > evictAfter {
@@ -146,7 +147,7 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 		}
 	}
 	switch {
-	case oldest != nil && now.Sub(oldest.lastUsed) > evictAfter:
+	case oldest != nil && now.Sub(oldest.lastUsed()) > evictAfter:
 		return oldest
 	case least < size:
 		return smallest
@@ -159,7 +160,7 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 // dropIdleFollowers closes the fetch sessions that followers have abandoned. That happens when a
 // follower disconnects between two fetches.
 func (c *sessionCache) dropIdleFollowers(now time.Time) {
-	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed) > maxFollowerIdle }) {
+	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed()) > maxFollowerIdle }) {
 		if !s.state().Waiting {
 			c.drop(s.id)
 		}
