@@ -65,12 +65,9 @@ type Call struct {
 	memory callMemory
 }
 
-// callMemory is inline storage that lets a fetch of a single partition, the most common long poll,
-// avoid further allocations.
+// callMemory is inline storage that saves a request further allocations. slice holds the first
+// records of the response.
 type callMemory struct {
-	part     [1]part
-	answer   [1]wire.FetchPartition
-	topic    [1]wire.FetchTopic
 	slice    log.Slice
 	client   replica.ClientRead
 	response wire.FetchResponse

@@ -150,7 +150,8 @@ func (c *Call) add(key ident.PartitionKey, at position, inSession *sessionPartit
 		Client:           c.client,
 	}
 	if c.follower != nil {
-		p.options.Replica = new(c.followerAt(&at))
+		p.options.Replica = c.newFollower()
+		*p.options.Replica = c.followerAt(&at)
 	}
 	p.replica, p.err = c.service.partition(c.byID(), key)
 	if p.replica != nil {

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/replica"
 )
 
 // partsMemory holds the per-partition buffers of a request. They are pooled, because a client
@@ -14,7 +15,9 @@ type partsMemory struct {
 	parts   []part
 	answers []wire.FetchPartition
 	topics  []wire.FetchTopic
-	places  map[ident.PartitionKey]int // each partition's index in parts; allocated on first use by gather
+	// followers holds what the parts of a follower's session point to; allocated on first use.
+	followers []replica.ReplicaRead
+	places    map[ident.PartitionKey]int // each partition's index in parts; allocated on first use by gather
 }
 
 // partsPools pools partsMemory by size class: index i is for up to 1<<i partitions. The classes
@@ -26,11 +29,7 @@ func sizeClass(parts int) int { return min(bits.Len(uint(parts-1)), len(partsPoo
 // reserveParts empties c.parts, and makes room for about count partitions.
 func (c *Call) reserveParts(count int) {
 	c.releaseParts()
-	if count <= 1 {
-		c.parts = c.memory.part[:0]
-		return
-	}
-	class := sizeClass(count)
+	class := sizeClass(max(count, 1))
 	c.pooled, _ = c.service.pools[class].Get().(*partsMemory)
 	if c.pooled == nil {
 		c.pooled = &partsMemory{parts: make([]part, 1<<class), answers: make([]wire.FetchPartition, 1<<class)}
@@ -38,14 +37,24 @@ func (c *Call) reserveParts(count int) {
 	c.parts = c.pooled.parts[:0]
 }
 
+// newFollower returns the memory for the follower of the newest part.
+func (c *Call) newFollower() *replica.ReplicaRead {
+	m := c.pooled
+	// Without a session, the parts may outlive the pooled memory: see gather.
+	if c.session == nil || len(c.parts) > len(m.parts) {
+		return new(replica.ReplicaRead)
+	}
+	if m.followers == nil {
+		m.followers = make([]replica.ReplicaRead, len(m.parts))
+	}
+	return &m.followers[len(c.parts)-1]
+}
+
 // newAnswers returns a slice with one response entry for each of c.parts. It may reuse the memory
 // of the previous read's entries.
 func (c *Call) newAnswers() []wire.FetchPartition {
 	count := len(c.parts)
-	switch {
-	case count <= 1:
-		return c.memory.answer[:count]
-	case c.pooled != nil && count <= len(c.pooled.answers):
+	if c.pooled != nil && count <= len(c.pooled.answers) {
 		return c.pooled.answers[:count]
 	}
 	return make([]wire.FetchPartition, count)

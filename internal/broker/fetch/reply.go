@@ -179,7 +179,7 @@ func everyPart(int) bool { return true }
 // It filters the slice in place, but answers[i] is still intact when include(i) is called. The
 // caller may use the slice afterwards only if nothing was dropped.
 func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) bool) []wire.FetchTopic {
-	topics := c.memory.topic[:0]
+	var topics []wire.FetchTopic
 	if c.pooled != nil {
 		topics = c.pooled.topics[:0]
 	}
