@@ -250,11 +250,23 @@ func (c *Conn) send(req kmsg.Request, pooled bool, done func(kmsg.Response, *wir
 	c.sendAs(req, pooled, done)
 }
 
+// usualSize guesses the bytes of an encoded request, so that its buffer need not grow.
+func usualSize(req kmsg.Request) int {
+	const topicBytes, partitionBytes = 24, 64
+	size := 1 << 10
+	if fetch, ok := req.(*kmsg.FetchRequest); ok {
+		for i := range fetch.Topics {
+			size += topicBytes + partitionBytes*len(fetch.Topics[i].Partitions)
+		}
+	}
+	return size
+}
+
 // sendAs sends a request in the version that is already set on it.
 func (c *Conn) sendAs(req kmsg.Request, pooled bool, done func(kmsg.Response, *wire.Frame, error)) {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	b, err := wire.AppendRequest(c.pool.Get(1 << 10)[:0], c.format, req, 0)
+	b, err := wire.AppendRequest(c.pool.Get(usualSize(req))[:0], c.format, req, 0)
 	if err != nil {
 		done(nil, nil, err)
 		return

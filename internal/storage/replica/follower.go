@@ -44,11 +44,10 @@ type follower struct {
 // errRoleEnded is returned by the methods of a follower once the replica has another role.
 var errRoleEnded = errors.New("the replica no longer follows this leader")
 
-// lockLog returns the log, and prevents the replica's role from changing until release is called.
-// If the log has shrunk at either end meanwhile, release also wakes the waiting clients.
-func (f *follower) lockLog() (l *log.Log, release func(), err error) {
+// lockLog returns the log, and prevents the replica's role from changing until held is released.
+func (f *follower) lockLog() (l *log.Log, held heldRole, err error) {
 	if f.p.diskHangs() {
-		return nil, nil, errDiskHung
+		return nil, heldRole{}, errDiskHung
 	}
 	f.p.roleMu.RLock()
 	// This replica may have become the leader, or begun to follow another broker. The fetcher
@@ -57,22 +56,29 @@ func (f *follower) lockLog() (l *log.Log, release func(), err error) {
 	// records.
 	if !f.IsCurrent() {
 		f.p.roleMu.RUnlock()
-		return nil, nil, errRoleEnded
+		return nil, heldRole{}, errRoleEnded
 	}
 	l = f.p.log.Load()
 	if l == nil {
 		f.p.roleMu.RUnlock()
-		return nil, nil, f.p.errorf(ErrStorage)
+		return nil, heldRole{}, f.p.errorf(ErrStorage)
 	}
-	start := l.StartOffset()
-	end := l.EndOffset()
-	release = func() {
-		f.p.roleMu.RUnlock()
-		if l.StartOffset() != start || l.EndOffset() < end {
-			f.p.wakeClients()
-		}
+	return l, heldRole{p: f.p, log: l, start: l.StartOffset(), end: l.EndOffset()}, nil
+}
+
+// heldRole is the lock that lockLog has taken, with the log's offsets at that time.
+type heldRole struct {
+	p          *Partition
+	log        *log.Log
+	start, end int64
+}
+
+// release unlocks the role. If the log has shrunk at either end, it also wakes the waiting clients.
+func (h heldRole) release() {
+	h.p.roleMu.RUnlock()
+	if h.log.StartOffset() != h.start || h.log.EndOffset() < h.end {
+		h.p.wakeClients()
 	}
-	return l, release, nil
 }
 
 // lacksEpochs reports whether a log has uncommitted records, but no leader epochs by which to
@@ -82,11 +88,11 @@ func lacksEpochs(l *log.Log) bool { return l.LatestEpoch() < 0 && l.EndOffset() 
 // settle flushes the records that are hidden because they wait for their flush. It truncates a log
 // without leader epochs to the high watermark.
 func (f *follower) settle() error {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer held.release()
 	if written := l.WrittenEnd(); written > l.EndOffset() {
 		err = l.Flush(written)
 	}
@@ -98,11 +104,11 @@ func (f *follower) settle() error {
 
 // Position returns where the next fetch begins.
 func (f *follower) Position() (fetcher.Position, error) {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return fetcher.Position{}, err
 	}
-	defer release()
+	defer held.release()
 	if lacksEpochs(l) {
 		return fetcher.Position{}, fetcher.ErrMustWait
 	}
@@ -138,11 +144,11 @@ func (f *follower) AppendFetched(fetched fetcher.Fetched, patience fetcher.Patie
 }
 
 func (f *follower) append(records []byte, highWatermark, leaderStart int64, patience fetcher.Patience) error {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer held.release()
 	if _, found := l.Hole(); found {
 		return f.fillHole(l, records, highWatermark, leaderStart, patience)
 	}
@@ -250,11 +256,11 @@ func wholeBatches(records []byte) []byte {
 // leaderEpoch is the leader's largest epoch that is not above this log's last epoch, and leaderEnd
 // is where that epoch ends on the leader.
 func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer held.release()
 	if err := f.truncateAtHole(l); err != nil {
 		return err
 	}
@@ -316,11 +322,11 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 // TruncateToLeaderEnd truncates the log to leaderEnd if the leader's log ends below the fetch
 // position.
 func (f *follower) TruncateToLeaderEnd(leaderEnd int64) error {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer held.release()
 	if next, _, found := l.NextMissing(); leaderEnd >= l.EndOffset() || found && leaderEnd >= next {
 		return nil
 	}
@@ -335,11 +341,11 @@ func (f *follower) TruncateToLeaderEnd(leaderEnd int64) error {
 // offset. It keeps no backup of the records, because the leader has deleted them on purpose, by
 // retention or DeleteRecords.
 func (f *follower) RestartAtLeaderStart(leaderStart int64) error {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer held.release()
 	if err := l.SkipMissing(leaderStart); err != nil {
 		return err
 	}

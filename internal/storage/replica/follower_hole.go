@@ -51,11 +51,11 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 // storage. The follower tries to rely on the remote copies too, and to keep its local records after
 // the gap. The result is false if the whole local log must be replaced instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return false, err
 	}
-	defer release()
+	defer held.release()
 	if !l.Config().Tiering.Enabled || state.LacksBelow > state.Start {
 		return false, nil
 	}

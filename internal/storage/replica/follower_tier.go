@@ -174,11 +174,11 @@ var errTierGivenUp = errors.New("the leader has remote records, but the topic's 
 // The remote segment may end with records that were lost in an unclean election. The leader then
 // answers the next fetch with a diverging epoch, and shortenRemotePart moves the log end back.
 func (f *follower) replaceLog(state log.RemoteState) error {
-	l, release, err := f.lockLog()
+	l, held, err := f.lockLog()
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer held.release()
 	if t := l.Config().Tiering; !t.Enabled && t.DeleteOnDisable {
 		return errTierGivenUp
 	}

@@ -12,6 +12,8 @@ import (
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Machine is the state machine that fetches a set of partitions from one leader. It has no
@@ -53,6 +55,9 @@ type Machine struct {
 	sent        []sentRequest
 	stream      stream
 	writes      []write // memory for the appends of one response
+	// listedTopics and listed are the memory for the topics and partitions of one request.
+	listedTopics []kmsg.FetchRequestTopic
+	listed       []kmsg.FetchRequestTopicPartition
 
 	lastFailure   string // lastFailure is the error that was logged last, at lastFailureAt.
 	lastFailureAt time.Time

@@ -126,19 +126,24 @@ func (m *Machine) listChanged(req *kmsg.FetchRequest, maxBytes int32) {
 	// A request lists its partitions by topic. A stable sort keeps their order within each topic.
 	slices.SortStableFunc(m.changed, func(a, b *followedPartition) int { return bytes.Compare(a.key.TopicID[:], b.key.TopicID[:]) })
 	m.stream.modes = m.stream.modes[:0]
+	req.Topics = m.listedTopics[:0]
+	m.listed = slices.Grow(m.listed[:0], len(m.changed))
+	first := 0 // the index in m.listed at which the current topic begins
 	for i, fp := range m.changed {
 		if i == 0 || fp.key.TopicID != m.changed[i-1].key.TopicID {
 			t := kmsg.NewFetchRequestTopic()
 			t.Topic, t.TopicID = fp.name.Topic, fp.key.TopicID
 			req.Topics = append(req.Topics, t)
+			first = i
 		}
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch = fp.key.Partition, fp.leaderEpoch, fp.Offset, fp.LastEpoch
 		p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = fp.Start, maxBytes, fp.Dir
-		topic := &req.Topics[len(req.Topics)-1]
-		topic.Partitions = append(topic.Partitions, p)
+		m.listed = append(m.listed, p)
+		req.Topics[len(req.Topics)-1].Partitions = m.listed[first:]
 		m.stream.modes = append(m.stream.modes, byte(m.noteListed(fp)))
 	}
+	m.listedTopics = req.Topics
 	m.changed = m.changed[:0]
 }
 
