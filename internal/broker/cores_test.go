@@ -146,7 +146,7 @@ func TestReplicatedBatchAllocatesLittle(t *testing.T) {
 	if kit.Race {
 		t.Skip("under the race detector, pools drop objects at random")
 	}
-	const batches, limit = 500, 7000
+	const batches, limit = 500, 6400
 	// With one flow, no two batches share a follower's request, so the result does not depend on
 	// the speed of the machine.
 	flows := startFlows(t, 1)
