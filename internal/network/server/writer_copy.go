@@ -27,10 +27,11 @@ type copyBuffers struct {
 	used         atomic.Int32
 }
 
-// get returns a buffered writer, and the pool that the caller must pass to put.
-func (c *copyBuffers) get(to io.Writer) (*bufio.Writer, *sync.Pool) {
+// get returns a buffered writer for the given number of bytes, and the pool that the caller must
+// pass to put. A pool keeps a buffer for each processor, so only a large write gets a large buffer.
+func (c *copyBuffers) get(to io.Writer, bytes int) (*bufio.Writer, *sync.Pool) {
 	pool, size := &c.small, smallCopy
-	if c.used.Add(1) <= largeCopies {
+	if c.used.Add(1) <= largeCopies && bytes > smallCopy {
 		pool, size = &c.large, largeCopy
 	}
 	out, ok := pool.Get().(*bufio.Writer)
@@ -50,7 +51,11 @@ func (c *copyBuffers) put(out *bufio.Writer, pool *sync.Pool) {
 // copyReplies writes responses to a TLS connection. It collects small responses and small parts of
 // segment files in a buffer, so that they need fewer TLS records and system calls.
 func (w *progressConn) copyReplies(batch []outgoing) error {
-	out, pool := w.copies.get(w)
+	bytes := 0
+	for i := range batch {
+		bytes += sizeOf(batch[i].head, batch[i].parts)
+	}
+	out, pool := w.copies.get(w, bytes)
 	defer w.copies.put(out, pool)
 	for i := range batch {
 		if err := copyResponse(out, batch[i].head, batch[i].parts); err != nil {
@@ -58,6 +63,14 @@ func (w *progressConn) copyReplies(batch []outgoing) error {
 		}
 	}
 	return out.Flush()
+}
+
+func sizeOf(encoded []byte, parts []wire.Part) int {
+	size := len(encoded)
+	for i := range parts {
+		size += parts[i].Range.Len() + len(parts[i].After)
+	}
+	return size
 }
 
 // copyResponse writes encoded bytes, and then each of the parts. The caller must flush out.

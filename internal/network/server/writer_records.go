@@ -45,7 +45,7 @@ func (w *progressConn) sendCopied(encoded []byte, parts []wire.Part) error {
 		_, err := w.Write(encoded)
 		return err
 	}
-	out, pool := w.copies.get(w)
+	out, pool := w.copies.get(w, sizeOf(encoded, parts))
 	defer w.copies.put(out, pool)
 	if err := copyResponse(out, encoded, parts); err != nil {
 		return err
