@@ -42,13 +42,13 @@ type produceState struct {
 	caughtUp bool
 	shared   bool // a callback may use this struct after the response, so it must not be reused
 
-	// mu guards waits, timer and isTimed. It also guards resp.Brokers until all batches are written.
+	// mu guards waits, timer and isTimed, and until all batches are written also resp.Brokers.
 	mu    sync.Mutex
 	waits []commitWait
-	// timer calls onExpiry. It is kept for the next request; isTimed says whether this one uses it.
+	// timer calls onExpiry. It is kept for reuse; isTimed says whether this request uses it.
 	timer    *time.Timer
 	isTimed  bool
-	onExpiry func() // the method value of expire, which would otherwise be allocated for each request
+	onExpiry func() // the method value of expire, allocated only once
 }
 
 // newProduceState returns a produceState from the pool, or allocates one if the pool is empty.

@@ -2,9 +2,9 @@ package fetch
 
 import "sync"
 
-// inbox collects the partitions that have changed while their session had no long poll. A follower's
-// session gets a change for each append and each new high watermark, and its mutex is held while a
-// request visits all changed partitions. With the inbox, producers do not wait for that.
+// inbox collects the partitions that have changed while their session had no long poll. A
+// follower's session gets a change for each append and each new high watermark, and its mutex is
+// held while a request visits all changed partitions. With the inbox, producers do not wait for it.
 //
 // No change is missed. Whatever decides by session.changed empties the inbox first. A long poll
 // closes the inbox in the same step, so each later change takes the session's mutex and finds the

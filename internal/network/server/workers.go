@@ -52,11 +52,11 @@ const maxIdleWorkers = 16
 // workerGroup is a queue of tasks, and the goroutines that run them.
 //
 // Any task may block, for example on a slow client, so no task may wait for another. The invariant
-// is that a worker is on its way to the queue whenever the queue is not empty. A worker that takes a
-// task calls the next worker, if needed, before it runs the task.
+// is that a worker is on its way to the queue whenever the queue is not empty. A worker that takes
+// a task calls the next worker, if needed, before it runs the task.
 //
-// Most tasks do not block. A few workers then run all the fetches that one record has woken, without
-// a pause between them, and no further stacks have to grow.
+// Most tasks do not block. A few workers then run all the fetches that one record has woken,
+// without a pause between them, and no further stacks have to grow.
 type workerGroup struct {
 	mu    sync.Mutex
 	queue []Task // the tasks from the index taken on are waiting

@@ -114,7 +114,8 @@ func TestSmallRangesShareWrites(t *testing.T) {
 			for _, p := range out.parts {
 				p.Range.(*fileRange).onWriteTo = func() {
 					if !isLarge(p) || !isCorked(t, w) || w.copies.used.Load() > 0 {
-						t.Errorf("%d bytes are sent from the file; corked: %v, buffers: %d", p.Range.Len(), isCorked(t, w), w.copies.used.Load())
+						t.Errorf("%d bytes are sent from the file; corked: %v, buffers: %d",
+							p.Range.Len(), isCorked(t, w), w.copies.used.Load())
 					}
 				}
 			}
