@@ -240,6 +240,7 @@ func (s *Server) accept(name string, nc net.Conn) {
 	if tc := wire.TCP(nc); tc != nil {
 		_ = tc.SetNoDelay(true)
 		_ = tc.SetKeepAlive(true)
+		stopLocalPacing(tc)
 		if l.sendBuffer > 0 {
 			_ = tc.SetWriteBuffer(l.sendBuffer)
 		}

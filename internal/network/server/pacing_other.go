@@ -1,0 +1,8 @@
+//go:build !linux
+
+package server
+
+import "net"
+
+// stopLocalPacing does nothing outside Linux.
+func stopLocalPacing(*net.TCPConn) {}
