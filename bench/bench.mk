@@ -37,8 +37,8 @@ bench-settings: build build/bench ## looks for settings of clients and topics wi
 # Part of the soak: gregor alone, with fewer partitions and shorter rounds. Those vary more, so a figure may miss its goal by 30 %.
 # The cases of bench-settings only check their answers here.
 bench-distant-small: build build/bench ## fails if gregor is far from the goals for distant brokers and slow disks
-	build/bench distant -gregor build/gregor -servers gregor -small -seconds 1 -partitions 200 -catch-up-mb 200 -tolerance 1.3 -quiet $(BENCHFLAGS)
-	build/bench settings -gregor build/gregor -servers gregor -small -seconds 0.3 -rounds 1 -discard 0 -quiet $(BENCHFLAGS)
+	build/bench distant -gregor build/gregor -servers gregor -small -seconds 1 -partitions 200 -catch-up-mb 200 -tolerance 1.3 -touch 0 -quiet $(BENCHFLAGS)
+	build/bench settings -gregor build/gregor -servers gregor -small -seconds 0.3 -rounds 1 -discard 0 -touch 0 -quiet $(BENCHFLAGS)
 
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server ## measures everything for docs/performance.md; takes hours

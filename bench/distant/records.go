@@ -19,7 +19,7 @@ import (
 // produce measures one producer at full speed. Its records have 10,000 different keys.
 func produce(r *run, v variation) error {
 	t, err := r.createFor(v, 3, limited...)
-	if err != nil {
+	if err := errors.Join(err, r.TouchMemory(r.ctx, r.Options.Touch)); err != nil {
 		return err
 	}
 	c, err := r.client(v, kgo.DefaultProduceTopic(t.name))

@@ -43,7 +43,7 @@ func steady(partitions int) func(*run) error {
 // load's own count leaves out the requests that were in flight when the measurement began.
 func (r *run) commitRate(t topic) (float64, error) {
 	c, err := r.open(r.addr(1))
-	if err != nil {
+	if err := errors.Join(err, r.TouchMemory(r.ctx, r.Options.Touch)); err != nil {
 		return 0, err
 	}
 	var first, last int64
@@ -99,7 +99,7 @@ func (r *run) createBacklog() (b backlog, err error) {
 	batch := largeBatch()
 	count := r.CatchUpMB * 1e6 / len(batch)
 	b.bytes = int64(count * len(batch))
-	return b, r.fill(b.topic, batch, count)
+	return b, errors.Join(r.fill(b.topic, batch, count), r.TouchMemory(r.ctx, r.Options.Touch))
 }
 
 // copyBacklog gives a backlog a replica on broker 2, and returns the MB/s at which the replica

@@ -77,7 +77,7 @@ var consuming = []variation{
 	{name: "small", text: "`max.partition.fetch.bytes=1`", options: smallFetches},
 	{name: "large", text: "`max.partition.fetch.bytes` of 50 MB", options: largeFetches},
 	{name: "wide", text: "500 partitions, `max.partition.fetch.bytes=1`", options: smallFetches, partitions: 500},
-	{name: "wide-tls", text: "the same with TLS", options: smallFetches, partitions: 500, tls: true},
+	{name: "wide-tls", text: "500 partitions, `max.partition.fetch.bytes=1`, TLS", options: smallFetches, partitions: 500, tls: true},
 	{name: "segments", text: "segments of 1 MiB", options: largeFetches, topic: []string{"segment.bytes", "1048576"}},
 	{name: "far", text: "a distant client", farClient: true},
 	{name: "far-tls", text: "a distant client with TLS, 50 MB at once", options: largeFetches, farClient: true, tls: true},
