@@ -12,7 +12,6 @@ import (
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
