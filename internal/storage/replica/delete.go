@@ -44,13 +44,36 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 	if notify := p.manager.o.OnTieredDeletion; notify != nil && p.hasTier() {
 		l.AfterStartSaved(func(error) { notify() })
 	}
+	deadline := time.Now().Add(timeout)
 	ld.awaitStart(before, timeout, func(low int64, err error) {
 		if err != nil {
 			done(low, err)
 			return
 		}
-		l.AfterStartSaved(func(err error) { done(low, err) })
+		p.manager.awaitSavedStart(l, deadline, func(err error) { done(low, err) })
 	})
+}
+
+// awaitSavedStart is like [log.Log.AfterStartSaved], but calls done with context.DeadlineExceeded
+// if the disk hangs. A request's timeout is meant for the followers and may be 0, so the disk gets
+// at least Options.DiskTimeout.
+func (m *Manager) awaitSavedStart(l *log.Log, deadline time.Time, done func(error)) {
+	saved := make(chan error, 1)
+	l.AfterStartSaved(func(err error) { saved <- err })
+	if len(saved) > 0 {
+		done(<-saved)
+		return
+	}
+	go func() {
+		select {
+		case err := <-saved:
+			done(err)
+		case <-time.After(max(time.Until(deadline), m.o.DiskTimeout)):
+			done(context.DeadlineExceeded)
+		case <-m.ticker.ctx.Done():
+			done(log.ErrClosed)
+		}
+	}()
 }
 
 // raiseStart raises the log start offset with the given method of the log, provided that this
