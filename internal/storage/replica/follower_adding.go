@@ -9,8 +9,10 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// syncPoll is how often a paused follower checks whether the sync of its log has finished.
-const syncPoll = 5 * time.Millisecond
+// joinPoll is how often a new replica that waits for its flush checks whether it still has to. The
+// end of the flush resumes it at once. Thousands of replicas may wait, so a short interval would
+// keep the fetcher busy.
+const joinPoll = 100 * time.Millisecond
 
 // maxSlowSyncs is the number of consecutive slow syncs after which a new replica no longer syncs
 // before each fetch; see joinSync. One slow sync does not prove that the disk is slow, because it
@@ -54,7 +56,8 @@ func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 		return false
 	}
 	s := &f.joinSync
-	if offset < s.upTo.Load() { // the log was truncated
+	// Either the log was truncated, or it has no records that a power failure could take.
+	if offset < s.upTo.Load() || offset == f.log.StartOffset() {
 		s.upTo.Store(offset)
 	}
 	answered := leaderHW != fetcher.UnknownHighWatermark
@@ -79,20 +82,20 @@ func (f *follower) startSync(offset int64) {
 	isRepeated := s.hasSynced
 	flush := func() {
 		began := m.now()
-		// If Flush fails, either the log goes offline or the next call of awaitsDisk retries.
-		if l.Flush(offset) == nil {
-			s.upTo.Store(offset)
-			if isRepeated {
-				f.noteSyncTime(m.now().Sub(began))
-			}
+		if l.Flush(offset) != nil {
+			s.running.Store(false) // Either the log goes offline, or the next awaitsDisk retries.
+			return
+		}
+		s.upTo.Store(offset)
+		if isRepeated {
+			f.noteSyncTime(m.now().Sub(began))
 		}
 		s.running.Store(false)
+		m.fetchers.Resume(f)
 	}
-	if m.o.Inline {
-		flush()
-	} else {
-		m.ticker.run(flush)
-	}
+	// The workers limit the flushes that run at once. Each occupies a thread, and the fetcher would
+	// have to wait for a processor behind thousands of them.
+	m.workers.runInBackground(laneKey{f.p.dir(), joinJob}, flush)
 }
 
 func (f *follower) noteSyncTime(took time.Duration) {

@@ -1,13 +1,17 @@
 package replica
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica/fetcher"
 )
 
@@ -126,6 +130,51 @@ func TestNewReplicaJoinsAlthoughItsSyncsAreSlow(t *testing.T) {
 			t.Errorf("%+v: all committed records are on the new disk: %t", test, got)
 		}
 	}
+}
+
+// Each flush occupies a thread, and its end must resume the replica without a poll.
+func TestNewReplicasFlushInGroupsAndFetchRightAfterwards(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		const partitions = 3 * (workersPerLane + 10) // on three disks
+		conn := &idleLeader{}
+		o := d.manager.o
+		o.Connect = func(context.Context, int32) (fetcher.Conn, error) { return conn, nil }
+		d.manager.Close()
+		d.manager = NewManager(o)
+		records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: id("t")}}
+		var changes []metadata.Record
+		for index := range int32(partitions) {
+			records = append(records, place("t", index, node, node, 2))
+			change := elect("t", 2, 2)
+			change.PartitionID = index
+			change.AddingReplicas = []int32{node}
+			changes = append(changes, change)
+		}
+		d.publish(records...)
+		for index := range int32(partitions) {
+			_, err := d.partition("t", index).Append(batch("a"), AcksLeader, NoEpoch, log.Client)
+			wantErr(t, "an append", err, nil)
+		}
+		var flushing atomic.Int32
+		release := make(chan struct{})
+		d.short.Store(new(func(op vfs.Op, name string) error {
+			if op == vfs.OpSync && strings.HasSuffix(name, ".log") {
+				flushing.Add(1)
+				<-release
+			}
+			return nil
+		}))
+		d.publish(changes...)
+		synctest.Wait()
+		if got := flushing.Load(); got != 3*workersPerLane || conn.fetches.Load() > 0 {
+			t.Errorf("%d flushes run after %d fetches, want %d after none", got, conn.fetches.Load(), 3*workersPerLane)
+		}
+		close(release)
+		synctest.Wait()
+		if flushing.Load() != partitions || conn.fetches.Load() == 0 {
+			t.Errorf("%d fetches follow %d flushes, want some after %d", conn.fetches.Load(), flushing.Load(), partitions)
+		}
+	})
 }
 
 func copyLog(t *testing.T, leader, follower *Partition) {

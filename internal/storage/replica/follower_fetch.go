@@ -72,34 +72,30 @@ func (f *follower) SyncsAppends(patience fetcher.Patience) bool {
 	return c != nil && c.FlushMessages != math.MaxInt64 && patience != fetcher.WaitForNothing
 }
 
-// InBackground runs work on a worker of the replica's disk, beside the work of other followers. In
-// simulations (Options.Inline) it works synchronously.
+// InBackground runs work on a worker of the replica's disk, beside the work of other followers. If
+// the replica's role changes first, the work finds the new role, and changes nothing.
 func (f *follower) InBackground(work func() error, done func(error)) {
-	job := func() {
+	f.p.manager.workers.runInBackground(laneKey{f.p.dir(), followerJob}, func() {
 		err := f.settle()
 		if err == nil {
 			err = work()
 		}
 		done(err)
-	}
-	m := f.p.manager
-	if m.o.Inline {
-		job()
-		return
-	}
-	// The job has no name, so a change of the replica's role need not wait for its turn. The job
-	// then finds the new role, and changes nothing.
-	var r round
-	r.add(laneKey{dir: f.p.dir(), followers: true}, job)
-	m.workers.start(&r, false)
+	})
 }
+
+// startPoll is how often a paused follower checks whether its log start offset has been saved.
+const startPoll = 5 * time.Millisecond
 
 // FetchDelay returns how long to wait before the next fetch. A newly added replica waits for the
 // fsync of its log before it joins the ISR. A lagging replica waits while it is throttled.
 func (f *follower) FetchDelay(offset, leaderHW int64) time.Duration {
 	// A fetch confirms the log start offset, so it must also wait while that is being saved.
-	if f.log.SavingStart() || f.awaitsDisk(offset, leaderHW) {
-		return syncPoll
+	if f.log.SavingStart() {
+		return startPoll
+	}
+	if f.awaitsDisk(offset, leaderHW) {
+		return joinPoll
 	}
 	// Throttle only a lagging replica, because producers with acks=all wait for the fetches of
 	// in-sync replicas. A replica lags if it is behind the leader's high watermark. While that is

@@ -62,10 +62,12 @@ func isLongPoll(req kmsg.Request) bool {
 type idleLeader struct {
 	fetcher.Conn
 	brokerEpoch atomic.Int64 // brokerEpoch is the follower's epoch in the last fetch.
+	fetches     atomic.Int32
 	closed      atomic.Bool
 }
 
 func (c *idleLeader) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
+	c.fetches.Add(1)
 	c.brokerEpoch.Store(req.ReplicaState.Epoch)
 	if req.SessionID == 0 {
 		done(&kmsg.FetchResponse{SessionID: 1}, nil, nil)

@@ -137,10 +137,10 @@ func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, 
 		}
 	}
 	for dir, group := range byDir(trashed) {
-		r.add(laneKey{dir: dir, files: true}, func() { m.trash.keep(image, group) }, namesOf(group)...)
+		r.add(laneKey{dir, filesJob}, func() { m.trash.keep(image, group) }, namesOf(group)...)
 	}
 	for dir, group := range byDir(others) {
-		r.add(laneKey{dir: dir, files: true}, func() { m.deleteRemoved(group, fromSnapshot) }, namesOf(group)...)
+		r.add(laneKey{dir, filesJob}, func() { m.deleteRemoved(group, fromSnapshot) }, namesOf(group)...)
 	}
 }
 
@@ -167,10 +167,14 @@ func (m *Manager) addSteps(r *round, steps []*step, first bool) {
 		}
 	}
 	for dir, group := range byDir(mayBeLost) {
-		r.add(laneKey{dir: dir, files: true}, func() { m.prepareReplacing(group) }, namesOf(group)...)
+		r.add(laneKey{dir, filesJob}, func() { m.prepareReplacing(group) }, namesOf(group)...)
 	}
 	for _, s := range due {
-		r.add(laneKey{dir: s.p.dir(), files: s.p.log.Load() == nil}, func() { m.takeStep(s.p) }, m.namesFor(s)...)
+		lane := laneKey{s.p.dir(), roleJob}
+		if s.p.log.Load() == nil {
+			lane.kind = filesJob
+		}
+		r.add(lane, func() { m.takeStep(s.p) }, m.namesFor(s)...)
 	}
 }
 

@@ -27,15 +27,21 @@ type workers struct {
 	lanes map[laneKey]*lane
 }
 
-// laneKey identifies a job queue. Each disk has one queue for jobs that create or delete files, and
-// one for plain role changes, so that a failover does not wait while a slow disk creates a large
-// topic.
+// laneKey identifies a job queue. Each disk has one queue for each kind of job, so that a failover
+// does not wait while a slow disk creates a large topic.
 type laneKey struct {
-	dir   metadata.UUID
-	files bool
-	// followers is set for a third queue, in which followers truncate and restart their logs.
-	followers bool
+	dir  metadata.UUID
+	kind jobKind
 }
+
+type jobKind int8
+
+const (
+	roleJob     jobKind = iota // a plain change of a role
+	filesJob                   // logs are created or deleted
+	followerJob                // a follower truncates or restarts its log
+	joinJob                    // a new replica flushes its log; see joinSync
+)
 
 type lane struct {
 	ready   []*job
@@ -109,6 +115,18 @@ func (w *workers) run(r *round, timeout time.Duration) (ended bool) {
 		w.markOverdue(j)
 	}
 	return r.unfinished == 0
+}
+
+// runInBackground starts a job that nobody waits for. In simulations (Options.Inline) it works
+// synchronously. The job has no name, so a change of a replica's role need not wait for its turn.
+func (w *workers) runInBackground(lane laneKey, do func()) {
+	if w.manager.o.Inline {
+		do()
+		return
+	}
+	var r round
+	r.add(lane, do)
+	w.start(&r, false)
 }
 
 // start queues the jobs in r, and reports whether the caller should wait for any of them. If

@@ -54,6 +54,7 @@ const (
 	followBegins followEvent = iota
 	followEnds
 	recordsFlushed
+	delayEnded
 )
 
 // diskResult is the outcome of a partition's work in the background.
@@ -175,6 +176,8 @@ func (l *loop) applyChanges() {
 			l.machine.remove(c.f)
 		case recordsFlushed:
 			l.machine.flushed(c.f, now)
+		case delayEnded:
+			l.machine.endDelay(c.f, now)
 		}
 	}
 	for _, r := range continued {

@@ -252,6 +252,13 @@ func (m *Machine) queueUnlessDelayed(fp *followedPartition, now time.Time) {
 	}
 }
 
+// endDelay resumes a partition that is paused, unless the pause follows a failure.
+func (m *Machine) endDelay(f Follower, now time.Time) {
+	if fp := m.parts[f.Assignment().ID]; fp != nil && fp.f == f && fp.state == fetchPaused && fp.failures == 0 {
+		m.queuePosition(fp, now)
+	}
+}
+
 // flushed confirms the records of a flowing partition that have reached the disk.
 func (m *Machine) flushed(f Follower, now time.Time) {
 	fp := m.parts[f.Assignment().ID]

@@ -76,6 +76,10 @@ func (p *Pool) Remove(f Follower) { p.tell(f, followEnds) }
 // returned. It does not block.
 func (p *Pool) Flushed(f Follower) { p.tell(f, recordsFlushed) }
 
+// Resume ends a follower's pause early, because the reason for its FetchDelay has ended. It does
+// not block.
+func (p *Pool) Resume(f Follower) { p.tell(f, delayEnded) }
+
 func (p *Pool) tell(f Follower, event followEvent) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
