@@ -1,4 +1,4 @@
-// Package turn provides a mutex that a caller can stop waiting for.
+// Package turn provides a mutex and a limit of concurrent work that a caller can stop waiting for.
 package turn
 
 import (

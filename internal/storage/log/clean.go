@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/cleaner"
 	"gregor/internal/storage/log/logfile"
@@ -164,9 +165,9 @@ type CleanOptions struct {
 	LoadFactor float64
 	Chunk      int               // Chunk is the number of bytes to buffer before each write.
 	Throttle   *cleaner.Throttle // Throttle limits the I/O rate, and may be nil.
-	// Threads has one element for each compaction that is reading a segment, so its capacity limits
-	// the processors in use. A compaction that waits for a sync does not count. It may be nil.
-	Threads chan struct{}
+	// Threads limits the compactions that read a segment at once, and thus the processors in use. A
+	// compaction that waits for a sync does not count.
+	Threads turn.Limit
 }
 
 // CleanResult describes a finished compaction.

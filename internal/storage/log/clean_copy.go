@@ -19,14 +19,10 @@ const throttleChunk = 64 << 10
 // walk calls do with each batch of a sealed segment that ends at or after the offset from. It
 // verifies the checksums, and stops at the first error.
 func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) error {
-	if threads := c.o.Threads; threads != nil {
-		select {
-		case threads <- struct{}{}:
-			defer func() { <-threads }()
-		case <-c.ctx.Done():
-			return c.ctx.Err()
-		}
-	}
+	return c.o.Threads.Do(c.ctx, func() error { return c.walkNow(s, from, do) })
+}
+
+func (c *cleaning) walkNow(s *segment, from int64, do func(record.Batch) error) error {
 	f, position, err := s.acquireAt(from)
 	if err != nil {
 		return err
@@ -114,6 +110,7 @@ func (c *cleaning) copy(s *segment, f *cleaner.Filter, w *cleanWriter) error {
 	}
 	f.Transactions.Add(abortedForCleaner(aborted))
 	f.Producers = c.l.activeProducers()
+	defer f.Release() // Many compactions may wait for their next turn, or for their syncs.
 	return c.walk(s, s.base, func(b record.Batch) error {
 		w.source = append(w.source[:0], b[:record.HeaderSize]...)
 		rest, err := f.Batch(b)

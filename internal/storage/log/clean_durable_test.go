@@ -3,8 +3,11 @@ package log
 import (
 	"bytes"
 	"errors"
+	"runtime"
+	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/logfile"
@@ -89,5 +92,37 @@ func TestOffsetMapHasOneEntryForARepeatedKey(t *testing.T) {
 	check(t, err)
 	if keys.Len() != 1 {
 		t.Errorf("the map has %d keys, want 1", keys.Len())
+	}
+}
+
+// Many small compactions wait for their syncs at once. Their batches may be large once they are
+// decompressed.
+func TestCompactionKeepsNoDecompressedBatchDuringItsSyncs(t *testing.T) {
+	const valueBytes = 16 << 20
+	liveBytes := func() int64 {
+		runtime.GC()
+		runtime.GC() // The second collection empties the pools.
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	f := newFixture(t)
+	f.opts.Config.CleanupCompact, f.opts.Config.CleanupDelete = true, false
+	var atSync int64
+	f.faulty().Hook = func(op vfs.Op, name string) error {
+		if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix+logfile.CleanedSuffix) {
+			atSync = liveBytes()
+		}
+		return nil
+	}
+	l := f.open()
+	defer l.Close()
+	old, large := logtest.Keyed{Key: "a", Value: "old"}, logtest.Keyed{Key: "a", Value: strings.Repeat("x", valueBytes)}
+	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.Gzip, old, large))
+	sealAndCommit(t, l)
+	before := liveBytes()
+	check(t, compactNow(new(logtest.KeyedLog), l, smallMap))
+	if atSync == 0 || atSync-before > valueBytes/2 {
+		t.Errorf("the heap has %d bytes before the compaction and %d during its sync, want about the same", before, atSync)
 	}
 }

@@ -89,7 +89,12 @@ func (l *Log) needsFlush() bool {
 			return true
 		}
 	}
-	return l.next != f.point.Load() || f.dirty.Load() || len(l.unsyncedSnapshots) > 0 || l.active().tooLong || l.epochs.needsSave(l.next)
+	// After PrepareRoll, the snapshot is all that is missing.
+	if l.lacksSnapshot(l.next) && l.needsLastSnapshot() {
+		return true
+	}
+	unsynced := l.next != f.point.Load() || f.dirty.Load() || len(l.unsyncedSnapshots) > 0
+	return unsynced || l.active().needsTrim() || l.epochs.needsSave(l.next)
 }
 
 func (l *Log) retireAll() {

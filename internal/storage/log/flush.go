@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -171,14 +172,7 @@ func (l *Log) flushPending() {
 		f.mu.Unlock()
 
 		f.gather()
-		f.mu.Lock()
-		upTo := f.pending
-		f.served, f.arrived = f.arrived, 0
-		f.mu.Unlock()
-		began := time.Now()
-		err := l.flushAcknowledged(upTo)
-		f.ended = time.Now()
-		f.took = min(f.ended.Sub(began), gatherLimit)
+		err := l.o.FlushThreads.Do(context.Background(), l.flushArrived)
 		if err == nil {
 			(*f.onFlushed.Load())()
 		} else if logio.Retriable(err) {
@@ -187,6 +181,20 @@ func (l *Log) flushPending() {
 			l.Fail(err)
 		}
 	}
+}
+
+// flushArrived flushes all appends that are pending now.
+func (l *Log) flushArrived() error {
+	f := &l.flush
+	f.mu.Lock()
+	upTo := f.pending
+	f.served, f.arrived = f.arrived, 0
+	f.mu.Unlock()
+	began := time.Now()
+	err := l.flushAcknowledged(upTo)
+	f.ended = time.Now()
+	f.took = min(f.ended.Sub(began), gatherLimit)
+	return err
 }
 
 // flushAcknowledged is like Flush, but retries temporary errors for a few seconds, because a client

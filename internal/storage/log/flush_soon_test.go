@@ -189,3 +189,25 @@ func TestAppendThatReachesFlushMessagesIsHiddenUntilItsFlush(t *testing.T) {
 		}
 	})
 }
+
+func TestPendingFlushWaitsForAFreeThread(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.opts.Config.FlushMessages = 1
+		threads := make(chan struct{}, 1)
+		f.opts.FlushThreads = threads
+		l := f.open()
+		l.OnFlushed(func() {})
+		threads <- struct{}{} // Another log is being flushed.
+		f.append(l, logtest.Batch("x"))
+		synctest.Wait()
+		if l.EndOffset() != 0 {
+			t.Fatal("the log was flushed without a free thread")
+		}
+		<-threads
+		synctest.Wait()
+		if l.EndOffset() != 1 || len(threads) > 0 {
+			t.Errorf("the log ends at %d with %d threads in use, want 1 with none", l.EndOffset(), len(threads))
+		}
+	})
+}

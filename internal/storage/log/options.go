@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
 )
@@ -60,9 +61,10 @@ type Options struct {
 	// If Later is nil, files are deleted at once.
 	Later func(delay time.Duration, remove func())
 
-	// RecoveryThreads has one element for each Open that is reading segments after a crash, so its
-	// capacity limits these reads. It may be nil.
-	RecoveryThreads chan struct{}
+	// RecoveryThreads limits the calls of Open that read segments at once after a crash.
+	RecoveryThreads turn.Limit
+	// FlushThreads limits the background flushes of flush.messages that run at once.
+	FlushThreads turn.Limit
 
 	// Flusher is a callback that must schedule a call of l.FlushRolled(offset). The log invokes it
 	// after each segment roll, and once before the first roll. If Flusher is nil, the next Flush

@@ -19,13 +19,22 @@ import (
 // So a snapshot that survives a power failure proves that the log below it was on disk. Recovery
 // uses this proof to tell the gaps of a compacted log from lost records; see Log.lostBefore.
 
-// takeSnapshot writes a producer snapshot for offset, unless one exists for that offset or a later
-// one. The file is not synced until the next flush. mu is held.
-func (l *Log) takeSnapshot(offset int64) error {
+// lacksSnapshot reports whether the log has producer state for offset, but no snapshot for that
+// offset or a later one. mu is held.
+func (l *Log) lacksSnapshot(offset int64) bool {
+	if n := len(l.snapshots); n > 0 {
+		return l.snapshots[n-1] < offset
+	}
 	// A log without records needs no snapshot. Records below the log start offset count, because
 	// a crash may bring them back, and only the snapshot then explains a gap after them.
 	isEmpty := offset <= min(l.start.Load(), (*l.segments.Load())[0].base)
-	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || isEmpty && n == 0 && l.producers.Len() == 0 {
+	return !isEmpty || l.producers.Len() > 0
+}
+
+// takeSnapshot writes a producer snapshot for offset, if the log lacks one. The file is not synced
+// until the next flush. mu is held.
+func (l *Log) takeSnapshot(offset int64) error {
+	if !l.lacksSnapshot(offset) {
 		return nil
 	}
 	// A snapshot normally has a temporary name until the records that it covers are synced. If l.fs

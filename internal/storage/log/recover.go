@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -59,7 +60,10 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if clean {
 		err = l.loadClean(list)
 	} else {
-		list, err = l.recoverSegmentsInTurn(list)
+		err = l.o.RecoveryThreads.Do(context.Background(), func() (err error) {
+			list, err = l.recoverSegments(list)
+			return err
+		})
 	}
 	if err != nil {
 		return err
@@ -202,15 +206,6 @@ func (l *Log) loadClean(list []*segment) error {
 		l.slog.Warn("producer snapshot of the last shutdown is missing; rebuilding it from the records", "dir", l.dir, "end", l.next)
 	}
 	return l.restoreProducers(l.next, max(l.o.HighWatermark, l.start.Load()))
-}
-
-// recoverSegmentsInTurn is like recoverSegments, within the limit of Options.RecoveryThreads.
-func (l *Log) recoverSegmentsInTurn(list []*segment) ([]*segment, error) {
-	if threads := l.o.RecoveryThreads; threads != nil {
-		threads <- struct{}{}
-		defer func() { <-threads }()
-	}
-	return l.recoverSegments(list)
 }
 
 // recoverSegments recovers the segments from the recovery point on, and returns the segments that

@@ -137,7 +137,7 @@ func (s *segment) trimAndSeal() (trimmed bool, err error) {
 func (s *segment) isDurablySealed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	changed := s.appending || s.dirtyIndex || s.txn.dirty || s.tooLong
+	changed := s.appending || s.dirtyIndex || s.txn.dirty || s.needsTrim()
 	return s.loaded && !changed && s.idx.Holds(len(s.idx.Entries)) && s.tidx.Holds(len(s.tidx.Entries))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logio"
 	"gregor/internal/storage/log/logtest"
@@ -59,6 +60,7 @@ func TestFlushedSegmentIsDurableBeforeItsSuccessorExists(t *testing.T) {
 		"append after":              {func(f *rollFixture) { f.prepare(); f.appendNewer() }, true},
 		"append during":             {func(f *rollFixture) { f.onSync = f.appendNewer; f.prepare() }, true},
 		"append after a clean stop": {func(f *rollFixture) { f.restart(true); f.appendNewer() }, true},
+		"an index rebuilt":          {func(f *rollFixture) { _ = f.l.rebuildIndexes(f.l.active()) }, true},
 		"truncation after":          {func(f *rollFixture) { f.prepare(); f.must(f.l.TruncateTo(2)) }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,5 +102,22 @@ func TestFlushedSegmentIsDurableBeforeItsSuccessorExists(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Apache Kafka assumes that a cleanly closed log without a snapshot has no producers. It would
+// forget their sequence numbers and their open transactions.
+func TestCloseAfterAPreparedRollWritesTheProducerSnapshot(t *testing.T) {
+	f := &rollFixture{fixture: newFixture(t), nowMs: logtest.EpochMs}
+	f.opts.Config.FlushMessages = 1
+	f.opts.Config.SegmentMs = 1000
+	f.l = f.open()
+	b := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: 7}})
+	b.Append(f.nowMs, nil, []byte("value"))
+	f.append(f.l, b.Build())
+	f.prepare()
+	f.must(f.l.Close())
+	if entries, err := f.l.readSnapshot(1); err != nil || len(entries) != 1 {
+		t.Errorf("the snapshot at the log end has %v, %v; want one producer", entries, err)
 	}
 }

@@ -47,9 +47,12 @@ func (s *segment) zeroAhead(f vfs.File, bytes int, cfg *Config) error {
 	return nil
 }
 
+// needsTrim reports whether the file may be longer than its records. The log's mutex is held.
+func (s *segment) needsTrim() bool { return s.zeroedTo > s.written || s.tooLong }
+
 // trim removes the zeros after the records. The log's mutex is held.
 func (s *segment) trim() (trimmed bool, err error) {
-	if s.zeroedTo <= s.written && !s.tooLong {
+	if !s.needsTrim() {
 		return false, nil
 	}
 	f, err := s.acquire()

@@ -2,6 +2,12 @@ package mutants
 
 // durability lists deliberate bugs that lose or damage data, each with the test that must catch it.
 var durability = []mutation{
+	{"close a log without its producer snapshot after a prepared roll", "storage/log/close.go",
+		"if l.lacksSnapshot(l.next) && l.needsLastSnapshot() {", "if false {",
+		"internal/storage/log", "TestCloseAfterAPreparedRollWritesTheProducerSnapshot"},
+	{"roll a flushed segment without removing its zeros", "storage/log/segment_roll.go",
+		" || s.needsTrim()", "",
+		"internal/storage/log", "TestFlushedSegmentIsDurableBeforeItsSuccessorExists"},
 	{"do not miss a middle segment after a crash", "storage/log/recover_successors.go",
 		"if len(list) < 2 {", "if true {",
 		"internal/storage/log/logdirs", "TestMiddleSegmentsAreMissedAfterACrash"},

@@ -67,6 +67,10 @@ func (f *Filter) Batch(b record.Batch) (record.Batch, error) {
 	return f.rest(b, emptyMarker, keepEmpty)
 }
 
+// Release frees the buffers, which are as large as the largest batch after decompression. The
+// filter remains usable.
+func (f *Filter) Release() { f.builder, f.keep = nil, nil }
+
 // lastOfProducer reports whether b must be kept to preserve an active producer's last sequence
 // number or epoch.
 func (f *Filter) lastOfProducer(b record.Batch) bool {

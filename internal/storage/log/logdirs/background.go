@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/base/wake"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
@@ -38,11 +39,11 @@ type background struct {
 // dirWork is the background work of one directory.
 type dirWork struct {
 	wg   sync.WaitGroup
-	turn chan struct{} // turn lets only one read-heavy task run at a time; see inTurn.
+	turn turn.Limit // turn lets only one read-heavy task run at a time; see inTurn.
 
-	recoveryThreads chan struct{} // recoveryThreads is log.Options.RecoveryThreads.
-	// syncing has one element for each running task of background.soon.
-	syncing chan struct{}
+	recoveryThreads turn.Limit // recoveryThreads is log.Options.RecoveryThreads.
+	flushThreads    turn.Limit // flushThreads is log.Options.FlushThreads.
+	syncing         turn.Limit // syncing limits the tasks of background.soon.
 
 	removes []removal          // removes holds the scheduled removals, unsorted. background.mu guards it.
 	flushes map[*log.Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
@@ -73,9 +74,10 @@ func (b *background) start(d *Dirs) {
 	b.begun = make(chan struct{})
 	for _, dir := range d.dirs {
 		dir.watchdog = d.newWatchdog(dir)
-		dir.work.turn = make(chan struct{}, 1)
-		dir.work.syncing = make(chan struct{}, d.SideBySide())
-		dir.work.recoveryThreads = make(chan struct{}, d.o.RecoveryThreads)
+		dir.work.turn = make(turn.Limit, 1)
+		dir.work.syncing = make(turn.Limit, d.SideBySide())
+		dir.work.recoveryThreads = make(turn.Limit, d.o.RecoveryThreads)
+		dir.work.flushThreads = make(turn.Limit, maxFlushThreads)
 		dir.work.flushes = map[*log.Log]int64{}
 		dir.work.wakeRemover = make(chan struct{}, 1)
 		dir.work.wakeFlusher = make(chan struct{}, 1)
@@ -176,13 +178,17 @@ func (b *background) runIn(dir *logDir, do func()) { b.runAmong(&dir.work.wg, do
 // inTurn runs a read-heavy task in the background. Each log directory runs only one such task at a
 // time. The task must return when its context ends.
 func (b *background) inTurn(dir *logDir, work func(context.Context)) {
+	b.runWithin(dir, dir.work.turn, func() { work(b.ctx) })
+}
+
+// runWithin is like runIn, but the work waits for the limit. If the directory closes first, the
+// work is dropped.
+func (b *background) runWithin(dir *logDir, limit turn.Limit, work func()) {
 	b.runIn(dir, func() {
-		select {
-		case dir.work.turn <- struct{}{}:
-			work(b.ctx)
-			<-dir.work.turn
-		case <-b.ctx.Done():
-		}
+		_ = limit.Do(b.ctx, func() error {
+			work()
+			return nil
+		})
 	})
 }
 

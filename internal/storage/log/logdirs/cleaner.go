@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/turn"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/cleaner"
 	"gregor/internal/storage/log/logfile"
@@ -43,14 +44,14 @@ type cleanerPool struct {
 	stats    cleanerCounters
 	// threads has the log.CleanOptions.Threads of each disk. The disks do not share one, because a
 	// compaction keeps its turn while its disk hangs. Only the goroutine of run uses the map.
-	threads map[*logDir]chan struct{}
+	threads map[*logDir]turn.Limit
 }
 
 // compaction is a log that is due, with its dirty part.
 type compaction struct {
 	placed
 	dirt    log.Dirtiness
-	threads chan struct{} // threads is log.CleanOptions.Threads.
+	threads turn.Limit // threads is log.CleanOptions.Threads.
 }
 
 const (
@@ -98,7 +99,7 @@ func (p *cleanerPool) begin(d *Dirs) {
 func (p *cleanerPool) run() {
 	b := &p.d.background
 	used, done := 0, make(chan int) // both in shares of a thread
-	p.threads = map[*logDir]chan struct{}{}
+	p.threads = map[*logDir]turn.Limit{}
 	timer := time.NewTimer(p.d.cleanerConfig().Backoff)
 	defer timer.Stop()
 	for {
@@ -133,7 +134,7 @@ func (p *cleanerPool) start(cfg CleanerConfig, free int, done chan<- int) (used 
 			break
 		}
 		if cap(p.threads[c.dir]) != cfg.Threads {
-			p.threads[c.dir] = make(chan struct{}, cfg.Threads)
+			p.threads[c.dir] = make(turn.Limit, cfg.Threads)
 		}
 		c.threads = p.threads[c.dir]
 		c.compacting.Store(true)

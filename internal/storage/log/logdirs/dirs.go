@@ -472,6 +472,8 @@ func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [1
 		InTurn:   func(work func(context.Context)) { d.background.inTurn(dir, work) },
 		Soon:     func(work func()) { d.background.soon(dir, work) },
 		Watchdog: dir.watchdog,
+
+		FlushThreads: dir.work.flushThreads,
 		NoteID: func(topicID [16]byte) func() error {
 			end := dir.newIDs.note(path, topicID)
 			return func() error { return dir.newIDs.sync(dir.fs, filepath.Dir(path), end) }

@@ -21,6 +21,10 @@ func (d *Dirs) SideBySide() int {
 	return int(min(max(d.files.Limit/16, 1), logio.SideBySide))
 }
 
+// maxFlushThreads limits the concurrent flushes of flush.messages on one disk. Clients wait for
+// them, so the limit is high. But each occupies a thread, and Go ends a process that has 10,000.
+const maxFlushThreads = 8 * logio.SideBySide
+
 // flushSoon schedules a background flush of l up to offset, for example after a segment roll.
 func (b *background) flushSoon(dir *logDir, l *log.Log, offset int64) {
 	b.mu.Lock()

@@ -10,13 +10,4 @@ func (b *background) saveStarts(dir *logDir) {
 
 // soon implements [log.Options.Soon]. Work that has not begun is dropped when the directory closes,
 // because closing a log saves the same files.
-func (b *background) soon(dir *logDir, work func()) {
-	b.runIn(dir, func() {
-		select {
-		case dir.work.syncing <- struct{}{}:
-			work()
-			<-dir.work.syncing
-		case <-b.ctx.Done():
-		}
-	})
-}
+func (b *background) soon(dir *logDir, work func()) { b.runWithin(dir, dir.work.syncing, work) }
