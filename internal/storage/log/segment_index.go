@@ -171,7 +171,7 @@ func (s *segment) compareIndexes() error {
 	return nil
 }
 
-// rebuild rebuilds the indexes of a sealed segment from its batches. It returns ErrCorrupt if the
+// rebuild rebuilds the indexes of a segment from its batches. It returns ErrCorrupt if the
 // segment itself is damaged.
 func (s *segment) rebuild() error {
 	f, err := s.acquireLocked()
@@ -183,7 +183,12 @@ func (s *segment) rebuild() error {
 	s.trust.holes, s.swept = false, false
 	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
+	// Include the appended batches that readers cannot see yet, for example because they wait for
+	// their flush. Nothing would index them later.
 	limit := s.size.Load()
+	if newest, ok := s.recent.before(math.MaxInt64, math.MaxInt64); ok {
+		limit = max(limit, newest.end())
+	}
 	for pos := int64(0); pos < limit; {
 		if d := s.trust.at(pos); d != nil {
 			pos, s.trust.holes = d.End, true
