@@ -98,10 +98,10 @@ func TestRecentWaitsForADistantLeader(t *testing.T) {
 		reader := c.broker(2)
 		reader.current()
 		c.distance.Store(int64(300 * time.Millisecond))
-		c.produce(schemaRecord("b", 2))
+		c.locked(func() { c.produce(schemaRecord("b", 2)) })
 		go reader.current()
 		time.Sleep(350 * time.Millisecond)
-		c.produce(tombstone("a"))
+		c.locked(func() { c.produce(tombstone("a")) })
 		time.Sleep(lease)
 		c.distance.Store(int64(400 * time.Millisecond))
 		if state, err := reader.Recent(reader.limited()); err != nil || has(state, "a", 1) {
