@@ -107,7 +107,9 @@ func (s *startupServer) stop() listeners.Early {
 	s.talking.Wait()
 	s.logins.limit.Close()
 	early := listeners.Early{}
-	for _, c := range s.conns { // No lock is needed, because all goroutines have ended.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.conns {
 		_ = c.SetDeadline(time.Time{})
 		early[c.listener] = append(early[c.listener], &c.EarlyConn)
 	}
@@ -121,17 +123,19 @@ func (s *startupServer) awaitCallers(ctx context.Context) {
 	clock.Sleep(ctx, listenForCallers)
 	ctx, cancel := context.WithTimeout(ctx, listenToCallers)
 	defer cancel()
-	for s != nil && s.hasConns() {
+	for s != nil && s.hasCallers() {
 		if !clock.Sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}
 }
 
-func (s *startupServer) hasConns() bool {
+// hasCallers reports whether a connection is open on which a node may yet identify itself. Clients
+// that wait for the broker do not count.
+func (s *startupServer) hasCallers() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.conns) > 0
+	return slices.ContainsFunc(s.conns, func(c *startupConn) bool { return !c.forLater })
 }
 
 func (s *startupServer) accept(b *listeners.Bound) {
