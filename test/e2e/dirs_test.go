@@ -183,7 +183,8 @@ func TestMoveBetweenDirectories(t *testing.T) {
 		t.Skip("a cluster of ours")
 	}
 	c := kit.StartCluster(t, kit.ClusterOptions{Dirs: 2})
-	p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()))
+	// Compressed, the log would fit into the first chunk of the move, which no throttle delays.
+	p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	adm := kadm.NewClient(p)
 	ctx := kit.Context(t)
 	const rate = "replica.alter.log.dirs.io.max.bytes.per.second"
