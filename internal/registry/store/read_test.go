@@ -99,7 +99,7 @@ func TestRecentWaitsForADistantLeader(t *testing.T) {
 		reader.current()
 		c.distance.Store(int64(300 * time.Millisecond))
 		c.locked(func() { c.produce(schemaRecord("b", 2)) })
-		go reader.current()
+		go func() { _, _ = reader.Current(reader.limited()) }()
 		time.Sleep(350 * time.Millisecond)
 		c.locked(func() { c.produce(tombstone("a")) })
 		time.Sleep(lease)
