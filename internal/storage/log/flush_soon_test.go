@@ -215,20 +215,26 @@ func TestPendingFlushWaitsForAFreeThread(t *testing.T) {
 // Records that wait for their flush are in the file, but readers cannot see them yet. An index that
 // is rebuilt meanwhile must have them, or retention would take the segment for older than it is.
 func TestRebuiltIndexHasTheRecordsThatWaitForTheirFlush(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		f := newFixture(t)
-		gate := f.gated()
-		l := f.open()
-		l.OnFlushed(func() {})
-		if _, err := l.AppendLeader(logtest.Batch("x"), 0, Client); err != nil {
-			t.Fatal(err)
-		}
-		synctest.Wait()
-		logtest.ExpectError(t, l.rebuildIndexes(l.active()), errReadAgain)
-		close(gate)
-		l.FlushPending()
-		if offset, _, _, err := l.OffsetForTimestamp(logtest.EpochMs); offset != 0 || err != nil {
-			t.Errorf("a search by time gives offset %d, %v, want 0", offset, err)
-		}
-	})
+	for _, segments := range []int{1, 2} {
+		kit.Bubble(t, func(t *testing.T) {
+			f := newFixture(t)
+			gate := f.gated()
+			f.opts.Config.SegmentBytes = len(logtest.Batch("x")) // Each batch gets its own segment.
+			l := f.open()
+			l.OnFlushed(func() {})
+			first := l.active()
+			for range segments {
+				if _, err := l.AppendLeader(logtest.Batch("x"), 0, Client); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+			}
+			logtest.ExpectError(t, l.rebuildIndexes(first), errReadAgain)
+			close(gate)
+			l.FlushPending()
+			if offset, _, _, err := l.OffsetForTimestamp(logtest.EpochMs); offset != 0 || err != nil {
+				t.Errorf("with %d segments, a search by time gives offset %d, %v, want 0", segments, offset, err)
+			}
+		})
+	}
 }

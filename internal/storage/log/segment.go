@@ -73,6 +73,7 @@ type segment struct {
 	txn       txnIndex
 	lastBatch headerSum // lastBatch caches the checksum of the last batch's header.
 	recent    *recent
+	indexedTo int64 // indexedTo is the end of the last appended batch, which readers may not see yet.
 	logfile.IndexProgress
 
 	// These fields mostly concern the active segment. Log.mu guards them.
@@ -342,6 +343,7 @@ func (s *segment) indexBatch(b record.Batch, size int, position int64, interval 
 		s.recent = new(recent)
 	}
 	s.recent.add(b, size, position, s.base)
+	s.indexedTo = position + int64(size)
 	s.mu.Unlock()
 }
 
@@ -379,6 +381,7 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 	// Before truncating the file, hide its tail from new readers and from fetch responses that are
 	// still being sent.
 	s.size.Store(min(s.size.Load(), position))
+	s.indexedTo = min(s.indexedTo, position)
 	f.cut(position)
 	err = f.Truncate(position)
 	if err == nil {

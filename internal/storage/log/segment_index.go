@@ -185,10 +185,7 @@ func (s *segment) rebuild() error {
 	defer w.Close()
 	// Include the appended batches that readers cannot see yet, for example because they wait for
 	// their flush. Nothing would index them later.
-	limit := s.size.Load()
-	if newest, ok := s.recent.before(math.MaxInt64, math.MaxInt64); ok {
-		limit = max(limit, newest.end())
-	}
+	limit := max(s.size.Load(), s.indexedTo)
 	for pos := int64(0); pos < limit; {
 		if d := s.trust.at(pos); d != nil {
 			pos, s.trust.holes = d.End, true
