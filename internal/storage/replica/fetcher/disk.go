@@ -2,6 +2,7 @@ package fetcher
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"time"
 
@@ -57,6 +58,9 @@ func (m *Machine) truncateDiverged(fp *followedPartition, at kmsg.FetchResponseT
 			return err
 		}
 		after, err := f.Position()
+		if errors.Is(err, ErrMustWait) {
+			return nil // The log is settled before its partition opens again.
+		}
 		if err == nil && after.Offset == before.Offset && after.LastEpoch == before.LastEpoch {
 			return fmt.Errorf("%w: the leader's log ends epoch %d at offset %d, which changes nothing here",
 				errProtocol, at.Epoch, at.EndOffset)
