@@ -56,9 +56,12 @@ func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 		return false
 	}
 	s := &f.joinSync
-	// Either the log was truncated, or it has no records that a power failure could take.
-	if offset < s.upTo.Load() || offset == f.log.StartOffset() {
+	if offset < s.upTo.Load() { // the log was truncated
 		s.upTo.Store(offset)
+	}
+	// A log without records still has its offset to lose, unless an old replica keeps that.
+	if offset == f.log.StartOffset() && f.p.oldReplicaStays.Load() {
+		return false
 	}
 	answered := leaderHW != fetcher.UnknownHighWatermark
 	if answered && offset < leaderHW || s.hasSynced && f.p.oldReplicaStays.Load() || s.slowSyncs.Load() >= maxSlowSyncs {
@@ -80,8 +83,8 @@ func (f *follower) startSync(offset int64) {
 	l := f.log
 	// The first sync writes the whole log and may take long, so only later syncs are timed.
 	isRepeated := s.hasSynced
+	began := m.now() // The wait for a worker counts, because it delays the fetch too.
 	flush := func() {
-		began := m.now()
 		if l.Flush(offset) != nil {
 			s.running.Store(false) // Either the log goes offline, or the next awaitsDisk retries.
 			return

@@ -86,6 +86,21 @@ func TestNewReplicaSyncsAllThatIsCommittedOnlyIfNoOldOneStays(t *testing.T) {
 	}
 }
 
+// An empty partition still has its end offset. If that were lost, new records would get offsets
+// that consumer groups have already committed.
+func TestNewReplicaOfAnEmptiedPartitionSyncsItsOffset(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.topic("t", 1)
+	w.produce(1, "t", AcksLeader, nil, "a", "b", "c")
+	w.must(w.partition(1, "t").RaiseStart(3, NoEpoch))
+	w.addReplica(2, 1)
+	w.settle()
+	w.isr("t", 1, 2)
+	if !w.survivesPowerFailure(1, 2) {
+		t.Error("a power failure takes the end offset from the new replica")
+	}
+}
+
 func TestNewReplicaSyncsAgainAfterATruncation(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2)
@@ -173,6 +188,25 @@ func TestNewReplicasFlushInGroupsAndFetchRightAfterwards(t *testing.T) {
 		synctest.Wait()
 		if flushing.Load() != partitions || conn.fetches.Load() == 0 {
 			t.Errorf("%d fetches follow %d flushes, want some after %d", conn.fetches.Load(), flushing.Load(), partitions)
+		}
+	})
+}
+
+// The leader waits for the follower whether the flush runs or waits for its turn.
+func TestWaitForAWorkerCountsAsASlowSync(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
+		p := d.partition("t", 0)
+		for range workersPerLane {
+			d.manager.workers.runInBackground(laneKey{p.dir(), joinJob}, func() { time.Sleep(d.manager.lag()) })
+		}
+		f := &follower{p: p, log: p.Log()}
+		f.joinSync.hasSynced = true
+		f.startSync(0)
+		time.Sleep(d.manager.lag())
+		synctest.Wait()
+		if got := f.joinSync.slowSyncs.Load(); got != 1 {
+			t.Errorf("%d slow syncs are counted, want 1", got)
 		}
 	})
 }
