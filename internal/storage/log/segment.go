@@ -46,18 +46,21 @@ type segment struct {
 	// have to scan the segment until its transaction index has been verified. When the count
 	// reaches a quarter of the segment's size, the index is verified in the background.
 	searchedBytes atomic.Int64
-	verifyQueued  atomic.Bool // verifyQueued is true while a background verifyTxns is scheduled.
 	// openTxns caches the transactions that are open at the segment's base offset.
 	openTxns atomic.Pointer[openTxns]
 	// savedTxns is the transaction index's checksum as saved in gregor-txn-checksums, or zero.
 	// Log.mu guards it.
-	savedTxns txnChecksum
+	savedTxns    txnChecksum
+	verifyQueued atomic.Bool // verifyQueued is true while a background verifyTxns is scheduled.
 
 	inPieces sync.Mutex // inPieces serializes syncPiece and removeInPieces. It is taken before mu.
 
-	mu   sync.Mutex
-	file *segmentFile // nil while not open
-	gone bool
+	mu sync.Mutex
+	// seals is the number of times that the segment was sealed. If it changes during an fsync of
+	// the indexes, they must be synced again.
+	seals int32
+	file  *segmentFile // nil while not open
+	gone  bool
 	// used is true if the segment was accessed since the last periodic check for idle segments.
 	used   bool
 	loaded bool // idx, tidx and MaxTs are loaded
@@ -65,15 +68,12 @@ type segment struct {
 	// timestamp, is still valid.
 	swept      bool
 	dirtyIndex bool // the index files are not synced
-	// seals is the number of times that the segment was sealed. If it changes during an fsync of
-	// the indexes, they must be synced again.
-	seals     int32
-	idx       logfile.OffsetIndex
-	tidx      logfile.TimeIndex
-	txn       txnIndex
-	lastBatch headerSum // lastBatch caches the checksum of the last batch's header.
-	recent    *recent
-	indexedTo int64 // indexedTo is the end of the last appended batch, which readers may not see yet.
+	idx        logfile.OffsetIndex
+	tidx       logfile.TimeIndex
+	txn        txnIndex
+	lastBatch  headerSum // lastBatch caches the checksum of the last batch's header.
+	recent     *recent
+	indexedTo  int64 // indexedTo is the end of the last appended batch, which readers may not see yet.
 	logfile.IndexProgress
 
 	// These fields mostly concern the active segment. Log.mu guards them.

@@ -2,7 +2,6 @@ package logdirs
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -248,6 +247,9 @@ type logDir struct {
 	written [logfile.CheckpointKinds]int
 
 	bounds checkpointBounds
+
+	callbacks     log.Options // callbacks caches the result of Dirs.callbacksOf.
+	callbacksOnce sync.Once
 }
 
 // pathOf returns the path of a partition's directory.
@@ -462,40 +464,4 @@ func (d *Dirs) makeIn(place *logDir, path string, key ident.TopicPartition, id [
 		d.discardUnfinished(place, key, path)
 	}
 	return l, d.handleError(place, err)
-}
-
-func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [16]byte, c *log.Config) log.Options {
-	return log.Options{
-		Dir: path, Topic: key.Topic, Partition: key.Partition, TopicID: id, Config: c,
-		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, Tiered: d.o.Tiered,
-		Later:    func(delay time.Duration, do func()) { d.background.removeAfter(dir, delay, do) },
-		InTurn:   func(work func(context.Context)) { d.background.inTurn(dir, work) },
-		Soon:     func(work func()) { d.background.soon(dir, work) },
-		Watchdog: dir.watchdog,
-
-		FlushThreads: dir.work.flushThreads,
-		NoteID: func(topicID [16]byte) func() error {
-			end := dir.newIDs.note(path, topicID)
-			return func() error { return dir.newIDs.sync(dir.fs, filepath.Dir(path), end) }
-		},
-		Files:      &d.files,
-		AnyFlushMs: &d.background.flushMs,
-		Repaired:   &d.repairedRanges,
-		Flusher:    func(l *log.Log, offset int64) { d.background.flushSoon(dir, l, offset) },
-		SlowRoll:   func(timestampMs int64) { d.background.prepareRollsSoon(dir, timestampMs) },
-		Lowered:    func(l *log.Log) error { return d.checkpointLowered(dir, l) },
-		Full:       func(_ *log.Log, err error) { d.logDiskFull(dir, err) },
-		Damaged:    func(l *log.Log) { d.noteDamaged(l) },
-		Room:       d.spaceCheck(dir, key.Topic),
-		Failed: func(l *log.Log, err error) {
-			if d.failsDir(dir, err) {
-				d.fail(dir, err)
-			} else if dir.offline() == nil {
-				d.logFailed(l, err)
-			}
-		},
-		FoundLoss:     func() { dir.lastRunFile.setSince(-1) },
-		GotIdentity:   func() { dir.run.add(path) },
-		EpochsOverdue: func(change int) { d.countOverdueEpochs(dir, change) },
-	}
 }
