@@ -3,6 +3,7 @@ package server
 import (
 	"net"
 	"testing"
+	"time"
 
 	"gregor/test/kit"
 
@@ -33,9 +34,20 @@ func TestLocalConnectionIsNotPaced(t *testing.T) {
 
 func TestOnlyThisMachineIsLocal(t *testing.T) {
 	here := &net.TCPAddr{IP: net.ParseIP("192.0.2.1")}
-	for remote, want := range map[string]bool{"127.0.0.6": true, "::1": true, "192.0.2.1": true, "192.0.2.2": false} {
-		if got := isWithinMachine(here, &net.TCPAddr{IP: net.ParseIP(remote)}); got != want {
-			t.Errorf("%s is within the machine: %v, want %v", remote, got, want)
+	for _, c := range []struct {
+		remote    string
+		roundTrip time.Duration
+		want      bool
+	}{
+		{"127.0.0.6", time.Millisecond, true},
+		{"::1", time.Millisecond, true},
+		{"192.0.2.1", time.Millisecond, true},
+		{"192.0.2.2", 20 * time.Microsecond, true}, // another container
+		{"192.0.2.2", 100 * time.Microsecond, false},
+		{"192.0.2.2", 0, false},
+	} {
+		if got := isWithinMachine(here, &net.TCPAddr{IP: net.ParseIP(c.remote)}, c.roundTrip); got != c.want {
+			t.Errorf("%s at %v is within the machine: %v, want %v", c.remote, c.roundTrip, got, c.want)
 		}
 	}
 }
