@@ -325,6 +325,11 @@ func TestThrottlesHoldInAStream(t *testing.T) {
 				if sent > rate*seconds*115/100 || copied < rate*seconds*85/100 {
 					t.Errorf("with a limit of %d bytes a second, %d were sent and %d appended", rate, sent/seconds, copied/seconds)
 				}
+				p.mu.Lock()
+				defer p.mu.Unlock()
+				if name == "follower, tight" && p.mostOnWay > len(largeBatch) {
+					t.Errorf("%d batches were on their way at once, want 1", p.mostOnWay/len(largeBatch))
+				}
 			})
 		})
 	}

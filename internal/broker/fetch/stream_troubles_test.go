@@ -21,12 +21,13 @@ func TestWaitingRequestsGetTheFollowersNewBrokerEpoch(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: farAway, follower: replica.Options{BrokerEpoch: epoch.Load}})
 		epoch.Add(1)
 		p.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch + 1})
-		time.Sleep(time.Second) // The follower sends its next fetch.
 		p.tamperWith(func(resp *kmsg.FetchResponse) {
 			if len(resp.Topics) > 0 && resp.Topics[0].Partitions[0].ErrorCode != 0 {
 				t.Errorf("error %d, although the leader knows the new epoch", resp.Topics[0].Partitions[0].ErrorCode)
 			}
 		})
+		p.fixture.follower.Tick() // The follower sends a fetch with the new epoch.
+		time.Sleep(farAway)
 		p.commit(0, smallBatch)
 	})
 }

@@ -275,6 +275,7 @@ func TestOnlyARequestOfAnotherAPIHurriesTheWaitingOnes(t *testing.T) {
 		go s.Serve("PLAINTEXT", l)
 		near, far := net.Pipe()
 		l <- far
+		defer near.Close() // Otherwise Close would wait for unanswered requests.
 		c := kit.Over(t, near)
 		req, other := kmsg.NewPtrMetadataRequest(), kmsg.NewPtrApiVersionsRequest()
 		c.Send(req, req)

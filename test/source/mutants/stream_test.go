@@ -11,7 +11,7 @@ var streams = []mutation{
 		"internal/broker/fetch", "TestFollowerOmitsNothingAfterAnAnswerThatItDidNotAppend"},
 	{"apply answers from before a partition was opened", "storage/replica/fetcher/response.go",
 		"return fp.sequence <= seen && (", "return (",
-		"internal/broker/fetch", "TestFollowerOmitsNothingAfterAnAnswerThatItDidNotAppend"},
+		"internal/storage/replica/fetcher", "TestAnswerFromBeforeTheOpeningIsNotAppended"},
 	{"let another request wait behind a stream's fetches", "broker/fetch/stream.go",
 		"s.stream.dueUpTo = s.requestNo", "",
 		"internal/broker/fetch", "TestNothingWaitsBehindTheRequestsOfAStream"},

@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/wire"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -93,4 +95,38 @@ func TestFlushBeforeTheFirstAnswerCommitsNothing(t *testing.T) {
 	if f.most > 0 {
 		t.Error("the follower was given the leader's offsets before the leader had answered")
 	}
+}
+
+// An answer from before the partition was opened may belong to another leader epoch, even if it
+// begins exactly at the end of the log.
+func TestAnswerFromBeforeTheOpeningIsNotAppended(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		pool := inlinePool(DefaultConfig())
+		pool.Add(emptyFollower{topic: "t"}, ident.UUID{})
+		receive := func(newer int, topics ...kmsg.FetchResponseTopic) {
+			resp := &kmsg.FetchResponse{SessionID: 1, Topics: topics}
+			resp.UnknownTags.Set(wire.FetchStreamTag, fetchstream.AppendFrom(fetchstream.AppendResponse(nil, newer, 0), 0))
+			if err := pool.Machine(1).Received(resp, time.Time{}.Add(30*time.Millisecond)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		nextFetch(t, pool)
+		receive(0)
+		nextFetch(t, pool)
+		nextFetch(t, pool)
+		f := &slowFollower{Follower: emptyFollower{topic: "t"}}
+		pool.Add(f, ident.UUID{})
+		nextFetch(t, pool) // This fetch opens the partition for the new follower.
+		answer := kmsg.NewFetchResponseTopicPartition()
+		answer.RecordBatches = []byte("records")
+		topic := kmsg.FetchResponseTopic{Topic: "t", Partitions: []kmsg.FetchResponseTopicPartition{answer}}
+		receive(0, topic)
+		if f.most > 0 {
+			t.Error("an answer from before the opening is appended")
+		}
+		receive(1, topic)
+		if f.most == 0 {
+			t.Error("an answer is ignored although the leader has seen the opening")
+		}
+	})
 }
