@@ -11,6 +11,7 @@ import (
 	"gregor/internal/auth/audit/change"
 	"gregor/internal/auth/token"
 	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
 
@@ -126,7 +127,7 @@ func (n *node) isRoutine(r *server.Request) bool {
 		// Markers from a transaction coordinator are not audited. The coordinators of gregor and
 		// Apache Kafka are recognized by their client ids. Any client can fake a client id, so the
 		// principal must also have the ClusterAction permission.
-		coordinator := strings.HasPrefix(r.ClientID, "broker-") &&
+		coordinator := strings.HasPrefix(r.ClientID, peer.BrokerClientPrefix) &&
 			(strings.HasSuffix(r.ClientID, "-transactions") || strings.HasSuffix(r.ClientID, "-txn-marker-sender"))
 		return coordinator && n.caller(r).SeesCluster(toAct)
 	}

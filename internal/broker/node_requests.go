@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"gregor/internal/broker/response"
+	"gregor/internal/network/peer"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/wire"
 
@@ -30,8 +31,7 @@ func (n *node) looksLikeNode(h wire.RequestHeader) bool {
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
 		return true
 	case kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch:
-		// The followers of Apache Kafka have this prefix too.
-		return !n.isBroker || strings.HasPrefix(h.ClientID, "broker-")
+		return !n.isBroker || strings.HasPrefix(h.ClientID, peer.BrokerClientPrefix)
 	case kmsg.AddPartitionsToTxn:
 		return h.Version > response.LastProducerVersion
 	case kmsg.Envelope: // it carries a client's request

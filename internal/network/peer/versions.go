@@ -19,6 +19,10 @@ const FirstPrivateKey = 26000
 // SoftwareName is the client software name in ApiVersions requests between nodes (KIP-511).
 const SoftwareName = "gregor-node"
 
+// BrokerClientPrefix begins the client id with which a broker connects to another, as in Apache
+// Kafka.
+const BrokerClientPrefix = "broker-"
+
 const softwareVersion = "4.4.0"
 
 // GregorTag is an empty tagged field by which an ApiVersions response tells another node that it

@@ -54,6 +54,6 @@ func (d Dialer) connect(ctx context.Context, id int32, purpose string, o peer.Op
 	}
 	o.Addr = addr
 	o.Dial = d.Dial
-	o.ClientID = fmt.Sprintf("broker-%d-%s", d.NodeID, purpose)
+	o.ClientID = fmt.Sprintf("%s%d-%s", peer.BrokerClientPrefix, d.NodeID, purpose)
 	return peer.DialNode(ctx, d.ClusterID, id, o)
 }
