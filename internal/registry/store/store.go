@@ -158,39 +158,29 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	if age < lease {
 		return v.state, nil
 	}
-	// The read that is running may be too old, so wait for it and for the next one. Each gets the
-	// whole outageTimeout, because a distant leader needs more than that for both.
-	begun := s.rounds.Load()
-	wake.Up(s.wanted)
-	for {
-		v = s.view.Load()
-		if v.round > begun || !s.awaitReplacement(ctx, v) {
-			return s.view.Load().state, nil
-		}
-	}
+	_, _ = s.awaitView(ctx, s.outage) // on failure, fall back to the last known state
+	return s.view.Load().state, nil
 }
 
-// awaitReplacement waits until a read of the schemas topic replaces v. It returns false if reading
-// fails or hangs for outageTimeout.
-func (s *Store) awaitReplacement(ctx context.Context, v *view) bool {
+// outage returns a channel that fires when reading has failed or hung for outageTimeout.
+func (s *Store) outage() <-chan time.Time {
 	timeout := outageTimeout
 	if pending := s.pending.Load(); pending != nil {
 		timeout -= time.Since(pending.since)
 	}
-	select {
-	case <-v.replaced:
-		return true
-	case <-time.After(timeout):
-	case <-s.ctx.Done():
-	case <-ctx.Done():
-	}
-	return false
+	return time.After(timeout)
 }
 
 // nextView requests a fresh read of the schemas topic, and waits for the resulting state. A read
 // that is already running is not enough, because it may miss a write that was acknowledged just
 // before this call.
 func (s *Store) nextView(ctx context.Context) (view, error) {
+	return s.awaitView(ctx, func() <-chan time.Time { return nil })
+}
+
+// awaitView is nextView with a time limit. The running read and the fresh one each get their own
+// limit, because a distant leader needs a round trip for each.
+func (s *Store) awaitView(ctx context.Context, limit func() <-chan time.Time) (view, error) {
 	begun := s.rounds.Load()
 	s.Start()
 	wake.Up(s.wanted)
@@ -203,6 +193,8 @@ func (s *Store) nextView(ctx context.Context) (view, error) {
 		case <-v.replaced:
 		case <-s.ctx.Done():
 			return view{}, errClosed
+		case <-limit():
+			return view{}, s.whyNoView()
 		case <-ctx.Done():
 			return view{}, s.whyNoView()
 		}
