@@ -26,7 +26,7 @@ func stopLocalPacing(c *net.TCPConn) {
 	})
 }
 
-// shortestRoundTrip returns what the kernel has measured since the handshake, or 0 if it is unknown.
+// shortestRoundTrip returns what the kernel has measured so far, or 0 if it has measured nothing.
 func shortestRoundTrip(fd int) time.Duration {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {
