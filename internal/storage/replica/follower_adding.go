@@ -98,7 +98,12 @@ func (f *follower) startSync(offset int64) {
 	}
 	// The workers limit the flushes that run at once. Each occupies a thread, and the fetcher would
 	// have to wait for a processor behind thousands of them.
-	m.workers.runInBackground(laneKey{f.p.dir(), joinJob}, flush)
+	// A short flush has its own queue, so that it does not wait for the whole logs of others.
+	kind := joinJob
+	if isRepeated || offset == l.StartOffset() {
+		kind = shortJoinJob
+	}
+	m.workers.runInBackground(laneKey{f.p.dir(), kind}, flush)
 }
 
 func (f *follower) noteSyncTime(took time.Duration) {

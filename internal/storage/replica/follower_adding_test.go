@@ -198,7 +198,7 @@ func TestWaitForAWorkerCountsAsASlowSync(t *testing.T) {
 		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
 		p := d.partition("t", 0)
 		for range workersPerLane {
-			d.manager.workers.runInBackground(laneKey{p.dir(), joinJob}, func() { time.Sleep(d.manager.lag()) })
+			d.manager.workers.runInBackground(laneKey{p.dir(), shortJoinJob}, func() { time.Sleep(d.manager.lag()) })
 		}
 		f := &follower{p: p, log: p.Log()}
 		f.joinSync.hasSynced = true
@@ -209,6 +209,34 @@ func TestWaitForAWorkerCountsAsASlowSync(t *testing.T) {
 			t.Errorf("%d slow syncs are counted, want 1", got)
 		}
 	})
+}
+
+// In a large reassignment the flushes of whole logs can occupy their workers for minutes. An empty
+// replica would copy nothing meanwhile, and one that has caught up would blame its disk.
+func TestShortSyncOfANewReplicaOvertakesWholeLogs(t *testing.T) {
+	for _, hasRecords := range []bool{false, true} {
+		withDirs(t, func(d *manyDirs) {
+			d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
+			p := d.partition("t", 0)
+			wantErr(t, "skipping ahead", p.Log().TruncateFullyAndStartAt(100), nil)
+			if hasRecords {
+				_, err := p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
+				wantErr(t, "an append", err, nil)
+			}
+			release := make(chan struct{})
+			defer close(release)
+			for range workersPerLane {
+				d.manager.workers.runInBackground(laneKey{p.dir(), joinJob}, func() { <-release })
+			}
+			f := &follower{p: p, log: p.Log()}
+			f.joinSync.hasSynced = hasRecords
+			f.startSync(p.Log().EndOffset())
+			synctest.Wait()
+			if f.joinSync.upTo.Load() != p.Log().EndOffset() {
+				t.Errorf("with records %t: the sync waits for the flushes of other replicas", hasRecords)
+			}
+		})
+	}
 }
 
 func copyLog(t *testing.T, leader, follower *Partition) {

@@ -37,10 +37,11 @@ type laneKey struct {
 type jobKind int8
 
 const (
-	roleJob     jobKind = iota // a plain change of a role
-	filesJob                   // logs are created or deleted
-	followerJob                // a follower truncates or restarts its log
-	joinJob                    // a new replica flushes its log; see joinSync
+	roleJob      jobKind = iota // a plain change of a role
+	filesJob                    // logs are created or deleted
+	followerJob                 // a follower truncates or restarts its log
+	joinJob                     // a new replica flushes its whole log; see joinSync
+	shortJoinJob                // a new replica flushes an empty log, or only its last fetch
 )
 
 type lane struct {
