@@ -132,7 +132,7 @@ func (c *Call) replyOrWait(found *readResult) {
 	case c.maxWait == 0:
 		c.reply(found.answers)
 	default:
-		closeRecords(found.answers)
+		c.discard(found.answers)
 		c.wait(c.maxWait, c.minBytes, nil)
 	}
 }

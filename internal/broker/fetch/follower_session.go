@@ -37,9 +37,16 @@ func offsetsOf(partition *replica.Partition) logOffsets {
 }
 
 // isUrgent reports whether the difference between two states of a log is reason enough for a
-// stream's response. A new log start always is, because DeleteRecords waits for the followers.
-func (c *Call) isUrgent(before, now logOffsets) bool {
-	return now.start != before.start || c.isEager && now.highWatermark != before.highWatermark
+// stream's response. A new log start always is, because DeleteRecords waits for the followers. A
+// throttled follower is out of sync, so no consumer is sent to it, and its high watermark can wait.
+func (c *Call) isUrgent(p *sessionPartition, before, now logOffsets) bool {
+	if now.start != before.start {
+		return true
+	}
+	if !c.isEager || now.highWatermark == before.highWatermark {
+		return false
+	}
+	return p.replica == nil || !p.replica.Throttles(p.session.followerID)
 }
 
 // noteSent decides from where a follower's partition continues after an answer.

@@ -56,7 +56,7 @@ func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBy
 	case !partition.IsReadable(&options):
 		return !partition.CanWait(&options)
 	case p.minBytes <= 1:
-		return true
+		return c.follower == nil || !partition.Throttles(c.follower.ID)
 	}
 	if old := w.tally.Load(); old == nil || old.poll != p {
 		w.tally.CompareAndSwap(old, &tally{poll: p, partition: partition, options: options})

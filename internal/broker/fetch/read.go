@@ -174,6 +174,16 @@ func sizeOfRecords(answers []wire.FetchPartition) (size int) {
 	return size
 }
 
+// discard drops the records of a read that will be repeated.
+func (c *Call) discard(answers []wire.FetchPartition) {
+	for i := range answers {
+		if c.follower != nil && answers[i].Records != nil {
+			c.parts[i].replica.RefundRead(answers[i].Records.Len())
+		}
+	}
+	closeRecords(answers)
+}
+
 func closeRecords(answers []wire.FetchPartition) {
 	for i := range answers {
 		if answers[i].Records != nil {

@@ -83,7 +83,7 @@ func (p *sessionPartition) ends(parked *poll) bool {
 	switch {
 	case p.replica == nil || p.awaitsPosition:
 		return false
-	case p.session.stream != nil && parked.call.isUrgent(p.offsetsRead, offsetsOf(p.replica)):
+	case p.session.stream != nil && parked.call.isUrgent(p, p.offsetsRead, offsetsOf(p.replica)):
 		return true
 	case p.throttled:
 		return false

@@ -30,7 +30,7 @@ func (c *Call) readSession() readResult {
 		if found.ready || unread == 0 {
 			return found
 		}
-		closeRecords(found.answers)
+		c.discard(found.answers)
 	}
 }
 
@@ -126,7 +126,7 @@ func (c *Call) hasUrgentOffsets(p *sessionPartition, answer *wire.FetchPartition
 		return false // The follower may react to each answer with a new position, even without records.
 	}
 	sent := logOffsets{p.logStartOffset, p.highWatermark}
-	return !p.offsetsSent || c.isUrgent(sent, logOffsets{answer.LogStartOffset, answer.HighWatermark})
+	return !p.offsetsSent || c.isUrgent(p, sent, logOffsets{answer.LogStartOffset, answer.HighWatermark})
 }
 
 // keep decides when a fetch session next reads a partition that it has just read:

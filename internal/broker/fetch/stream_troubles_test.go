@@ -9,6 +9,7 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -81,6 +82,53 @@ func TestThrottledPartitionIsNotReadForEachResponse(t *testing.T) {
 			t.Errorf("%d reads in a second, want 50 for each throttled partition, and one for each response", got)
 		}
 	})
+}
+
+func TestAppendToAThrottledPartitionCausesNoResponse(t *testing.T) {
+	for _, lacksStreams := range []bool{false, true} {
+		kit.Bubble(t, func(t *testing.T) {
+			p := newPair(t, pairOptions{roundTrip: farAway, isr: []int32{1}, leader: closedThrottle(), lacksStreams: lacksStreams})
+			p.publish(&metadata.FenceBrokerRecord{ID: testFollower, Epoch: followerEpoch})
+			p.write(0, largeBatch)
+			time.Sleep(time.Second)
+			before, _ := p.traffic()
+			for range 1000 {
+				p.write(0, smallBatch)
+				time.Sleep(time.Millisecond)
+			}
+			if after, _ := p.traffic(); after-before > 10 {
+				t.Errorf("without a stream %t: %d empty responses in a second", lacksStreams, after-before)
+			}
+		})
+	}
+}
+
+// A read below replica.fetch.min.bytes is dropped, and repeated after the long poll.
+func TestThrottleCountsOnlyRecordsThatAreSent(t *testing.T) {
+	const limit, seconds = 10_000, 60
+	for _, lacksStreams := range []bool{false, true} {
+		kit.Bubble(t, func(t *testing.T) {
+			rates := replica.DefaultRates()
+			rates.Leader = limit
+			o := pairOptions{roundTrip: farAway, isr: []int32{1}, leader: closedThrottle(), lacksStreams: lacksStreams}
+			o.leader.Rates = func() replica.Rates { return rates }
+			o.follower.Fetching = func() fetcher.Config {
+				c := fetcher.DefaultConfig()
+				c.PartitionMax = int32(len(largeBatch))
+				c.MinBytes = 5 * c.PartitionMax
+				return c
+			}
+			p := newPair(t, o)
+			p.publish(&metadata.FenceBrokerRecord{ID: testFollower, Epoch: followerEpoch})
+			for range 200 {
+				p.write(0, largeBatch)
+			}
+			time.Sleep(seconds * time.Second)
+			if _, bytes := p.traffic(); bytes/seconds < limit*8/10 || bytes/seconds > limit*12/10 {
+				t.Errorf("without a stream %t: %d bytes in a second, want about %d", lacksStreams, bytes/seconds, limit)
+			}
+		})
+	}
 }
 
 // The follower lacks a segment, and the leader's throttle answers without records.

@@ -203,7 +203,7 @@ func (ld *leader) readForFollower(o *ReadOptions, limit int64, res *ReadResult) 
 		res.Slice.Close()
 		return err
 	}
-	ld.countSent(res.Slice.Len())
+	ld.p.countSent(res.Slice.Len())
 	return nil
 }
 
@@ -241,7 +241,7 @@ func (p *Partition) Available(o *ReadOptions) int64 {
 // Measure returns how many bytes are available to a Read, using [log.Gauge.Measure]. It returns 0
 // for a throttled follower.
 func (p *Partition) Measure(g *log.Gauge, o *ReadOptions, mayBlock bool) (bytes int64, ok bool) {
-	if ld := p.role.Load().leader; o.Replica != nil && ld != nil && ld.throttlesRead(o.Replica.ID) {
+	if o.Replica != nil && p.Throttles(o.Replica.ID) {
 		return 0, true
 	}
 	l, limit := p.readable(o)

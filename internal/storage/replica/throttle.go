@@ -146,14 +146,22 @@ func (ld *leader) throttlesRead(follower int32) bool {
 	return !slices.Contains(ld.isr, follower)
 }
 
-// countSent charges the bytes sent to a follower to the leader's replication quota, if the
-// partition is throttled.
-func (ld *leader) countSent(bytes int) {
-	p := ld.p
-	if c := p.config.Load(); bytes > 0 && c != nil && c.LeaderThrottled.has(p.index) {
+// Throttles reports whether this replica is the leader, and would hold back a follower's fetch now.
+func (p *Partition) Throttles(follower int32) bool {
+	ld := p.role.Load().leader
+	return ld != nil && ld.throttlesRead(follower)
+}
+
+// countSent charges the bytes read for a follower to the leader's replication quota, if the
+// partition is throttled. It charges at the read, so that the limit also holds within one response.
+func (p *Partition) countSent(bytes int) {
+	if c := p.config.Load(); bytes != 0 && c != nil && c.LeaderThrottled.has(p.index) {
 		p.manager.throttles.leader.record(bytes, p.manager.now())
 	}
 }
+
+// RefundRead takes back the charge for bytes that were read for a follower, but are not sent.
+func (p *Partition) RefundRead(bytes int) { p.countSent(-bytes) }
 
 // maxThrottlePause caps the pause of a throttled follower or move, so that a raised limit soon
 // takes effect.

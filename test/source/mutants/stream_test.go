@@ -55,7 +55,7 @@ var streams = []mutation{
 		"c.hurryWaiting != nil && h.Key != c.waitingKey", "false",
 		"internal/network/server", "TestOnlyARequestOfAnotherAPIHurriesTheWaitingOnes"},
 	{"keep a high watermark back", "broker/fetch/follower_session.go",
-		" || c.isEager && now.highWatermark != before.highWatermark", "",
+		"if !c.isEager || now.highWatermark == before.highWatermark {", "if true {",
 		"internal/broker/fetch", "TestFollowerLearnsOfACommitAtOnce"},
 	{"adopt a high watermark before the leader has answered", "storage/replica/fetcher/machine.go",
 		" || !fp.isPrefix", "",
