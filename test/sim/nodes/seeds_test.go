@@ -163,6 +163,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	// A broker was cut off from the network while it ran automatic balancing, and another broker
 	// ended that run. The first broker later resumed the run from its stale in-memory state.
 	checkSeed(t, 774558205799, Options{})
+	// A broker was cut off while its replicas were replaced. On its return it counted that outage
+	// twice, and so waited twice as long for new replicas.
+	checkSeed(t, 831107596734, Options{})
 	// After gregor recover, voters rejected each other. Each still required a metadata batch that
 	// it had seen before the recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})

@@ -69,6 +69,9 @@ type Controller struct {
 	Epoch int32
 }
 
+// neverObserved is the epoch of a broker until its first observation.
+const neverObserved = -2
+
 // broker extends Broker with the history that this process has observed.
 type broker struct {
 	Broker
@@ -108,7 +111,7 @@ func (p *Policy) Observe(nowMs int64, o Observation) {
 	for i, now := range o.Brokers {
 		b := p.broker(now.ID)
 		if b == nil {
-			b = &broker{Broker: Broker{ID: now.ID, Epoch: -2}}
+			b = &broker{Broker: Broker{ID: now.ID, Epoch: neverObserved}}
 		}
 		if b.Epoch != now.Epoch || b.Down != now.Down {
 			b.sinceMs = nowMs
@@ -140,6 +143,10 @@ func (b *broker) observe(now Broker, share int) {
 		isNews := now.Replaced > b.replacements
 		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
 		b.replacements = now.Replaced
+		// If the count rises while the broker is down, another broker has counted this outage. The
+		// moves that this process learns of now or later must not count it again. A count that was
+		// already there at the first observation may belong to an earlier outage.
+		b.replacedNow = b.replacedNow || isNews && now.Down && b.Epoch != neverObserved
 	}
 	b.Broker = now
 	switch {

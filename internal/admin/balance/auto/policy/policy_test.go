@@ -216,6 +216,35 @@ func TestBrokerThatIsBackWaitsAlsoIfItIsResponsibleItself(t *testing.T) {
 	}
 }
 
+// A broker that was cut off learns late that replicas were moved away from a dead broker, which may
+// be the broker itself. By then the responsible broker has stored the count for that outage.
+func TestOutageThatAnotherBrokerHasCountedIsNotCountedAgain(t *testing.T) {
+	for name, learn := range map[string]func(s *story){
+		"together with the moves": func(s *story) { s.brokers[3].Replaced = 1 },
+		"before further moves":    func(s *story) { s.change(4, func(b *Broker) { b.Replaced = 1 }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStory(t, 60, 60, 60, 60)
+			s.stop(4)
+			learn(s)
+			s.move(60, 4, 1)
+			s.start(4)
+			s.waits(deadTime-1, "it must first stay up for 10 min")
+			s.acts(1, Fill, 4)
+		})
+	}
+}
+
+func TestCountOfAnEarlierOutageDoesNotHideTheNextOne(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	s.brokers[3].Replaced = 1
+	s.brokers[3].Down = true
+	s.restartProcess()
+	s.move(60, 4, 1)
+	s.start(4)
+	s.waits(2*deadTime-1, "it must first stay up for 20 min")
+}
+
 func TestFillWaitsForABrokerThatMayBeRestarting(t *testing.T) {
 	s := newStory(t, 80, 80, 80)
 	s.add()
