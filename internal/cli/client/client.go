@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 
@@ -127,15 +128,7 @@ func apiTimeout(props map[string]string) (time.Duration, error) {
 }
 
 func Duration(props map[string]string, key string, fallback time.Duration) (time.Duration, error) {
-	v, ok := props[key]
-	if !ok {
-		return fallback, nil
-	}
-	ms, err := strconv.ParseInt(strings.TrimSpace(v), 10, 32)
-	if err != nil || ms < 0 {
-		return 0, fmt.Errorf("%s is %q, but must be a number of milliseconds from 0 to 2147483647", key, v)
-	}
-	return time.Duration(ms) * time.Millisecond, nil
+	return clientconfig.Duration(props, key, fallback)
 }
 
 // New creates a client from Kafka's client properties, which opts override. The client connects
@@ -163,7 +156,7 @@ func newWith(io tool.IO, dial *dialer, bootstrap string, props map[string]string
 	if err != nil {
 		return nil, err
 	}
-	if err := checkProtection(props); err != nil {
+	if err := clientconfig.CheckProtection(props); err != nil {
 		return nil, err
 	}
 	props, err = WithJava(props, config.ClientUses(props))

@@ -2,23 +2,20 @@ package client
 
 import (
 	"context"
-	"fmt"
+	"net"
+
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/sasl"
-	"net"
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 )
 
 // withKerberos logs in with GSSAPI.
 func withKerberos(props map[string]string) (kgosasl.Mechanism, error) {
-	modules, _, err := modules(props)
+	tickets, err := clientconfig.Initiator(props)
 	if err != nil {
 		return nil, err
-	}
-	tickets, err := kerberos.NewInitiator(func(name string) string { return props[name] }, modules)
-	if err != nil {
-		return nil, fmt.Errorf("sasl.mechanism is GSSAPI (its default), but %w", err)
 	}
 	return gssapi{tickets}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
 )
@@ -50,7 +51,7 @@ func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := credentials(props)
+		c, err := clientconfig.Credentials(props)
 		if err != nil {
 			if !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "opensesame") {
 				t.Errorf("%v: %v, want %s", test.props, err, test.want)

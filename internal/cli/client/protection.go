@@ -3,97 +3,33 @@ package client
 import (
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"gregor/internal/auth/oauth"
-	"gregor/internal/auth/sasl"
-	"gregor/internal/config"
-
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/auth/clientconfig"
 )
-
-// The tools either apply a client's security setting or refuse to run. Like Kafka's clients, they
-// make two exceptions: they ignore unknown settings, and the settings of a protocol that
-// security.protocol does not enable. Both cases cause a warning.
-
-// checkProtection returns an error for security settings that the tools cannot apply.
-func checkProtection(props map[string]string) error {
-	useTLS, useSASL, err := protocol(props)
-	if err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(props)) {
-		if !isOfProtocol(name, useTLS, useSASL) {
-			continue
-		}
-		if err := config.CheckPlaceholder(props, name); err != nil {
-			return err
-		}
-		if err := config.CheckImplementation(name, props[name]); err != nil {
-			return err
-		}
-		if err := checkClass(props, name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// isOfProtocol reports whether name is a TLS setting and TLS is in use, or a SASL setting and SASL
-// is in use.
-func isOfProtocol(name string, useTLS, useSASL bool) bool {
-	return useTLS && strings.HasPrefix(name, "ssl.") || useSASL && strings.HasPrefix(name, "sasl.") ||
-		(useTLS || useSASL) && name == "security.providers"
-}
-
-func checkClass(props map[string]string, name string) error {
-	text := strings.TrimSpace(props[name])
-	k := config.Lookup(config.ScopeBroker, name)
-	if k == nil || text == "" || k.IsBuiltIn(text) {
-		return nil
-	}
-	if name == oauth.LoginHandler && props["sasl.mechanism"] != sasl.OAuthBearer && !oauth.IsKnown(name, text) {
-		return fmt.Errorf(
-			"%s=%s is not supported, because this program cannot load Java classes; remove it to log in with what the login configuration has",
-			name, text)
-	}
-	if k.Status != config.Refused || strings.HasPrefix(name, "sasl.oauthbearer.") && props["sasl.mechanism"] != sasl.OAuthBearer {
-		return nil
-	}
-	return fmt.Errorf("%s is not supported: %s", name, k.Why)
-}
 
 // warnUnused warns about security settings that have no effect, without printing their values. The
 // warning about TLS settings is postponed until a broker has answered in plaintext. The returned
 // hook prints it, so the caller must install the hook in the Kafka client.
 func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 	later := &unencrypted{log: log}
-	useTLS, useSASL, err := protocol(props)
+	useTLS, _, err := clientconfig.Protocol(props)
 	if err != nil || log == nil {
 		return later
 	}
-	var unknown, withoutSASL []string
-	for _, name := range slices.Sorted(maps.Keys(props)) {
-		family, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(name)), ".")
-		family, _, _ = strings.Cut(family, "_")
-		switch {
-		case family != "ssl" && family != "sasl" && family != "security", name == "security.protocol":
-		case props[name] == "":
-			if name == "ssl.truststore.location" && useTLS && props["ssl.truststore.certificates"] == "" {
-				fmt.Fprintf(log, "WARN %s is empty, so the default authorities are trusted.\n", name)
-			}
-		case config.Lookup(config.ScopeBroker, name) == nil && !config.IsJava(name) &&
-			name != "sasl.mechanism" && name != "sasl.oauthbearer.header.urlencode":
-			unknown = append(unknown, fmt.Sprintf("%q", name))
-		case family == "ssl" && !useTLS:
-			later.unused = append(later.unused, name)
-		case family == "sasl" && !useSASL:
-			withoutSASL = append(withoutSASL, name)
-		}
+	location, set := props["ssl.truststore.location"]
+	if useTLS && set && location == "" && props["ssl.truststore.certificates"] == "" {
+		fmt.Fprintln(log, "WARN ssl.truststore.location is empty, so the default authorities are trusted.")
+	}
+	unknown, withoutTLS, withoutSASL := clientconfig.Unused(props)
+	later.unused = withoutTLS
+	for i, name := range unknown {
+		unknown[i] = fmt.Sprintf("%q", name)
 	}
 	if len(unknown) > 0 {
 		fmt.Fprintf(log, "WARN Kafka's clients do not know these settings, so they have no effect: %s\n", strings.Join(unknown, ", "))
