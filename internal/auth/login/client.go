@@ -1,6 +1,7 @@
 package login
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -13,10 +14,12 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/clock"
+	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 	"gregor/internal/protocol/wire"
 
@@ -24,15 +27,39 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrLogin is returned if the other node refuses the login.
+// ErrLogin is returned if the server refuses the login.
 var ErrLogin = errors.New("login failed")
 
-// Client logs this node in to other nodes.
+// Client logs this node in to other nodes, or to the brokers of another cluster.
 type Client struct {
 	mechanism   string
 	credentials sasl.Credentials
 	tokens      *oauth.Source       // set for OAUTHBEARER
 	tickets     *kerberos.Initiator // set for GSSAPI
+	// anyVersion is set if the server may be an old release or another product, which lacks the
+	// latest version of SaslAuthenticate.
+	anyVersion bool
+}
+
+// ClientOf returns a Client for the properties of a Kafka client. See package clientconfig for what
+// the caller must do with them first.
+func ClientOf(props map[string]string) (*Client, error) {
+	c := &Client{mechanism: clientconfig.Mechanism(props), anyVersion: true}
+	var err error
+	switch c.mechanism {
+	case sasl.OAuthBearer:
+		c.tokens, err = clientconfig.TokenSource(props)
+	case sasl.GSSAPI:
+		c.tickets, err = clientconfig.Initiator(props)
+	case sasl.Plain, sasl.ScramSHA256, sasl.ScramSHA512:
+		c.credentials, err = clientconfig.Credentials(props)
+	default:
+		err = fmt.Errorf("sasl.mechanism is %q, which is not supported; use %s", c.mechanism, strings.Join(sasl.Mechanisms, ", "))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // NewClient returns a Client for connections to the named listener of other nodes. It takes the
@@ -104,7 +131,7 @@ func (c *Client) begin(ctx context.Context, host string) (sasl.Client, error) {
 const timeout = 30 * time.Second
 
 // Login logs in over a new connection to host. It returns the session lifetime, or 0 if the session
-// never expires. The error wraps [ErrLogin] if the other node refused. After an error, the caller
+// never expires. The error wraps [ErrLogin] if the server refused. After an error, the caller
 // must close the connection.
 func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session time.Duration, err error) {
 	deadline, ok := ctx.Deadline()
@@ -114,7 +141,7 @@ func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session
 	_ = conn.SetDeadline(deadline)
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	r := &requests{conn: conn, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("login"))}
-	session, err = c.Exchange(ctx, host, func(req kmsg.Request) (kmsg.Response, error) {
+	session, err = c.firstExchange(ctx, host, func(req kmsg.Request) (kmsg.Response, error) {
 		clock.NoteProgress(ctx) // the step before this request has succeeded
 		return r.ask(req)
 	})
@@ -125,11 +152,37 @@ func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session
 	return session, err
 }
 
-// Exchange is like Login, but leaves the I/O to the caller: ask must send a request and wait for
-// its response.
-func (c *Client) Exchange(
-	ctx context.Context, host string, ask func(kmsg.Request) (kmsg.Response, error),
-) (session time.Duration, err error) {
+// asker sends a request, and waits for its response.
+type asker = func(kmsg.Request) (kmsg.Response, error)
+
+// firstExchange logs in on a new connection. If necessary, it first asks for the server's versions.
+func (c *Client) firstExchange(ctx context.Context, host string, ask asker) (time.Duration, error) {
+	if !c.anyVersion {
+		return c.Exchange(ctx, host, ask)
+	}
+	resp, err := ask(kmsg.NewPtrApiVersionsRequest())
+	if err != nil {
+		return 0, err
+	}
+	for _, api := range resp.(*kmsg.ApiVersionsResponse).ApiKeys {
+		if api.ApiKey == kmsg.SASLAuthenticate.Int16() {
+			return c.exchange(ctx, host, min(api.MaxVersion, 2), ask)
+		}
+	}
+	return 0, fmt.Errorf("%w: the server lacks the request SaslAuthenticate, which Apache Kafka has from version 1.0 on", ErrLogin)
+}
+
+// Exchange renews a session. It is like Login, but leaves the I/O to the caller: ask must send a
+// request and wait for its response.
+func (c *Client) Exchange(ctx context.Context, host string, ask asker) (session time.Duration, err error) {
+	if c.anyVersion {
+		return c.exchange(ctx, host, 1, ask) // Each server whose sessions expire has version 1 (KIP-368).
+	}
+	return c.exchange(ctx, host, 2, ask)
+}
+
+// exchange logs in with the given version of SaslAuthenticate.
+func (c *Client) exchange(ctx context.Context, host string, version int16, ask asker) (session time.Duration, err error) {
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, c.mechanism
 	resp, err := ask(hello)
@@ -137,8 +190,10 @@ func (c *Client) Exchange(
 		return 0, err
 	}
 	if h := resp.(*kmsg.SASLHandshakeResponse); h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
-		return 0, fmt.Errorf("%w: the other node does not offer the mechanism %s; it offers %s",
+		return 0, fmt.Errorf("%w: the server does not offer the mechanism %s; it offers %s",
 			ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
+	} else if h.ErrorCode == kerr.IllegalSaslState.Code {
+		return 0, fmt.Errorf("%w: the server expects no login; its listener may not use SASL: %w", ErrLogin, kerr.IllegalSaslState)
 	} else if h.ErrorCode != 0 {
 		return 0, fmt.Errorf("%w: %w", ErrLogin, kerr.ErrorForCode(h.ErrorCode))
 	}
@@ -149,7 +204,7 @@ func (c *Client) Exchange(
 	message, done, err := exchange.Next(nil)
 	for err == nil && message != nil {
 		step := kmsg.NewPtrSASLAuthenticateRequest()
-		step.Version, step.SASLAuthBytes = 2, message
+		step.Version, step.SASLAuthBytes = version, message
 		if resp, err = ask(step); err != nil {
 			return 0, err
 		}
@@ -181,6 +236,9 @@ func (c *Client) user() string {
 // maxResponse is the size of the largest response to a login.
 const maxResponse = 512 << 10
 
+// tlsAlert is how a TLS alert begins, with which a server may answer plaintext.
+var tlsAlert = []byte{21, 3}
+
 // requests is a minimal synchronous Kafka client for the requests of a login.
 type requests struct {
 	conn   net.Conn
@@ -198,12 +256,16 @@ func (r *requests) ask(req kmsg.Request) (kmsg.Response, error) {
 		return nil, err
 	}
 	var head [8]byte // the size, and the correlation id
-	if _, err := io.ReadFull(r.conn, head[:]); err != nil {
+	_, err = io.ReadFull(r.conn, head[:])
+	if bytes.HasPrefix(head[:], tlsAlert) {
+		return nil, fmt.Errorf("%w: the server expects TLS at this port; use the protocol SASL_SSL, or another port", ErrLogin)
+	}
+	if err != nil {
 		return nil, unanswered(err)
 	}
 	size := int32(binary.BigEndian.Uint32(head[:4]))
 	if size < 4 || size > maxResponse {
-		return nil, fmt.Errorf("%w: the other node does not speak Kafka's protocol", ErrLogin)
+		return nil, fmt.Errorf("%w: the server does not speak Kafka's protocol", ErrLogin)
 	}
 	body := make([]byte, size-4)
 	if _, err := io.ReadFull(r.conn, body); err != nil {
@@ -218,13 +280,13 @@ func (r *requests) ask(req kmsg.Request) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(body)
 }
 
-// unanswered wraps a read error with the likely reason why the other node sent no response.
+// unanswered wraps a read error with the likely reason why the server sent no response.
 func unanswered(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the other node does not answer the login in time: %w", err)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%w: the other node closed the connection; its listener may not use SASL", ErrLogin)
+		return fmt.Errorf("the server does not answer the login in time: %w", err)
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), neterr.IsReset(err):
+		return fmt.Errorf("%w: the server closed the connection; its listener may need TLS, or may not use SASL", ErrLogin)
 	}
 	return err
 }

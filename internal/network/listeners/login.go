@@ -126,7 +126,12 @@ func (s *Set) loggedIn(dial peer.Dialer, l config.Listener) peer.Dialer {
 	if dial == nil {
 		dial = peer.DialTCP
 	}
-	current := s.followNodeLogin(l)
+	return WithLogin(dial, s.followNodeLogin(l))
+}
+
+// WithLogin wraps dial so that each new connection logs in, and is a [peer.Session]. current is
+// called for each login, also when a session is renewed.
+func WithLogin(dial peer.Dialer, current func() (*login.Client, error)) peer.Dialer {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		client, err := current()
 		if err != nil {
