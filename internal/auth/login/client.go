@@ -1,7 +1,6 @@
 package login
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -18,6 +17,7 @@ import (
 	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/auth/tls"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
 	"gregor/internal/config"
@@ -236,9 +236,6 @@ func (c *Client) user() string {
 // maxResponse is the size of the largest response to a login.
 const maxResponse = 512 << 10
 
-// tlsAlert is how a TLS alert begins, with which a server may answer plaintext.
-var tlsAlert = []byte{21, 3}
-
 // requests is a minimal synchronous Kafka client for the requests of a login.
 type requests struct {
 	conn   net.Conn
@@ -257,7 +254,7 @@ func (r *requests) ask(req kmsg.Request) (kmsg.Response, error) {
 	}
 	var head [8]byte // the size, and the correlation id
 	_, err = io.ReadFull(r.conn, head[:])
-	if bytes.HasPrefix(head[:], tlsAlert) {
+	if tls.IsAlert(head[:]) {
 		return nil, fmt.Errorf("%w: the server expects TLS at this port; use the protocol SASL_SSL, or another port", ErrLogin)
 	}
 	if err != nil {

@@ -94,6 +94,10 @@ func explain(err error) string {
 	return err.Error()
 }
 
+// IsAlert reports whether the first bytes from a server are a TLS alert, with which it may answer a
+// request in plaintext.
+func IsAlert(first []byte) bool { return len(first) >= 2 && first[0] == 21 && first[1] == 3 }
+
 // explainAlert adds the likely cause to a server's alert about the client's certificate. An alert
 // carries no details, so the cause is inferred from the client's own keys. Other errors are
 // returned unchanged.

@@ -1,13 +1,17 @@
 package source
 
 import (
+	"context"
 	"errors"
+	"io"
 	"log/slog"
+	"net"
 	"strings"
 
 	"gregor/internal/auth/clientconfig"
 	"gregor/internal/auth/login"
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/neterr"
 	"gregor/internal/config"
 	"gregor/internal/network/listeners"
 	"gregor/internal/network/peer"
@@ -25,6 +29,9 @@ func Dialer(props map[string]string, plain peer.Dialer, log *slog.Logger) (peer.
 		dial = peer.DialTCP
 	}
 	useTLS, useSASL, _ := clientconfig.Protocol(props)
+	if !useTLS && !useSASL {
+		return explainingTLS(dial), nil
+	}
 	if useTLS {
 		client, err := tls.NewLoggingClient(tls.Properties(props), log)
 		if err != nil {
@@ -40,6 +47,36 @@ func Dialer(props map[string]string, plain peer.Dialer, log *slog.Logger) (peer.
 		dial = listeners.WithLogin(dial, func() (*login.Client, error) { return client, nil })
 	}
 	return dial, nil
+}
+
+// explainingTLS wraps a dialer of plaintext connections, so that they explain a port with TLS.
+func explainingTLS(dial peer.Dialer) peer.Dialer {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return &plaintextConn{Conn: conn}, nil
+	}
+}
+
+// plaintextConn recognizes a port with TLS, which answers the first request with an alert or not at
+// all.
+type plaintextConn struct {
+	net.Conn
+	hasAnswered bool
+}
+
+func (c *plaintextConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.hasAnswered {
+		return n, err
+	}
+	if tls.IsAlert(b[:n]) || n == 0 && (errors.Is(err, io.EOF) || neterr.IsReset(err)) {
+		return 0, errors.New("the server closed the connection at once; if this port uses TLS, set security.protocol to SSL or SASL_SSL")
+	}
+	c.hasAnswered = n > 0
+	return n, err
 }
 
 // checkSecurity refuses the security settings that a broker cannot honour.
