@@ -72,6 +72,16 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
+// KeepConnections makes a client of [FromProperties] keep up to n idle connections for a short
+// time, which saves the handshakes with a distant registry. Call it before the first request.
+func (c *Client) KeepConnections(n int) {
+	if t, ok := c.options.Transport.(*http.Transport); ok && t.DisableKeepAlives {
+		t.DisableKeepAlives = false
+		t.MaxIdleConnsPerHost = n
+		t.IdleConnTimeout = 15 * time.Second
+	}
+}
+
 // parseNode splits a URL into its credentials and the rest. The error does not quote the URL, which
 // may contain a password. URLs with "?", "#" or an "@" in the path are refused: they result from an
 // unescaped password, whose parts would be mistaken for the host and the path.

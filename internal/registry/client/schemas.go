@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"gregor/internal/registry/framing"
@@ -60,6 +61,25 @@ func (c *Client) Subjects(ctx context.Context, prefix string, deleted bool) ([]s
 		query.Set("subjectPrefix", prefix)
 	}
 	return ask[[]string](ctx, c, get(query, "subjects"))
+}
+
+// AllSubjects lists the subjects of all contexts, sorted, also if the registry limits the length of
+// a list. Such limits are round numbers, so only a list of that kind costs another request.
+func (c *Client) AllSubjects(ctx context.Context, deleted bool) ([]string, error) {
+	var all []string
+	query := flag("deleted", deleted)
+	for {
+		page, err := ask[[]string](ctx, c, get(query, "subjects"))
+		if err != nil {
+			return nil, err
+		}
+		before := len(all)
+		all = slices.Compact(slices.Sorted(slices.Values(append(all, page...))))
+		if len(all) == before || len(page)%1000 != 0 {
+			return all, nil
+		}
+		query.Set("offset", strconv.Itoa(len(all)))
+	}
 }
 
 // Versions lists the version numbers of a subject. If deleted is true, it includes soft-deleted

@@ -5,16 +5,26 @@ import (
 	"net/http"
 )
 
+type levelBody struct {
+	Level string `json:"compatibilityLevel"`
+}
+
 // Level returns the effective compatibility level of a subject, or of the whole registry if subject
 // is empty.
 func (c *Client) Level(ctx context.Context, subject string) (string, error) {
-	type config struct {
-		Level string `json:"compatibilityLevel"`
-	}
-	answer, err := ask[config](ctx, c, get(flag("defaultToGlobal", true), settingPath("config", subject)...))
+	answer, err := ask[levelBody](ctx, c, get(flag("defaultToGlobal", true), settingPath("config", subject)...))
 	// Some registries ignore defaultToGlobal, so ask for the global level explicitly.
 	if subject != "" && (IsNotFound(err) || err == nil && answer.Level == "") {
 		return c.Level(ctx, "")
+	}
+	return answer.Level, err
+}
+
+// OwnLevel returns the compatibility level that is set on the subject itself, or "".
+func (c *Client) OwnLevel(ctx context.Context, subject string) (string, error) {
+	answer, err := ask[levelBody](ctx, c, get(nil, "config", subject))
+	if IsNotFound(err) {
+		return "", nil
 	}
 	return answer.Level, err
 }
