@@ -763,3 +763,35 @@ groups:
           summary: "{{ $labels.instance }}: Clients are refused because they use old request versions."
           description: "Upgrade their libraries, or set old.clients.enable=true."
           manual: docs/reference/problems.md#old_client_refused
+      - alert: MirrorStalled
+        expr: gregor_problems{kind="mirror_stalled"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A mirrored partition gets no records from its source, so a failover would lose more and more of them."
+          description: "Remove the cause that the detail names; the mirror tries again by itself, and gregor mirror status shows all partitions. If the source is gone for good, gregor mirror failover opens the topics."
+          manual: docs/reference/problems.md#mirror_stalled
+      - alert: MirrorMissedRecords
+        expr: gregor_problems{kind="mirror_missed_records"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Within the last hour, the source of a mirror has deleted records before they were copied."
+          description: "The copy goes on after these records, which neither cluster has any more. Raise the retention at the source, or the rate of the mirror, and keep its pauses short."
+          manual: docs/reference/problems.md#mirror_missed_records
+      - alert: MirrorIncomplete
+        expr: gregor_problems{kind="mirror_incomplete"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A mirror cannot copy new topics, settings, ACLs, schemas or the offsets of groups."
+          description: "Remove the cause that the detail names; the mirror tries again every few seconds."
+          manual: docs/reference/problems.md#mirror_incomplete
+      - alert: MirrorSkips
+        expr: gregor_problems{kind="mirror_skips"} > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A mirror leaves out a topic, a group, a setting or the ACLs."
+          description: "The detail says what is left out, and why. Correct that, or narrow the mirror with gregor mirror update."
+          manual: docs/reference/problems.md#mirror_skips

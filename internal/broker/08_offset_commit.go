@@ -71,7 +71,19 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 		reply(b.commitToZooKeeper(r, req))
 		return
 	}
-	b.groups.OffsetCommit(groupCaller(r), req, reply)
+	from := groupCaller(r)
+	if mirror := metadata.MirrorIn(&req.UnknownTags); mirror != "" {
+		var follow bool
+		from.MirroredSinceMs, follow = followingSince(image, mirror, known)
+		if !follow {
+			for _, p := range unanswered {
+				p.ErrorCode = kerr.PolicyViolation.Code
+			}
+			r.Reply(resp)
+			return
+		}
+	}
+	b.groups.OffsetCommit(from, req, reply)
 }
 
 // groupTopic looks up a topic that a group request names by id or by name. It returns an error if

@@ -110,6 +110,7 @@ func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestRes
 //   - props: the complete dynamic configuration after the change
 //   - named: the keys that the request changes
 func (n *node) checkBrokerProps(name string, props map[string]string, named map[string]bool) error {
+	props = config.WithoutMirrors(props) // The controller checks these.
 	// A broker accepts changes only for its own id, whereas a controller accepts them for any
 	// broker.
 	if name != "" && n.isBroker {

@@ -15,7 +15,7 @@ import (
 )
 
 // DescribeCluster: versions 0-2 (KIP-700, KIP-919 endpoint type, KIP-1073 fenced brokers).
-func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
+func (b *Broker) describeCluster(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeClusterRequest)
 	if b.describeNodes(r) {
 		return
@@ -55,6 +55,9 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	}
 	if trash.AsksForList(req) {
 		b.listTrash(r, resp)
+	}
+	if b.answerAboutMirrors(ctx, r, resp) {
+		return
 	}
 	if refusal.IsAsked(req) {
 		b.answerOnWorker(r, func() kmsg.Response {

@@ -122,6 +122,11 @@ func (b *Broker) createAutomatically(
 func (n *node) isRoutine(r *server.Request) bool {
 	switch req := r.Body.(type) {
 	case *kmsg.OffsetCommitRequest:
+		// A mirror repeats its commits every few seconds. Any client can claim to be one, so the
+		// principal must also have the permission of brokers.
+		if metadata.MirrorIn(&req.UnknownTags) != "" {
+			return n.caller(r).SeesCluster(toAct)
+		}
 		return req.Generation >= 0 || r.Conn.State.(*connState).commits.isRoutine(req.Group, n.now())
 	case *kmsg.WriteTxnMarkersRequest:
 		// Markers from a transaction coordinator are not audited. The coordinators of gregor and

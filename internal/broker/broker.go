@@ -45,6 +45,7 @@ type Options struct {
 	Txns       *txn.Service
 	Shares     *share.Manager
 	Private    []PrivateAPI
+	Mirrors    Mirrors // nil: questions about mirrors are not answered
 	// RegistryClients is nil if the broker serves no schema registries of other processes.
 	RegistryClients RegistryClients
 	// Validator checks the records that are produced to topics with schema validation.
@@ -102,6 +103,7 @@ type Broker struct {
 	txns     *txn.Service
 	shares   *share.Manager
 	problems *health.Board
+	mirrors  Mirrors
 
 	validator    Validator
 	schemasTopic func(name string) kmsg.CreateTopicsRequestTopic
@@ -146,6 +148,7 @@ func New(o Options) *Broker {
 	b.fencing.nodeID, b.fencing.published = o.NodeID, o.Image
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
+	b.mirrors = o.Mirrors
 	b.tellSettings = o.TellSettings
 	b.tellLeaving = o.TellLeaving
 	b.activeController = o.ActiveController

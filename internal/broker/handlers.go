@@ -117,18 +117,18 @@ func (n *node) apis() []api {
 			authorize.Everybody, change.None},
 		// KIP-464, KIP-525, KIP-516
 		{server.API{Key: kmsg.CreateTopics, Min: 2, Max: 7, Old: true, Serve: n.forward, Enveloped: true},
-			authorize.OnNewTopics, change.NewTopics},
+			authorize.All(authorize.OnMirrors, authorize.OnNewTopics), change.NewTopics},
 		{server.API{Key: kmsg.DeleteTopics, Min: 1, Max: 6, Old: true, Serve: n.deleteTopics, Enveloped: true},
 			authorize.OnDeletedTopics, change.DeletedTopics},
 		{server.API{Key: kmsg.DescribeConfigs, Min: 1, Max: 4, Old: true, Serve: n.describeConfigs},
 			authorize.OnConfigs(toDescribeConfigs), change.None},
 		{server.API{Key: kmsg.AlterConfigs, Min: 0, Max: 2, Serve: n.alterConfigs, Enveloped: true},
-			authorize.OnConfigs(toAlterConfigs), change.AllSettings},
+			authorize.All(authorize.OnMirrors, authorize.OnConfigs(toAlterConfigs)), change.AllSettings},
 		// KIP-195
 		{server.API{Key: kmsg.CreatePartitions, Min: 0, Max: 3, Serve: n.forward, Enveloped: true},
-			authorize.OnTopics(toAlter), change.NewPartitions},
+			authorize.All(authorize.OnMirrors, authorize.OnTopics(toAlter)), change.NewPartitions},
 		{server.API{Key: kmsg.IncrementalAlterConfigs, Min: 0, Max: 1, Serve: n.incrementalAlterConfigs, Enveloped: true},
-			authorize.OnConfigs(toAlterConfigs), change.Settings},
+			authorize.All(authorize.OnMirrors, authorize.OnConfigs(toAlterConfigs)), change.Settings},
 		// KIP-183, KIP-460
 		{server.API{Key: kmsg.ElectLeaders, Min: 0, Max: 2, Serve: n.forward, Enveloped: true},
 			authorize.OnCluster(toAlter), change.Elections},

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/cli/install"
 	"gregor/internal/cli/metashell"
 	"gregor/internal/cli/migrate"
+	"gregor/internal/cli/mirror"
 	"gregor/internal/cli/perf"
 	"gregor/internal/cli/pod"
 	"gregor/internal/cli/profile"
@@ -95,6 +96,7 @@ func Commands() []tool.Command {
 		migrate.Command(),
 		tiered.Command(),
 		trash.Command(),
+		mirror.Command(),
 		profile.Command(),
 		schemas.Command(),
 		cub.Command("cub"),

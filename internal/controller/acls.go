@@ -38,6 +38,9 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 		}
 		made[r] = true
 		r.ID = e.newUUID()
+		if mirror := metadata.MirrorIn(&req.UnknownTags); mirror != "" {
+			r.ID = metadata.MirroredACLID(mirror, &r)
+		}
 		records = append(records, &r)
 	}
 	if len(records) > maxRecordsPerRequest {

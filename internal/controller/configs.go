@@ -37,7 +37,7 @@ func (m *machine) alterConfigs(e env, req *kmsg.AlterConfigsRequest) decision {
 			made, err = m.changeConfig(e, pending, resource, next, slices.Collect(maps.Keys(next)))
 			records = append(records, made...)
 		}
-		if len(records) > maxRecordsPerRequest {
+		if changesTooMuch(records) {
 			return decision{reply: failAll(req, errTooManyRecords)}
 		}
 		result := kmsg.NewAlterConfigsResponseResource()
@@ -62,7 +62,7 @@ func (m *machine) incrementalAlterConfigs(e env, req *kmsg.IncrementalAlterConfi
 			made, err = m.alterResource(e, pending, resource, r.Configs)
 			records = append(records, made...)
 		}
-		if len(records) > maxRecordsPerRequest {
+		if changesTooMuch(records) {
 			return decision{reply: failAll(req, errTooManyRecords)}
 		}
 		result := kmsg.NewIncrementalAlterConfigsResponseResource()
@@ -82,10 +82,23 @@ func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, va
 	}
 	m.uncleanElectionsNow(e, records)
 	records = append(records, m.clearELR(records)...)
-	if len(records) > maxRecordsPerRequest {
+	if changesTooMuch(records) {
 		return decision{reply: failAll(req, errTooManyRecords)}
 	}
 	return decision{records: records, reply: resp}
+}
+
+// changesTooMuch reports whether a change of settings has too many records. The new leader epochs
+// of a mirrored topic do not count, or a topic with many partitions could never be opened. Only
+// the size of a batch limits them.
+func changesTooMuch(records []metadata.Record) bool {
+	count := len(records)
+	for i := 0; i < len(records) && count > maxRecordsPerRequest; i++ {
+		if _, isEpoch := records[i].(*metadata.PartitionRecord); isEpoch {
+			count--
+		}
+	}
+	return count > maxRecordsPerRequest
 }
 
 // publishBalancingConfig publishes the balancing settings from the active controller's properties
@@ -158,6 +171,17 @@ func (m *machine) changeConfig(
 			return nil, err
 		}
 	}
+	var ofMirrors []metadata.Record
+	var err *apiError
+	switch resource.Kind {
+	case metadata.TopicConfig:
+		ofMirrors, err = m.applyMirrorChange(e, pending, resource.Name, old, next, named)
+	case metadata.BrokerConfig:
+		ofMirrors, err = m.applyMirrorSettings(e, pending, resource.Name, old, next, named)
+	}
+	if err != nil {
+		return nil, err
+	}
 	if err := m.checkResource(e, resource, next); err != nil {
 		return nil, err
 	}
@@ -177,7 +201,7 @@ func (m *machine) changeConfig(
 	force := map[string]bool{}
 	for _, name := range named {
 		keys[name] = ""
-		force[name] = resource.Kind == metadata.BrokerConfig
+		force[name] = resource.Kind == metadata.BrokerConfig && !config.IsMirrorSetting(name)
 	}
 	var records []metadata.Record
 	for _, name := range sortedNames(keys) {
@@ -198,7 +222,7 @@ func (m *machine) changeConfig(
 	if err := m.acceptUnlessProtected(pending, resource, next, named); err != nil {
 		return nil, err
 	}
-	return records, nil
+	return append(records, ofMirrors...), nil
 }
 
 func configScope(resource metadata.ConfigResource) (config.Scope, *apiError) {
@@ -250,7 +274,7 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 				return refuse(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 			}
 		}
-		checked := config.WithoutProviders(next)
+		checked := config.WithoutProviders(config.WithoutMirrors(next))
 		if resource.Name != "" { // The node that received the request has validated the ports.
 			checked = config.WithoutPorts(checked)
 		}

@@ -26,7 +26,7 @@ func (m *machine) createPartitions(e env, quota *mutationQuota, req *kmsg.Create
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
 			delete(times, t.Topic)
 		} else {
-			made, err = m.addPartitions(e, quota, t)
+			made, err = m.addPartitions(e, quota, t, metadata.MirrorIn(&req.UnknownTags))
 		}
 		if err == nil && len(records)+len(made) > maxRecordsPerRequest {
 			return decision{reply: failAll(req, errTooManyRecords)}
@@ -43,10 +43,17 @@ func (m *machine) createPartitions(e env, quota *mutationQuota, req *kmsg.Create
 	return decision{records: records, reply: resp}
 }
 
-func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, *apiError) {
+// addPartitions grows one topic. mirror is the mirror that has sent the request, or "".
+func (m *machine) addPartitions(
+	e env, quota *mutationQuota, t *kmsg.CreatePartitionsRequestTopic, mirror string,
+) ([]metadata.Record, *apiError) {
 	topic := m.hard.image.Topic(t.Topic)
 	if topic == nil {
 		return nil, &apiError{code: kerr.UnknownTopicOrPartition} // no error message, as in Kafka
+	}
+	mirrored := m.hard.image.Mirrored(t.Topic)
+	if err := checkMirroredGrowth(t.Topic, mirrored, mirror); err != nil {
+		return nil, err
 	}
 	if err := checkRemoteLogGrowth(t.Topic); err != nil {
 		return nil, err
@@ -102,6 +109,7 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 		if err := m.checkStores(kerr.InvalidReplicaAssignment, overrides, p); err != nil {
 			return nil, err
 		}
+		p.LeaderEpoch = mirrored.Epoch()
 		records = append(records, p.Record(topic.ID, id))
 		added = append(added, p)
 	}

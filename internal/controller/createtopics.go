@@ -128,6 +128,9 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	if err := b.checkNewSchemasTopic(t.Topic, len(partitions), configs); err != nil {
 		return err
 	}
+	if err := b.beginMirrored(t.Topic, configs, partitions); err != nil {
+		return err
+	}
 	description, err := b.describe(configs)
 	if err != nil {
 		return err

@@ -55,10 +55,12 @@ func (m *machine) checkProtectionIsHonoured() *apiError {
 type pendingSettings struct {
 	image    *metadata.Image
 	accepted map[metadata.ConfigResource]map[string]string
+	// leftProducerIDs is set once the request has raised the next producer id.
+	leftProducerIDs *bool
 }
 
 func (m *machine) newPendingSettings() pendingSettings {
-	return pendingSettings{image: m.hard.image, accepted: map[metadata.ConfigResource]map[string]string{}}
+	return pendingSettings{image: m.hard.image, accepted: map[metadata.ConfigResource]map[string]string{}, leftProducerIDs: new(bool)}
 }
 
 func (s pendingSettings) of(kind metadata.ConfigKind, name string) map[string]string {

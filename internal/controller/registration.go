@@ -116,6 +116,9 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 	if err != nil {
 		return nil, err
 	}
+	if err := m.checkKnowsMirrors(features); err != nil {
+		return nil, err
+	}
 	r := metadata.NewRegisterBrokerRecord()
 	r.BrokerID, r.IncarnationID, r.Rack, r.Features = req.BrokerID, req.IncarnationID, req.Rack, features
 	for _, l := range req.Listeners {

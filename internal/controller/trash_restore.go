@@ -123,7 +123,7 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 		all.Configs = append(all.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	for _, c := range t.Configs {
-		if c.Name == config.TieredKey || c.Name == metadata.RemoteNameKey || c.Name == metadata.RestoreKey {
+		if c.Name == config.TieredKey || c.Name == metadata.RemoteNameKey || c.Name == metadata.RestoreKey || c.Name == config.MirrorKey {
 			return nil, refuse(kerr.InvalidConfig, "A restore from the trash cannot change %s.", c.Name)
 		}
 		all.Configs = append(all.Configs, c)

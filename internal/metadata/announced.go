@@ -22,7 +22,7 @@ const (
 // NodeFeatures returns the feature names with which a node announces its capabilities and the given
 // settings. They are written to the metadata log, so settings must not contain secrets.
 func NodeFeatures(settings map[string]string) []string {
-	names := []string{ProtectionFeature, TrashFeature}
+	names := []string{ProtectionFeature, TrashFeature, MirrorFeature}
 	for name, value := range settings {
 		names = append(names, SettingFeaturePrefix+name+"="+value)
 	}

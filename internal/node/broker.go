@@ -37,6 +37,7 @@ type brokerParts struct {
 	closeSchemas  func()
 	server        *broker.Broker
 	balancer      *auto.Balancer
+	mirrors       *mirrors
 	ready         chan struct{} // closed when the broker may serve clients
 }
 
@@ -68,6 +69,7 @@ func (n *Node) newRegistration() {
 // newBroker creates the server for clients.
 func (n *Node) newBroker() {
 	n.broker.ready = make(chan struct{})
+	n.newMirrors()
 	n.broker.server = n.plane.NewBroker(broker.Options{
 		ActiveController:     n.plane.Controller().Leader,
 		OtherBroker:          n.broker.shares.settingsLinks.To,
@@ -83,6 +85,7 @@ func (n *Node) newBroker() {
 		Groups:     n.broker.groups,
 		Txns:       n.broker.transactions.Service,
 		Shares:     n.broker.shares.manager,
+		Mirrors:    n.broker.mirrors,
 		Private:    []broker.PrivateAPI{n.appendSchemasAPI()},
 
 		RegistryClients: n.broker.schemasLeader.Serve,

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
 	"gregor/internal/node/interbroker"
 	"gregor/internal/node/settings"
 	"gregor/internal/storage/replica"
@@ -29,7 +30,7 @@ func (n *Node) openTransactions() {
 		NodeID:    n.NodeID(),
 		Live:      n.live,
 		Image:     n.Image(),
-		Links:     func(purpose string) *interbroker.Links { return n.brokerDialer().Links(purpose, n.logs.Part("broker")) },
+		Links:     func(purpose string) *peer.Links { return n.brokerDialer().Links(purpose, n.logs.Part("broker")) },
 		Broker:    func() interbroker.LocalBroker { return n.broker.server },
 		TellTrash: n.tellTrash,
 		WallClock: n.now,
@@ -41,11 +42,11 @@ func (n *Node) openTransactions() {
 type shares struct {
 	coordinator *sharestate.Service
 	manager     *share.Manager
-	links       *interbroker.Links
+	links       *peer.Links
 	// settingsLinks are the connections on which this broker asks other brokers whether they have
 	// applied a group's settings. They are separate from the links field, so that these requests do
 	// not queue behind writes of the share state at a broker that answers in order.
-	settingsLinks *interbroker.Links
+	settingsLinks *peer.Links
 }
 
 func (n *Node) openShares() {

@@ -51,4 +51,5 @@ func (n *Node) watchStorage() {
 	n.problems.Watch(b.shares.manager.ReportProblems)
 	n.problems.Watch(b.server.ReportProblems)
 	n.problems.Watch(n.reportValidation)
+	n.problems.Watch(b.mirrors.ReportProblems)
 }

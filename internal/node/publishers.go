@@ -33,11 +33,13 @@ func (n *Node) openReplicas(ctx context.Context) error {
 	//     because the replica manager makes the coordinators load their partitions. A group
 	//     coordinator that loaded with the previous image would not know a new topic, and would
 	//     treat its offsets as those of a deleted topic.
+	//   - The mirrors come before the replica manager too, which gives them their partitions.
 	//   - Pending transaction markers are sent after the replica manager has made the replicas
 	//     leaders or followers.
 	publishers := inOrder{
 		n.broker.groupSettings,
 		n.broker.transactions,
+		n.broker.mirrors,
 		settings.ReplicaPublisher{NodeID: n.NodeID(), Replicas: n.broker.replicas},
 		&groupPublisher{groups: n.broker.groups},
 		n.broker.transactions.MarkersPublisher(),

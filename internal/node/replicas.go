@@ -35,6 +35,8 @@ func (n *Node) newReplicas() {
 				n.broker.shares.elected(partition, epoch, p)
 			case ident.TransactionsTopic:
 				n.broker.transactions.Elected(partition, epoch, broker.CoordinatorLog(p))
+			default:
+				n.broker.mirrors.Elected(p, epoch)
 			}
 		},
 		OnResign: func(topic string, partition, epoch int32) {
@@ -45,6 +47,8 @@ func (n *Node) newReplicas() {
 				n.broker.shares.coordinator.Resigned(partition, epoch)
 			case ident.TransactionsTopic:
 				n.broker.transactions.Resigned(partition, epoch)
+			default:
+				n.broker.mirrors.Resigned(topic, partition, epoch)
 			}
 		},
 		// The group and share coordinators keep their state across leader epochs. The transaction

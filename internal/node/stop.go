@@ -99,7 +99,7 @@ func (n *Node) closeBroker(s *stopper) error {
 		n.listeners.CloseBroker()
 		return nil
 	}
-	s.do(b.balancer.Close)
+	s.do(b.balancer.Close, b.mirrors.close)
 	s.do(n.tiering.stopWriting)
 	// In a cluster, do the controlled shutdown before closing the server, so that other brokers
 	// take over while this broker still serves clients. A single node has no successor, and a

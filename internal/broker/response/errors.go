@@ -33,6 +33,7 @@ var kafkaErrors = []struct {
 	{err: replica.ErrOffsetNotAvailable, kafka: kerr.OffsetNotAvailable},
 	{err: replica.ErrMovedToTier, kafka: kerr.OffsetMovedToTieredStorage},
 	{err: replica.ErrTierUnavailable, kafka: kerr.KafkaStorageError}, // clients retry, and keep their position
+	{err: replica.ErrMirrored, kafka: kerr.PolicyViolation, withText: true},
 	{err: replica.ErrPolicy, kafka: kerr.PolicyViolation},
 	{err: log.ErrOffsetOutOfRange, kafka: kerr.OffsetOutOfRange},
 	{err: log.ErrDirOffline, kafka: kerr.KafkaStorageError},

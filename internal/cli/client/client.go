@@ -213,6 +213,11 @@ func newWith(io tool.IO, dial *dialer, bootstrap string, props map[string]string
 // ParseBootstrap parses a list of addresses. As in Kafka, each address needs a port.
 func ParseBootstrap(list string) ([]string, error) { return parseSeeds(bootstrapServer, list) }
 
+// ParseAddresses is like ParseBootstrap, for another option.
+func ParseAddresses(option *tool.Flag) ([]string, error) {
+	return parseSeeds("--"+option.Name(), option.Value())
+}
+
 func parseSeeds(option, list string) ([]string, error) {
 	var seeds []string
 	for _, address := range strings.Split(list, ",") {

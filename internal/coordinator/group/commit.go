@@ -21,6 +21,10 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 		m.out.ReplyNow(t, refuseCommit(req, err))
 		return
 	}
+	if c.MirroredSinceMs > 0 && m.hasOwnCommit(req.Group, c.MirroredSinceMs) {
+		m.out.ReplyNow(t, refuseCommit(req, kerr.NonEmptyGroup))
+		return
+	}
 	// Refuse a commit that could overwrite the offset of another topic of the same name. Either
 	// that topic's offset is still to be parked, or the commit's own topic was deleted after the
 	// broker checked the request. The broker checks the client's retry anew.
@@ -49,6 +53,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 			p := &topic.Partitions[j]
 			rt.Partitions[j].Partition = p.Partition
 			o := offset{at: p.Offset, leaderEpoch: p.LeaderEpoch, committedMs: m.wallMs, expiresMs: expiresMs, topicID: topic.TopicID}
+			o.isMirrored = c.MirroredSinceMs > 0
 			if c.Version == 1 && p.Timestamp != -1 { // only this version lets the client set the time
 				o.committedMs = p.Timestamp
 			}

@@ -100,6 +100,9 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 	switch e.keyType {
 	case keyLegacyOffset, keyOffset:
 		m.readTopicID(&e, r)
+		if e.offset != nil {
+			e.offset.isMirrored = isMirrored(r.Headers)
+		}
 		m.applyOffset(position, place{e.group, e.topic, e.partition}, e.offset, r.ProducerID)
 	case keyGroup:
 		m.replaceEpochGroup(e.group)

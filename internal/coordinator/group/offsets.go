@@ -17,6 +17,7 @@ type offset struct {
 	batchEpoch   int32 // the leader epoch in __consumer_offsets of a record that lacks topicID
 	idIsInferred bool  // the offset's record lacks topicID
 	idIsNoted    bool  // a later record has the inferred id; see idNote
+	isMirrored   bool  // a mirror has committed the offset
 	metadata     string
 	committedMs  int64
 	expiresMs    int64    // -1: the retention time of the broker applies

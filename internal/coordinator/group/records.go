@@ -180,6 +180,9 @@ func (c Config) offsetRecord(group, topic string, partition int32, o *offset) co
 	if v.Version < offsetValueVersion {
 		r.Headers = topicIDHeaders(o.topicID)
 	}
+	if o.isMirrored {
+		r.Headers = append(r.Headers, record.Header{Key: mirroredHeader})
+	}
 	r.Value = v.AppendTo(make([]byte, 0, 48+len(o.metadata)))
 	return r
 }

@@ -23,6 +23,10 @@ type Caller struct {
 	// coordinator calls it outside the event loop, and caches the results. They must therefore
 	// depend only on Principal, ClientHost and the ACLs.
 	Sees func(topic string) bool
+
+	// MirroredSinceMs is above 0 if a mirror sends an OffsetCommit. It is the time since which the
+	// topics of the commit have followed their source.
+	MirroredSinceMs int64
 }
 
 // Config contains the broker settings that the group coordinator uses.

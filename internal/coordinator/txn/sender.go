@@ -333,6 +333,11 @@ func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.Write
 			log.Warn(
 				"no transaction marker written: the partition has a later epoch of the producer, so the transaction has already ended there")
 			s.delivered(p)
+		case code == kerr.PolicyViolation.Code:
+			// The topic was reversed, and follows another cluster now. The transaction's records
+			// are set aside, or the marker that the other cluster has written for them is mirrored.
+			log.Info("no transaction marker written: the partition has become the copy of a mirror")
+			s.delivered(p)
 		case code == kerr.UnsupportedForMessageFormat.Code, code == kerr.UnsupportedVersion.Code:
 			log.Warn(
 				"the partition does not support transaction markers; the transaction stays open there and blocks read_committed consumers")

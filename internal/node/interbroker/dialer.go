@@ -8,6 +8,8 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Dialer opens connections to the inter-broker listeners of other brokers.
@@ -41,8 +43,8 @@ func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout t
 
 // Links returns a new set of on-demand connections to all brokers. purpose becomes part of the
 // client id.
-func (d Dialer) Links(purpose string, logger *slog.Logger) *Links {
-	return newLinks(func(ctx context.Context, id int32) (*peer.Conn, error) {
+func (d Dialer) Links(purpose string, logger *slog.Logger) *peer.Links {
+	return peer.NewLinks(func(ctx context.Context, id int32) (*peer.Conn, error) {
 		return d.connect(ctx, id, purpose, peer.Options{AnyOrder: true, Logger: logger})
 	})
 }
@@ -56,4 +58,15 @@ func (d Dialer) connect(ctx context.Context, id int32, purpose string, o peer.Op
 	o.Dial = d.Dial
 	o.ClientID = fmt.Sprintf("%s%d-%s", peer.BrokerClientPrefix, d.NodeID, purpose)
 	return peer.DialNode(ctx, d.ClusterID, id, o)
+}
+
+// askOver sends a request whose answer has type R.
+func askOver[R kmsg.Response](l *peer.Links, broker int32, req kmsg.Request, done func(R, error)) {
+	l.Send(broker, req, func(resp kmsg.Response, err error) {
+		r, ok := resp.(R)
+		if err == nil && !ok {
+			err = fmt.Errorf("broker %d answered %T", broker, resp)
+		}
+		done(r, err)
+	})
 }

@@ -33,7 +33,7 @@ type Transactions struct {
 	// Each kind of request has its own connections. A verification may wait for markers, so markers
 	// must never wait behind verifications, not even at the limit of a connection's pending
 	// requests. An older release answers in order, and may be slow to answer an inquiry.
-	markers, verifications, inquiries *Links
+	markers, verifications, inquiries *peer.Links
 	batches                           *verifyBatches
 
 	// calls tracks the goroutines that verify transactions or serve this broker's requests to
@@ -55,7 +55,7 @@ type TransactionsOptions struct {
 	NodeID int32
 	Live   *config.Live
 	Image  *metadata.Image
-	Links  func(purpose string) *Links // returns new Links, which Close closes
+	Links  func(purpose string) *peer.Links // returns new Links, which Close closes
 	// Broker returns the local broker, which need not exist yet when these options are set. The
 	// function is first called when the transaction coordinator leads a partition, or when a
 	// producer's records arrive.

@@ -39,7 +39,7 @@ func (t *Transactions) verify(v replica.Verification) []error {
 	for v.Add && stillEnding(errs) {
 		values := t.live.Load()
 		pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
-		if time.Since(began)+pause >= settings.MarkerWait(values) || !clock.Sleep(t.verifications.ctx, pause) {
+		if time.Since(began)+pause >= settings.MarkerWait(values) || !clock.Sleep(t.verifications.Context(), pause) {
 			break
 		}
 		errs = t.ask(v)
@@ -88,7 +88,7 @@ func (t *Transactions) coordinatorOf(transactionalID string) (broker int32, know
 // addPartitions sends AddPartitionsToTxn to the given broker. The local broker is called directly,
 // without a connection.
 func (t *Transactions) addPartitions(
-	links *Links, broker int32, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse, error),
+	links *peer.Links, broker int32, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse, error),
 ) {
 	if broker != t.nodeID {
 		askOver(links, broker, req, done)

@@ -3,6 +3,8 @@ package interbroker
 import (
 	"sync"
 
+	"gregor/internal/network/peer"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -14,7 +16,7 @@ const maxBatchedTransactions = 1000
 // one request to each broker is in flight, and the next one carries all verifications that have
 // arrived meanwhile.
 type verifyBatches struct {
-	links *Links
+	links *peer.Links
 
 	mu      sync.Mutex
 	waiting map[int32][]question // a broker has an entry while a request to it is in flight
@@ -27,7 +29,7 @@ type question struct {
 	done        func(*kmsg.AddPartitionsToTxnResponse, error)
 }
 
-func newVerifyBatches(links *Links) *verifyBatches {
+func newVerifyBatches(links *peer.Links) *verifyBatches {
 	return &verifyBatches{links: links, waiting: map[int32][]question{}}
 }
 

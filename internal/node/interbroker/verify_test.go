@@ -99,8 +99,8 @@ func verifyAt(t *testing.T, c *fakeCoordinator, settings map[string]string) func
 		go c.serve(far)
 		return near, nil
 	}
-	links := func(string) *Links {
-		return newLinks(func(ctx context.Context, _ int32) (*peer.Conn, error) {
+	links := func(string) *peer.Links {
+		return peer.NewLinks(func(ctx context.Context, _ int32) (*peer.Conn, error) {
 			return peer.Dial(ctx, peer.Options{Addr: "pipe", Dial: dial, AnyOrder: true})
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/network/listeners"
+	"gregor/internal/network/peer"
 	"gregor/internal/network/web"
 	"gregor/internal/node/controlplane"
 	"gregor/internal/node/interbroker"
@@ -64,8 +65,8 @@ type Listener struct {
 	running   atomic.Bool // true while requests may use the fields below
 	parts     Parts
 	collector *collect.Collector
-	links     *interbroker.Links // used to ask other brokers for end offsets
-	caughtUp  atomic.Bool        // true once the replicas have caught up after the start
+	links     *peer.Links // used to ask other brokers for end offsets
+	caughtUp  atomic.Bool // true once the replicas have caught up after the start
 
 	lastStopCost atomic.Value // the last result of stopCost, a string
 	intent       stopIntent

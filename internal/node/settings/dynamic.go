@@ -52,7 +52,7 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	cluster, own := image.Config(metadata.BrokerConfig, ""), image.Config(metadata.BrokerConfig, strconv.Itoa(int(p.node)))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cluster, p.own = cluster, own
+	p.cluster, p.own = config.WithoutMirrors(cluster), own
 	if err := p.update(); err != nil {
 		p.log.Error("cannot apply the changed configuration; the previous one stays in force, except for valid settings of the listeners",
 			"error", err.Error())

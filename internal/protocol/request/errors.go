@@ -20,6 +20,13 @@ func Transient(err error) error { return transientError{err} }
 // IsTransient reports whether err or an error that it wraps was marked by [Transient].
 func IsTransient(err error) bool { return errors.As(err, new(transientError)) }
 
+// IsDenial reports whether err says that the user lacks a permission on a topic, a group or the
+// cluster.
+func IsDenial(err error) bool {
+	code, _ := errors.AsType[*kerr.Error](err)
+	return code == kerr.ClusterAuthorizationFailed || code == kerr.TopicAuthorizationFailed || code == kerr.GroupAuthorizationFailed
+}
+
 // An ErrorFunc converts the error code and the optional message of a response into an error. It
 // must return nil for code 0.
 type ErrorFunc func(code int16, message *string) error

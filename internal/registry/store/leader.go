@@ -64,7 +64,7 @@ func (l *Leader) Serve(ctx context.Context, name string, req *sequencer.Request)
 	// all ids that were saved before that election.
 	image := l.member.Image()
 	topic := image.Topic(name)
-	now := leadershipOf(topic)
+	now := leadershipOf(image, topic)
 	if !now.exists() || now.TopicID != req.TopicID || now.Leader != l.member.NodeID {
 		return sequencer.Refusal(kerr.NotLeaderForPartition)
 	}
@@ -103,7 +103,7 @@ func (l *Leader) use(image *metadata.Image, topic *metadata.Topic, byWriter bool
 
 func (l *Leader) describe(image *metadata.Image, topic *metadata.Topic, led ledTopic) description {
 	d := description{
-		UncleanEpoch: leadershipOf(topic).uncleanEpoch,
+		UncleanEpoch: leadershipOf(image, topic).uncleanEpoch,
 		SavedIDs:     map[string]int32{},
 		Coordinators: coordinatorsIn(image),
 		HasWriter:    time.Since(led.writerSeen) < writerSession || schemausage.IsServed(image, topic.Name),

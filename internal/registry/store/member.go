@@ -31,7 +31,7 @@ type Member struct {
 	CleanupPolicy func(topic string) ([]string, error)
 }
 
-func (m *Member) Leadership() Leadership        { return leadershipOf(m.Image().Topic(m.Topic)) }
+func (m *Member) Leadership() Leadership        { return leadershipOf(m.Image(), m.Image().Topic(m.Topic)) }
 func (m *Member) IsServed() bool                { return schemausage.IsServed(m.Image(), m.Topic) }
 func (m *Member) SavedIDs() []metadata.SchemaID { return m.Image().SchemaIDs() }
 func (m *Member) Broker(id int32) Broker        { return m.Brokers(id) }
@@ -39,12 +39,18 @@ func (m *Member) Broker(id int32) Broker        { return m.Brokers(id) }
 // Refresh does nothing, because a broker gets each change of the metadata without asking.
 func (*Member) Refresh() {}
 
-func leadershipOf(topic *metadata.Topic) Leadership {
+func leadershipOf(image *metadata.Image, topic *metadata.Topic) Leadership {
 	if topic == nil || len(topic.Partitions) == 0 {
 		return Leadership{}
 	}
 	p := topic.Partitions[0]
-	return Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: p.Leader, Epoch: p.LeaderEpoch, uncleanEpoch: p.UncleanEpoch()}
+	l := Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: p.Leader, Epoch: p.LeaderEpoch, uncleanEpoch: p.UncleanEpoch()}
+	// After the failover of a mirror, records may use ids whose schemas have never arrived. That is
+	// the same loss as after an unclean election.
+	if m := image.Mirrored(topic.Name); m != nil && m.Forced {
+		l.uncleanEpoch = max(l.uncleanEpoch, m.Open)
+	}
+	return l
 }
 
 // Coordinators implements [Cluster].

@@ -170,7 +170,7 @@ func (l *Log) appendFetched(records []byte, leaderEpoch int32, finish func(Appen
 			first = b.BaseOffset()
 		}
 		last = b.LastOffset()
-		if last-first > math.MaxInt32 {
+		if last-first > math.MaxInt32 || l.crossesOpenEpoch(records, b) {
 			return l.appendInParts(records, leaderEpoch)
 		}
 	}
@@ -200,7 +200,8 @@ func (l *Log) appendFetched(records []byte, leaderEpoch int32, finish func(Appen
 }
 
 // appendInParts appends fetched batches one at a time, so that a new segment can begin between
-// them. That is needed if compaction has left their offsets too far apart for one segment.
+// them. That is needed if compaction has left their offsets too far apart for one segment, and if
+// the log must forget its producers between two of them.
 func (l *Log) appendInParts(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	all := AppendInfo{FirstOffset: -1, LastOffset: -1, MaxTimestampMs: -1, LogAppendTimeMs: -1}
 	for len(records) > 0 {
@@ -290,6 +291,9 @@ func (l *Log) finish(info AppendInfo, cfg *Config) (AppendInfo, error) {
 func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.AppendOptions, nowMs int64) error {
 	if len(records) > cfg.SegmentBytes {
 		return fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrTooLargeForSegment, len(records), cfg.SegmentBytes)
+	}
+	if err := l.enterEpochOf(records); err != nil {
+		return l.writeFailed(err)
 	}
 	// checkBatches computes the producers' new state, but does not apply it yet. If it did, and the
 	// write then failed, the producer's retry would be acknowledged as a duplicate of records that

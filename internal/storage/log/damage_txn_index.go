@@ -238,6 +238,7 @@ func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*prod
 		entries, err := l.readSnapshot(at)
 		if err == nil {
 			ps.Restore(entries, math.MinInt64)
+			l.noteRestored(ps, at)
 			return ps, at, nil
 		}
 		if !errors.Is(err, ErrCorrupt) && !logio.IsNotExist(err) {

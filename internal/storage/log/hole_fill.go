@@ -218,6 +218,7 @@ func (l *Log) beginPatch(from, first int64) error {
 		return err
 	}
 	patch.producers = *ps
+	patch.opening.epoch.Store(l.OpenEpoch())
 	l.refill.patch = patch
 	return nil
 }
@@ -242,6 +243,7 @@ func (l *Log) producersBefore(offset int64) (*producer.Table, error) {
 	entries, err := logfile.DecodeSnapshot(l.dir, b)
 	ps := new(producer.Table)
 	ps.Restore(entries, math.MinInt64)
+	l.noteRestored(ps, offset)
 	return ps, err
 }
 

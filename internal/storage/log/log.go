@@ -104,6 +104,7 @@ type Log struct {
 	damage     damageState
 	remote     remotePart
 	refill     refill
+	opening    opening
 	successors successorsFileState
 
 	recompressor record.Recompressor
@@ -334,6 +335,13 @@ func (l *Log) EndOffsetForEpoch(epoch int32) (foundEpoch int32, endOffset int64)
 	return l.epochs.endOffset(epoch, l.EndOffset())
 }
 
+// StartOfEpoch returns where the first leader epoch at or above epoch begins, or -1. Unlike
+// EndOffsetForEpoch, it never reads the disk.
+func (l *Log) StartOfEpoch(epoch int32) int64 {
+	_, end := l.epochs.endOffset(epoch-1, l.EndOffset())
+	return end
+}
+
 // AssignEpoch stores where a leader epoch starts, before its first record is appended.
 func (l *Log) AssignEpoch(epoch int32, startOffset int64) error {
 	l.mu.Lock()
@@ -342,6 +350,7 @@ func (l *Log) AssignEpoch(epoch int32, startOffset int64) error {
 		return err
 	}
 	l.epochs.assign(epoch, startOffset)
+	l.producers.EnterEpoch(epoch, l.OpenEpoch())
 	return nil
 }
 

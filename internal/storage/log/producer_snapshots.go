@@ -216,6 +216,7 @@ func (l *Log) restoreSnapshot(end int64) (int64, error) {
 		entries, err := l.readSnapshot(offset)
 		if err == nil {
 			l.producers.Restore(entries, expired)
+			l.noteRestored(&l.producers, offset)
 			return offset, nil
 		}
 		if !errors.Is(err, ErrCorrupt) {

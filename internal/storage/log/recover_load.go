@@ -48,6 +48,9 @@ func (l *Log) load() error {
 	if err := l.loadSuspects(names); err != nil {
 		return err
 	}
+	if err := l.loadOpenEpoch(names); err != nil {
+		return err
+	}
 	if err := l.loadTopicID(); err != nil {
 		return err
 	}

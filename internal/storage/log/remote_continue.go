@@ -126,6 +126,7 @@ func (l *Log) replaceAll(
 	l.start.Store(state.Start)
 	l.setSegments([]*segment{s})
 	l.producers.Restore(producers, math.MinInt64)
+	l.noteRestored(&l.producers, state.End)
 	l.publishTxns()
 	l.next = state.End
 	l.truncations++

@@ -201,7 +201,7 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 	}
 	if from < end {
 		for _, s := range list[max(floor(list, from), 0):] {
-			err := l.walkChecked(s, from, replayer(ps, s, ignoreAborted))
+			err := l.walkChecked(s, from, l.stateReplayer(ps, s))
 			if err != nil {
 				return nil, err
 			}

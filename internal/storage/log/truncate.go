@@ -348,7 +348,7 @@ func (l *Log) markersBetween(from, end int64) (found bool, err error) {
 func (l *Log) replayProducers(from, end int64) error {
 	list := *l.segments.Load()
 	for i := max(floor(list, from), 0); i < len(list) && list[i].base < end && from < end; i++ {
-		if err := walkBatches(list[i], list[i].writtenBytes(), from, end, replayer(&l.producers, list[i], ignoreAborted)); err != nil {
+		if err := walkBatches(list[i], list[i].writtenBytes(), from, end, l.stateReplayer(&l.producers, list[i])); err != nil {
 			return err
 		}
 	}

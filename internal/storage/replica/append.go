@@ -122,14 +122,14 @@ func (a *appendArgs) to(ld *leader) (log.AppendInfo, error) {
 	return ld.log.Load().AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
 }
 
-// checkRestored refuses an append while the topic is being restored from the remote tier.
-// Transaction markers are allowed, because the restore itself writes them: it aborts the
-// transactions whose end never reached the remote tier.
-func (a *appendArgs) checkRestored(ld *leader) error {
+// checkWritable refuses an append to a topic that is mirrored, or is being restored from the remote
+// tier. During a restore, transaction markers are allowed, because the restore itself writes them:
+// it aborts the transactions whose end never reached the remote tier.
+func (a *appendArgs) checkWritable(ld *leader) error {
 	if a.marker != nil {
-		return nil
+		return ld.checkNotMirrored()
 	}
-	return ld.p.checkWritable()
+	return ld.checkWritable()
 }
 
 func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, error) {
@@ -144,7 +144,7 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	p.roleMu.RLock()
 	ld, err := p.leaderIn(epoch)
 	if err == nil {
-		err = a.checkRestored(ld)
+		err = a.checkWritable(ld)
 	}
 	if err == nil && acks == AcksAll && !ld.hasMinISR() {
 		err = p.errorf(ErrNotEnoughReplicas)

@@ -49,6 +49,8 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	default:
 		f := &follower{p: p, leader: mp.Leader, epoch: mp.LeaderEpoch, cleanSince: mp.CleanSince(), staysOut: m.mustStayOut(p)}
 		p.resign(m, &role{follower: f, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
+		// If this fails, the replica follows as it is, and the next change of role tries again.
+		_ = p.prepareMirrored(p.log.Load(), m.mirroredOf(p.id), false)
 		m.startFetching(f)
 	}
 	p.advanced()
@@ -69,7 +71,11 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	if !sameLeadership {
 		p.announceEnd(m, previous)
 	}
-	doubts, err := p.beginEpoch(l, mp)
+	mirrored := m.mirroredOf(p.id)
+	start, end := l.StartOffset(), l.EndOffset()
+	obstacle := p.prepareMirrored(l, mirrored, true)
+	setAside := end - max(start, l.EndOffset())
+	doubts, err := p.beginEpoch(l, mp, mirrored)
 	if err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline",
 			"topic", p.topic, "partition", p.index, "error", err.Error())
@@ -82,6 +88,9 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	}
 	p.acceptHole(m, l)
 	ld := newLeader(p, l, mp)
+	ld.mirrored = mirrored
+	ld.mirrorObstacle = obstacle
+	ld.setAside = setAside
 	ld.raiseDoubts(doubts)
 	if sameLeadership {
 		ld.leadership = previous.leadership

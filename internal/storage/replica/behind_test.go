@@ -51,7 +51,7 @@ func TestRetentionPausesWhileSettingsWait(t *testing.T) {
 	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
 		// Hold the lock, as if tiered storage were just being enabled or disabled.
 		p.configMu.Lock()
-		f.publish(config("t", "max.message.bytes", "777"))
+		f.publish(setting("t", "max.message.bytes", "777"))
 		p.configMu.Unlock()
 		if !p.Log().Config().IsProvisional() {
 			t.Error("the log acts on its old settings")

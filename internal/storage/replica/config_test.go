@@ -17,13 +17,13 @@ func TestLogIsProvisionalWithoutValidSettings(t *testing.T) {
 			t.Errorf("%s provisional is %v, want %v", when, got, want)
 		}
 	}
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), config("t", "min.insync.replicas", "nonsense"))
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), setting("t", "min.insync.replicas", "nonsense"))
 	expect("with invalid first settings", true)
-	f.publish(config("t", "min.insync.replicas", "1"))
+	f.publish(setting("t", "min.insync.replicas", "1"))
 	expect("with valid settings", false)
-	f.publish(config("t", "min.insync.replicas", "nonsense"))
+	f.publish(setting("t", "min.insync.replicas", "nonsense"))
 	expect("after an invalid change", true)
-	f.publish(config("t", "min.insync.replicas", "1"))
+	f.publish(setting("t", "min.insync.replicas", "1"))
 	expect("after the correction", false)
 	f.manager.offline(f.partition("t", 0))
 	expect("while the replica is offline", true)

@@ -15,7 +15,7 @@ import (
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil {
-		err = p.checkWritable()
+		err = ld.checkWritable()
 	}
 	if err != nil {
 		done(-1, err)

@@ -122,10 +122,13 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 // whose commit or abort marker may have been lost.
 func (p *Partition) leadFor(producerID int64) (*leader, error) {
 	ld, err := p.leaderIn(NoEpoch)
-	if err == nil && ld.doubtAbout(producerID) != nil {
+	if err != nil {
+		return nil, err
+	}
+	if ld.doubtAbout(producerID) != nil {
 		return nil, errInDoubt
 	}
-	return ld, err
+	return ld, ld.checkNotMirrored()
 }
 
 func (ld *leader) doubtAbout(producerID int64) *Doubt {

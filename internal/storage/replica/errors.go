@@ -33,6 +33,9 @@ var (
 	ErrReplicaNotHere = errors.New("no replica of the partition on this broker")
 	// ErrPolicy: the topic's cleanup policy does not allow the operation (POLICY_VIOLATION).
 	ErrPolicy = errors.New("not allowed by the topic's cleanup.policy")
+	// ErrMirrored: the topic takes only the records of its mirror (POLICY_VIOLATION, which clients
+	// do not retry).
+	ErrMirrored = errors.New("is a read-only copy in mirror")
 	// ErrMovedToTier: a follower asks for records that only the remote tier has
 	// (OFFSET_MOVED_TO_TIERED_STORAGE).
 	ErrMovedToTier = errors.New("the offset has moved to tiered storage")

@@ -22,7 +22,7 @@ func TestAcksWaitForTheDisk(t *testing.T) {
 		}
 		return nil
 	}}, t.TempDir(), ident.NewUUID().String())
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), config("t", "flush.messages", "1"))
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), setting("t", "flush.messages", "1"))
 	p := f.partition("t", 0)
 	answers := make(chan string, 3)
 	put := func(acks int16) {

@@ -140,7 +140,7 @@ func TestFollowerKeepsItsLogUntilItCanContinue(t *testing.T) {
 		},
 		"the snapshot is damaged": {func(w *world) { w.tier.segments[2].producers[20] ^= 1 }, "crc"},
 		"its settings give the remote records up": {func(w *world) {
-			w.change(config("t", "remote.storage.enable", "false"), config("t", "remote.log.delete.on.disable", "true"))
+			w.change(setting("t", "remote.storage.enable", "false"), setting("t", "remote.log.delete.on.disable", "true"))
 			w.deliver(2)
 		}, "give them up"},
 	} {

@@ -139,7 +139,7 @@ func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 	}()
 	kit.Until(t, "the append waits", func() bool { return freezer.Blocks("t-0") })
 
-	f.publish(elect("t", metadata.NoLeader, node), config("t", "max.message.bytes", "777"))
+	f.publish(elect("t", metadata.NoLeader, node), setting("t", "max.message.bytes", "777"))
 	_, err = p.Append(batch("late"), AcksLeader, NoEpoch, log.Client)
 	wantErr(t, "an append after the election", err, ErrNotLeader)
 	if !slices.Contains(f.events, "resign t-0 in 0") {

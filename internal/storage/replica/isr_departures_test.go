@@ -72,7 +72,7 @@ func TestALeaderBelowTheMinimumCommitsOnlyEarlierRecordsThatAllReplicasHave(t *t
 			w := newWorld(t, 1, 2, 3)
 			w.topic("t", 1, 2, 3)
 			w.brokers[1].manager.o.Alter = nil // nobody joins the ISR
-			w.publish(config("t", "min.insync.replicas", "2"), elect("t", 1, 1))
+			w.publish(setting("t", "min.insync.replicas", "2"), elect("t", 1, 1))
 			w.produce(1, "t", AcksLeader, nil, "a", "b")
 			w.settle()
 			wantCommitted := func(want int64, when string) {

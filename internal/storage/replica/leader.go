@@ -33,6 +33,12 @@ type leader struct {
 	// missing from this log, for example after an unclean election. The map does not change once
 	// the leader serves requests.
 	doubts map[int64]*Doubt
+	// mirrored is the state of a mirrored topic when this epoch began, or nil. mirrorObstacle says
+	// why the log cannot take the records of the source.
+	mirrored       *metadata.Mirrored
+	mirrorObstacle error
+	// setAside counts the offsets that a reverse took out of the log when this epoch began.
+	setAside int64
 
 	mu             sync.Mutex
 	partitionEpoch int32

@@ -23,9 +23,10 @@ type openTxn struct {
 
 // openTransactions returns the open transactions of a log, so that they can be checked for missing
 // markers. It returns nil if the partition has never had an event that can lose a marker, such as
-// an unclean election. l and mp may be nil.
-func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
-	if l == nil || mp == nil || max(mp.PresentSince(), mp.CleanSince()) == 0 {
+// an unclean election. It also returns nil while the topic follows a source, which sends all
+// markers. l, mp and mirrored may be nil.
+func openTransactions(l *log.Log, mp *metadata.Partition, mirrored *metadata.Mirrored) (open []openTxn) {
+	if l == nil || mp == nil || mirrored.Follows() || mirrored == nil && max(mp.PresentSince(), mp.CleanSince()) == 0 {
 		return nil
 	}
 	for _, producer := range l.OpenTransactionsBelow(l.EndOffset()) {
@@ -56,10 +57,10 @@ func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 //
 // It must run before any client appends. Without the marker, a producer's new records would become
 // part of its old transaction.
-func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, error) {
+func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition, mirrored *metadata.Mirrored) ([]*Doubt, error) {
 	// Call openTransactions first, because it looks up the leader epoch in which each transaction
 	// began. AssignEpoch discards those epochs if the log has no records.
-	open := openTransactions(l, mp)
+	open := openTransactions(l, mp, mirrored)
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		return nil, err
 	}
@@ -68,7 +69,7 @@ func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, er
 		// records at the next offsets. The missing transaction markers are appended after that.
 		return nil, nil
 	}
-	return p.appendMissedMarkers(l, mp, open, mp.LeaderEpoch)
+	return p.appendMissedMarkers(l, mp, mirrored, open, mp.LeaderEpoch)
 }
 
 // appendMissedMarkers writes the commit or abort marker for each open transaction whose outcome is
@@ -77,7 +78,13 @@ func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, er
 //
 // If a deleted topic was restored, all outcomes are normally known here. The controller elects a
 // leader despite unknown outcomes only if the operator has accepted the possible loss.
-func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open []openTxn, leaderEpoch int32) (doubts []*Doubt, _ error) {
+func (p *Partition) appendMissedMarkers(
+	l *log.Log, mp *metadata.Partition, mirrored *metadata.Mirrored, open []openTxn, leaderEpoch int32,
+) (doubts []*Doubt, _ error) {
+	open, err := p.abortThoseOfSource(l, mirrored, open, leaderEpoch)
+	if err != nil {
+		return nil, err
+	}
 	for _, t := range open {
 		result, writtenAs := metadata.TxnRunning, p.topic
 		if c := mp.Comeback; c != nil && t.precedes(c.LeaderEpoch) {

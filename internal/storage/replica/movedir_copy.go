@@ -92,6 +92,9 @@ func copyOnce(l, f *log.Log) (int, error) {
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != from {
 		return 0, err
 	}
+	if err := f.SetOpenEpoch(l.OpenEpoch()); err != nil {
+		return 0, err
+	}
 	_, err = f.AppendFollower(b)
 	if errors.Is(err, log.ErrUnexpectedOffset) {
 		err = appendAcrossStart(f, b, math.MaxInt32, err)

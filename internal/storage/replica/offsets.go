@@ -122,7 +122,7 @@ func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
 	if asked == ld.epoch {
 		return EpochEnd{asked, ld.log.Load().EndOffset()}, nil
 	}
-	epoch, end := ld.log.Load().EndOffsetForEpoch(asked)
+	epoch, end := ld.epochEnd(asked)
 	return EpochEnd{epoch, end}, nil
 }
 

@@ -146,7 +146,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	// records below its fetch offset, and counting that offset would commit records that the
 	// follower lacks.
 	if o.LastFetchedEpoch != NoEpoch {
-		if d, err := p.diverging(ld.log.Load(), ld.epoch, o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
+		if d, err := p.diverging(ld.epochEnd, ld.epoch, o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
 			res.Diverging = d
 			return res, err
 		}
@@ -286,10 +286,10 @@ func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 }
 
 // diverging checks whether a reader's log, which ends at the given offset and epoch, has diverged
-// from l (KIP-595). It returns the diverging epoch for the Fetch response, or nil if the reader's
-// log is a prefix of l.
-func (p *Partition) diverging(l *log.Log, current int32, offset int64, epoch int32) (*EpochEnd, error) {
-	found, end := l.EndOffsetForEpoch(epoch)
+// from this log (KIP-595), whose epochs endOf looks up. It returns the diverging epoch for the
+// Fetch response, or nil if the reader's log is a prefix of this log.
+func (p *Partition) diverging(endOf func(int32) (int32, int64), current int32, offset int64, epoch int32) (*EpochEnd, error) {
+	found, end := endOf(epoch)
 	if epoch == current && found < 0 { // nothing was written in the current epoch yet
 		return nil, nil
 	}

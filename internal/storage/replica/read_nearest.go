@@ -99,7 +99,7 @@ func (p *Partition) readFollower(o *ReadOptions) (res ReadResult, handled bool, 
 	}
 	res = ReadResult{LogStartOffset: l.StartOffset(), LastStableOffset: l.LastStableOffset(), HighWatermark: l.HighWatermark()}
 	if o.LastFetchedEpoch != NoEpoch {
-		if d, err := p.diverging(l, r.leaderEpoch, o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
+		if d, err := p.diverging(l.EndOffsetForEpoch, r.leaderEpoch, o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
 			res.Diverging = d
 			return res, true, err
 		}

@@ -101,7 +101,7 @@ func id(name string) (u metadata.UUID) {
 	return u
 }
 
-func config(topic, name, value string) *metadata.ConfigRecord {
+func setting(topic, name, value string) *metadata.ConfigRecord {
 	return &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: name, Value: &value}
 }
 
@@ -231,19 +231,19 @@ func TestPartitionsSurviveARestart(t *testing.T) {
 
 func TestTopicConfigurationTakesEffectAtOnce(t *testing.T) {
 	f := newFixture(t)
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), config("t", "max.message.bytes", "100"))
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), setting("t", "max.message.bytes", "100"))
 	p := f.partition("t", 0)
 	large := strings.Repeat("x", 200)
 	_, err := p.Append(batch(large), AcksLeader, NoEpoch, log.Client)
 	if !errors.Is(err, record.ErrTooLarge) && !errors.Is(err, log.ErrTooLarge) {
 		t.Fatalf("%v, want too large", err)
 	}
-	f.publish(config("t", "max.message.bytes", "1000"))
+	f.publish(setting("t", "max.message.bytes", "1000"))
 	if _, err := p.Append(batch(large), AcksLeader, NoEpoch, log.Client); err != nil {
 		t.Fatal(err)
 	}
 	// After an invalid change, the previous configuration stays in effect.
-	f.publish(config("t", "min.insync.replicas", "nonsense"))
+	f.publish(setting("t", "min.insync.replicas", "nonsense"))
 	if _, err := p.Append(batch(large), AcksLeader, NoEpoch, log.Client); err != nil {
 		t.Fatal(err)
 	}
@@ -253,7 +253,7 @@ func TestTopicConfigurationTakesEffectAtOnce(t *testing.T) {
 // offset order, as the high watermark passes them.
 func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 	f := newFixture(t)
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node, 2, 3), config("t", "min.insync.replicas", "2"))
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node, 2, 3), setting("t", "min.insync.replicas", "2"))
 	p := f.partition("t", 0)
 	ld := p.role.Load().leader
 	var order []string

@@ -20,13 +20,13 @@ func (ld *leader) checkReadable(fromFollower bool) error {
 	return ld.p.beingRestored()
 }
 
-// checkWritable returns an error while the topic is being restored from the remote store. No
-// records may be produced or deleted during that time.
-func (p *Partition) checkWritable() error {
-	if p.config.Load().Restoring {
-		return p.beingRestored()
+// checkWritable returns an error while the topic is being restored from the remote store, or is
+// mirrored. No records may be produced or deleted during that time.
+func (ld *leader) checkWritable() error {
+	if ld.p.config.Load().Restoring {
+		return ld.p.beingRestored()
 	}
-	return nil
+	return ld.checkNotMirrored()
 }
 
 func (p *Partition) beingRestored() error {

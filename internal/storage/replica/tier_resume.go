@@ -118,7 +118,7 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 		return nil, err
 	}
 	mp := p.manager.metadataOf(p)
-	doubts, err := p.appendMissedMarkers(l, mp, openTransactions(l, mp), ld.epoch)
+	doubts, err := p.appendMissedMarkers(l, mp, ld.mirrored, openTransactions(l, mp, ld.mirrored), ld.epoch)
 	if err != nil {
 		return nil, err
 	}
@@ -170,6 +170,9 @@ func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) 
 // If the outcome of a transaction is unknown, it is aborted, because a commit could expose aborted
 // records.
 func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []producer.CutTransaction, err error) {
+	if ld.mirrored.Follows() {
+		return nil, nil // The mirror fetches the markers again, at their own offsets.
+	}
 	end := l.EndOffset()
 	for _, producer := range l.OpenTransactionsBelow(how.DecidedBelow) {
 		marker := log.Marker{

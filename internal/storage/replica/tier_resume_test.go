@@ -57,11 +57,11 @@ func TestRestoredPartitionWaitsAlthoughItsSettingIsRemoved(t *testing.T) {
 	w.addBroker(2, "/d")
 	w.publish(
 		&metadata.TopicRecord{Name: "t", TopicID: id("t")},
-		config("t", "remote.storage.enable", "true"),
-		config("t", "remote.log.restore", "yes"),
+		setting("t", "remote.storage.enable", "true"),
+		setting("t", "remote.log.restore", "yes"),
 		&metadata.PartitionRecord{TopicID: id("t"), Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 5},
 	)
-	w.publish(config("t", "remote.log.restore", ""))
+	w.publish(setting("t", "remote.log.restore", ""))
 	for _, leader := range []int32{1, 2} {
 		_, err := w.partition(leader, "t").Append(batch("x"), AcksLeader, NoEpoch, log.Client)
 		wantErr(t, "an append at offset 0", err, ErrNotLeader)

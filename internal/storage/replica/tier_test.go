@@ -149,11 +149,11 @@ func TestTieredListsWhatTieredStorageHasToDoWith(t *testing.T) {
 	}
 	step("a topic without tiering", false, "t", &metadata.TopicRecord{Name: "u", TopicID: id("u")}, place("u", 0, 1, 1))
 	step("its new leader epoch", false, "t", elect("u", 1))
-	step("switching it on", true, "tu", config("u", "remote.storage.enable", "true"))
+	step("switching it on", true, "tu", setting("u", "remote.storage.enable", "true"))
 	step("a new role", true, "tu", elect("u", metadata.NoLeader))
-	step("switching it off", true, "tu", config("u", "remote.storage.enable", "false"), config("u", "remote.log.delete.on.disable", "true"))
+	step("switching it off", true, "tu", setting("u", "remote.storage.enable", "false"), setting("u", "remote.log.delete.on.disable", "true"))
 	step("its deletion", true, "t", &metadata.RemoveTopicRecord{TopicID: id("u")})
-	step("a remote part without settings", true, "t", config("t", "remote.storage.enable", "false"))
+	step("a remote part without settings", true, "t", setting("t", "remote.storage.enable", "false"))
 }
 
 func TestMoveToAnotherDirectoryKeepsTheRemotePart(t *testing.T) {
@@ -218,8 +218,8 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	w.addBroker(2, "/d")
 	w.publish(
 		&metadata.TopicRecord{Name: "t", TopicID: id("t")},
-		config("t", "remote.storage.enable", "true"),
-		config("t", "remote.log.restore", "yes"),
+		setting("t", "remote.storage.enable", "true"),
+		setting("t", "remote.log.restore", "yes"),
 		&metadata.PartitionRecord{TopicID: id("t"), Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 5},
 	)
 	p := w.partition(1, "t")
@@ -251,7 +251,7 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	w.must(err)
 
 	w.must(p.Resume(log.Resumption{After: &state}, 5)) // calling Resume again loses no records
-	w.publish(config("t", "remote.log.restore", ""))
+	w.publish(setting("t", "remote.log.restore", ""))
 	w.fillTo(1, 6)
 	w.settle()
 	w.wantOffsets(2, 0, 4, 6)

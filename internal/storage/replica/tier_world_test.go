@@ -168,7 +168,7 @@ func tieredWorld(t *testing.T) *world {
 	w.addBroker(1, "/d", "/e")
 	w.publish(
 		&metadata.TopicRecord{Name: "t", TopicID: id("t")},
-		config("t", "remote.storage.enable", "true"),
+		setting("t", "remote.storage.enable", "true"),
 		&metadata.PartitionRecord{TopicID: id("t"), Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1},
 	)
 	return w

@@ -58,8 +58,10 @@ func (t *trash) listTransactions(l *log.Log, mp *metadata.Partition) {
 		return
 	}
 	var open []metadata.OpenTxn
-	for _, txn := range openTransactions(l, mp) {
-		if txn.precedes(mp.Comeback.LeaderEpoch) {
+	mirrored := t.manager.mirroredOf(l.TopicID())
+	for _, txn := range openTransactions(l, mp, mirrored) {
+		// No coordinator here knows the transactions of a mirror's source.
+		if txn.precedes(mp.Comeback.LeaderEpoch) && !mirrored.IsClosed() {
 			open = append(open, txn.entry(mp.Comeback))
 		}
 	}

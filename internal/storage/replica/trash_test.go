@@ -149,7 +149,7 @@ func TestAShortTieredLogGetsItsMissedMarkersAfterTheRemoteRecords(t *testing.T) 
 	w.partition(1, "t").Log().SetHighWatermark(7)
 	w.copyTo(1, 5)
 	w.restoreAs("t")
-	w.publish(config("t", "remote.storage.enable", "true"), electUncleanly("t", 2))
+	w.publish(setting("t", "remote.storage.enable", "true"), electUncleanly("t", 2))
 	w.wantOffsets(2, 0, 0, 2)
 
 	p := w.partition(2, "t")

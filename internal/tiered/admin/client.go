@@ -39,8 +39,7 @@ func answer(code int16, message *string, needs string) error {
 // explainDenial gives an authorization error a message that names the required permission. It
 // returns other errors unchanged.
 func explainDenial(err error, needs string) error {
-	switch code, _ := errors.AsType[*kerr.Error](err); code {
-	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed:
+	if code, ok := errors.AsType[*kerr.Error](err); ok && request.IsDenial(code) {
 		return request.ErrorOf(code.Code, new("the user needs "+needs))
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 
@@ -25,15 +26,37 @@ type GroupOffset struct {
 // SetOffsets commits offsets for a consumer group, or sets the start offsets of a share group. The
 // offsets of each topic must be adjacent in the slice.
 func (c Client) SetOffsets(ctx context.Context, group string, share bool, offsets []GroupOffset) error {
+	return c.atCoordinator(ctx, group, func(coordinator int32) error {
+		if share {
+			return c.alterShareOffsets(ctx, coordinator, group, offsets)
+		}
+		return c.commit(ctx, coordinator, "", group, offsets)
+	})
+}
+
+// MirrorOffsets is like SetOffsets for a consumer group, but commits in the name of a mirror. The
+// error is also ErrGroupActive if a client has committed an offset of the group.
+func (c Client) MirrorOffsets(ctx context.Context, mirror, group string, offsets []GroupOffset) error {
+	return c.atCoordinator(ctx, group, func(coordinator int32) error { return c.commit(ctx, coordinator, mirror, group, offsets) })
+}
+
+// Coordinator returns the broker that coordinates a group.
+func (c Client) Coordinator(ctx context.Context, group string) (id int32, err error) {
+	err = c.atCoordinator(ctx, group, func(coordinator int32) error {
+		id = coordinator
+		return nil
+	})
+	return id, err
+}
+
+// atCoordinator calls do with the coordinator of a group, until it has no transient error.
+func (c Client) atCoordinator(ctx context.Context, group string, do func(coordinator int32) error) error {
 	err := request.Retry(ctx, RetryTimeout, func() error {
 		coordinator, err := c.findCoordinator(ctx, group)
 		if err != nil {
 			return err
 		}
-		if share {
-			return c.alterShareOffsets(ctx, coordinator, group, offsets)
-		}
-		return c.commit(ctx, coordinator, group, offsets)
+		return do(coordinator)
 	})
 	for _, active := range []error{
 		kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.NonEmptyGroup, kerr.StaleMemberEpoch,
@@ -60,8 +83,11 @@ func (c Client) findCoordinator(ctx context.Context, group string) (int32, error
 	return resp.NodeID, answer(resp.ErrorCode, resp.ErrorMessage, "Read on the group")
 }
 
-func (c Client) commit(ctx context.Context, coordinator int32, group string, offsets []GroupOffset) error {
+func (c Client) commit(ctx context.Context, coordinator int32, mirror, group string, offsets []GroupOffset) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
+	if mirror != "" {
+		metadata.SetMirror(&req.UnknownTags, mirror)
+	}
 	req.Group = group
 	req.Generation = -1
 	for i, o := range offsets {

@@ -2,6 +2,7 @@ package producer
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -38,6 +39,9 @@ type Table struct {
 	pendingAt map[int64]int
 	completed []completedTxn // completed holds the transactions that the pending append ends.
 	started   []openTxn
+
+	// leaderEpoch is the leader epoch that the state has reached; see EnterEpoch.
+	leaderEpoch int32
 }
 
 type openTxn struct{ producerID, firstOffset int64 }
@@ -55,6 +59,16 @@ func (ps *Table) Reset() {
 		completed: ps.completed[:0],
 		started:   ps.started[:0],
 	}
+}
+
+// EnterEpoch is called before the batches of a leader epoch are applied. If openEpoch is above 0,
+// the log was mirrored until that epoch. The table then forgets the other cluster's producers when
+// it reaches that epoch. It keeps those with an open transaction, which still needs its marker.
+func (ps *Table) EnterEpoch(leaderEpoch, openEpoch int32) {
+	if openEpoch > 0 && ps.leaderEpoch < openEpoch && leaderEpoch >= openEpoch {
+		maps.DeleteFunc(ps.byID, func(_ int64, p *entry) bool { return p.txnFirstOffset < 0 })
+	}
+	ps.leaderEpoch = leaderEpoch
 }
 
 // Begin starts an append. It discards any changes that were checked but not committed.

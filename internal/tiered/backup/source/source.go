@@ -90,7 +90,9 @@ func (b Broker) isLedElsewhere(topic *metadata.Topic, partition int32) bool {
 }
 
 func savedTopic(image *metadata.Image, topic *metadata.Topic, defaults map[string]string) backup.Topic {
-	own := image.Config(metadata.TopicConfig, topic.Name)
+	// A restored topic belongs to no mirror.
+	own := maps.Clone(image.Config(metadata.TopicConfig, topic.Name))
+	delete(own, config.MirrorKey)
 	first := topic.Partitions[0]
 	saved := backup.Topic{
 		Name:       topic.Name,

@@ -1,20 +1,18 @@
-package interbroker
+package peer
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
-	"gregor/internal/network/peer"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Links are the connections to other brokers. A connection is opened by the first request, and
-// again after it was closed.
+// Links are the connections to the brokers of a cluster. A connection is opened by the first
+// request, and again after it was closed.
 type Links struct {
-	connect func(ctx context.Context, broker int32) (*peer.Conn, error)
+	connect func(ctx context.Context, broker int32) (*Conn, error)
 	ctx     context.Context
 	end     context.CancelFunc
 	dialing sync.WaitGroup
@@ -27,11 +25,12 @@ type Links struct {
 // link is the connection to one broker. While the connection is being opened, link queues the
 // requests for it.
 type link struct {
-	conn    *peer.Conn
-	waiting []func(*peer.Conn, error)
+	conn    *Conn
+	waiting []func(*Conn, error)
 }
 
-func newLinks(connect func(ctx context.Context, broker int32) (*peer.Conn, error)) *Links {
+// NewLinks returns Links that open their connections with connect. The caller must call Close.
+func NewLinks(connect func(ctx context.Context, broker int32) (*Conn, error)) *Links {
 	ctx, end := context.WithCancel(context.Background())
 	return &Links{connect: connect, ctx: ctx, end: end, byID: make(map[int32]*link)}
 }
@@ -42,7 +41,7 @@ func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, er
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
-		done(nil, peer.ErrClosed)
+		done(nil, ErrClosed)
 		return
 	}
 	k := l.byID[broker]
@@ -52,7 +51,7 @@ func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, er
 		conn.Send(req, done)
 		return
 	}
-	ask := func(conn *peer.Conn, err error) {
+	ask := func(conn *Conn, err error) {
 		if err != nil {
 			done(nil, err)
 			return
@@ -65,7 +64,7 @@ func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, er
 		return
 	}
 	old := k
-	k = &link{waiting: []func(*peer.Conn, error){ask}}
+	k = &link{waiting: []func(*Conn, error){ask}}
 	l.byID[broker] = k
 	l.dialing.Go(func() { l.dial(broker, k) })
 	l.mu.Unlock()
@@ -85,12 +84,12 @@ func (l *Links) To(broker int32) kmsg.Requestor {
 }
 
 func (l *Links) dial(broker int32, k *link) {
-	ctx, cancel := context.WithTimeout(l.ctx, peer.DefaultTimeout)
+	ctx, cancel := context.WithTimeout(l.ctx, DefaultTimeout)
 	conn, err := l.connect(ctx, broker)
 	cancel()
 	l.mu.Lock()
 	if err == nil && l.closed {
-		err = peer.ErrClosed
+		err = ErrClosed
 	}
 	if err != nil {
 		delete(l.byID, broker)
@@ -108,6 +107,9 @@ func (l *Links) dial(broker int32, k *link) {
 	}
 }
 
+// Context returns a context that ends when Close is called.
+func (l *Links) Context() context.Context { return l.ctx }
+
 // Close closes all connections. Requests that wait get an error.
 func (l *Links) Close() {
 	l.mu.Lock()
@@ -120,15 +122,4 @@ func (l *Links) Close() {
 			k.conn.Close()
 		}
 	}
-}
-
-// askOver sends a request whose answer has type R.
-func askOver[R kmsg.Response](l *Links, broker int32, req kmsg.Request, done func(R, error)) {
-	l.Send(broker, req, func(resp kmsg.Response, err error) {
-		r, ok := resp.(R)
-		if err == nil && !ok {
-			err = fmt.Errorf("broker %d answered %T", broker, resp)
-		}
-		done(r, err)
-	})
 }

@@ -1,0 +1,107 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/base/words"
+	"gregor/internal/cli/tool"
+	"gregor/internal/mirror"
+	"gregor/internal/mirror/operate"
+	"gregor/internal/protocol/ident"
+)
+
+// namedPartitions is how many partitions are named for one error.
+const namedPartitions = 5
+
+func buildStatus(f *tool.Flags) tool.Action {
+	f.About = "Shows all mirrors, or the one named, with the lag and the errors of their topics. It exits with 0 even if they have errors."
+	f.Examples = []string{"gregor mirror status --bootstrap-server new:9092", "gregor mirror status --bootstrap-server new:9092 --json"}
+	connection := newConnection(f)
+	f.Arguments = "[NAME]"
+	f.Output()
+	asJSON := f.Switch("json", "Print each partition, as JSON. The same as --output json.")
+	return func(ctx context.Context, streams tool.IO) error {
+		if err := checkWords(f); err != nil {
+			return err
+		}
+		return operateOn(ctx, connection, streams, func(o *operate.Operator) error {
+			mirrors, err := o.Status(ctx, f.Rest...)
+			switch {
+			case err != nil:
+				return err
+			case asJSON.Seen() || streams.JSONOnly:
+				return tool.PrintJSON(streams.Out, map[string]any{"mirrors": mirror.WithoutDetails(mirrors)})
+			case len(mirrors) == 0:
+				fmt.Fprintln(streams.Out, "This cluster has no mirrors. gregor mirror create makes one.")
+			}
+			for i := range mirrors {
+				if i > 0 {
+					fmt.Fprintln(streams.Out)
+				}
+				printMirror(streams.Out, &mirrors[i])
+			}
+			return nil
+		})
+	}
+}
+
+func printMirror(w io.Writer, m *mirror.Mirror) {
+	fmt.Fprintf(w, "Mirror %s of %s: %s", m.Name, m.Source, m.State)
+	if m.Rate > 0 {
+		fmt.Fprintf(w, ", at most %s for each broker", report.Rate(m.Rate))
+	}
+	fmt.Fprintln(w)
+	rows := [][]string{{"TOPIC", "STATE", "PARTITIONS", "LAG", "BEHIND"}}
+	for _, t := range m.Topics {
+		lag, behind := lagOf(&t)
+		rows = append(rows, []string{t.Name, string(t.State), strconv.Itoa(len(t.Partitions)), lag, behind})
+	}
+	if len(m.Topics) > 0 {
+		tool.PrintTable(w, rows)
+	}
+	for _, text := range slices.Concat(m.Errors, partitionErrors(m.Topics)) {
+		fmt.Fprintf(w, "Error: %s.\n", text)
+	}
+	for _, text := range m.Warnings {
+		fmt.Fprintf(w, "Warning: %s.\n", text)
+	}
+}
+
+// lagOf returns the lag of a topic in records and in time.
+func lagOf(t *mirror.Topic) (lag, behind string) {
+	records, seconds, unknown := t.Lag()
+	behind = (time.Duration(seconds) * time.Second).String()
+	switch {
+	case t.IsOpen():
+		return "-", "-"
+	case unknown == len(t.Partitions):
+		return "unknown", behind
+	case unknown > 0:
+		return fmt.Sprint(records, " or more"), behind
+	}
+	return fmt.Sprint(records), behind
+}
+
+// partitionErrors returns each error once, with the partitions that have it.
+func partitionErrors(topics []mirror.Topic) (texts []string) {
+	affected := map[string][]ident.TopicPartition{}
+	for t, p := range mirror.Partitions(topics) {
+		if p.Error == "" {
+			continue
+		}
+		if affected[p.Error] == nil {
+			texts = append(texts, p.Error)
+		}
+		affected[p.Error] = append(affected[p.Error], ident.TopicPartition{Topic: t.Name, Partition: p.Partition})
+	}
+	for i, text := range texts {
+		texts[i] = words.SomeNamed("partition", affected[text], namedPartitions) + ": " + text
+	}
+	return texts
+}

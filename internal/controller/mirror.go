@@ -1,0 +1,114 @@
+package controller
+
+import (
+	"math"
+	"slices"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// applyMirrorSettings validates a change of broker settings as far as it concerns mirrors. named
+// has the keys of the request. A request that replaces all settings keeps the mirrors, which its
+// sender cannot see.
+func (m *machine) applyMirrorSettings(
+	e env, pending pendingSettings, broker string, old, next map[string]string, named []string,
+) ([]metadata.Record, *apiError) {
+	changed := map[string]string{}
+	for _, key := range named {
+		changed[key] = ""
+	}
+	for key, value := range old {
+		if _, isNamed := changed[key]; config.IsMirrorSetting(key) && !isNamed {
+			next[key] = value
+		}
+	}
+	var records []metadata.Record
+	for _, name := range metadata.MirrorNames(changed) {
+		if broker != "" {
+			return nil, refuse(kerr.InvalidConfig, "A mirror belongs to the whole cluster, and not to one broker. Use gregor mirror.")
+		}
+		if err := m.checkMirror(name, next); err != nil {
+			return nil, err
+		}
+		if m.hard.image.Mirror(name) == nil && slices.Contains(metadata.MirrorNames(next), name) {
+			records = append(records, m.leaveProducerIDs(e, pending)...)
+		}
+	}
+	return records, nil
+}
+
+// checkMirror validates the cluster-wide settings of one mirror after a change.
+func (m *machine) checkMirror(name string, next map[string]string) *apiError {
+	if !slices.Contains(metadata.MirrorNames(next), name) {
+		if topic := m.closedTopic(name); topic != "" {
+			return refuse(kerr.PolicyViolation, "Mirror %s cannot be deleted, because topic %s is not open. "+
+				"Open its topics with gregor mirror promote or failover, or pause the mirror and delete them.", name, topic)
+		}
+		return nil
+	}
+	wanted, err := metadata.ParseMirror(name, next)
+	if err != nil {
+		return refuse(kerr.InvalidConfig, "Mirror %.100q cannot be stored: %v. Use gregor mirror.", name, err)
+	}
+	old := m.hard.image.Mirror(name)
+	switch {
+	case wanted.SourceID == m.clusterID:
+		return refuse(kerr.InvalidConfig, "The source of mirror %s is this cluster itself. Correct --source or --bootstrap-server.", name)
+	case old != nil && old.SourceID != wanted.SourceID && m.closedTopic(name) != "":
+		return refuse(kerr.InvalidConfig, "Mirror %s has topics of cluster %s, so it cannot follow another cluster.", name, old.SourceID)
+	case old == nil:
+		return m.checkMirrorsAreHonoured()
+	}
+	return nil
+}
+
+// closedTopic returns a topic of a mirror that is not open, or "". With the name "", it considers
+// all mirrors.
+func (m *machine) closedTopic(mirror string) string {
+	for topic, mirrored := range m.hard.image.MirroredTopics() {
+		if mirrored.IsClosed() && (mirror == "" || mirrored.Mirror == mirror) {
+			return topic.Name
+		}
+	}
+	return ""
+}
+
+// checkMirrorsAreHonoured refuses to mirror while any registered node would let clients write to a
+// mirrored topic. Any broker may come to lead the topic, and any controller may become active.
+func (m *machine) checkMirrorsAreHonoured() *apiError {
+	if node := m.hard.image.NodeWithoutMirrors(); node != "" {
+		return refuse(kerr.InvalidConfig, "The cluster cannot mirror: %s runs Apache Kafka or an older release, "+
+			"and would accept writes to mirrored topics. Upgrade that node, or unregister it if it is gone.", node)
+	}
+	return nil
+}
+
+// checkKnowsMirrors refuses the registration of a broker that would accept writes to a mirrored
+// topic.
+func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError {
+	if slices.ContainsFunc(features, func(f metadata.RecordFeature) bool { return f.Name == metadata.MirrorFeature }) {
+		return nil
+	}
+	if topic := m.closedTopic(""); topic != "" {
+		return refuse(kerr.UnsupportedVersion, "The broker runs Apache Kafka or an older release, which would accept writes to "+
+			"the mirrored topic %s. Open the topics first, with gregor mirror promote or failover.", topic)
+	}
+	return nil
+}
+
+// leaveProducerIDs moves the cluster's producer ids far away from those of any source, once in a
+// request. A producer that moves here without a restart keeps the id that the source has given it.
+// If a producer of this cluster had the same id, the batch of one could be dropped as a retry of
+// the other.
+func (m *machine) leaveProducerIDs(e env, pending pendingSettings) []metadata.Record {
+	next := m.hard.image.NextProducerID()
+	if *pending.leftProducerIDs || next > math.MaxInt64/2 {
+		return nil
+	}
+	*pending.leftProducerIDs = true
+	next = max(next+metadata.ProducerIDMargin, metadata.Floor(metadata.ProducerIDsPerSecond, e.wallMs()))
+	return []metadata.Record{&metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: next}}
+}

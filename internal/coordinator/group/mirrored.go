@@ -1,0 +1,28 @@
+package group
+
+import (
+	"slices"
+
+	"gregor/internal/protocol/record"
+)
+
+// A mirror copies the offsets of a group from another cluster, until the group is used here. Only
+// the coordinator can tell that without a race: a commit of the mirror may be delayed on its way,
+// and would then move the group back.
+
+// mirroredHeader marks the record of an offset that a mirror has committed.
+const mirroredHeader = "gregor.mirrored"
+
+func isMirrored(headers []record.Header) bool {
+	return slices.ContainsFunc(headers, func(h record.Header) bool { return h.Key == mirroredHeader })
+}
+
+// hasOwnCommit reports whether a client has committed an offset of the group at or after the given
+// time. Older commits do not count, because a reversed cluster has the offsets from before its
+// failure.
+func (m *Machine) hasOwnCommit(group string, sinceMs int64) (found bool) {
+	m.eachOffsetOf(group, func(_ place, o *offset) {
+		found = found || !o.isMirrored && o.committedMs >= sinceMs
+	})
+	return found
+}

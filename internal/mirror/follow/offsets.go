@@ -1,0 +1,195 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/turn"
+	"gregor/internal/base/words"
+	"gregor/internal/metadata"
+	"gregor/internal/mirror/source"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+)
+
+const (
+	groupsSideBySide = 16
+	// commitAgainAfter is how long offsets that have not changed are not committed again. The
+	// commit keeps them from expiring, and brings them back if somebody has deleted them here.
+	commitAgainAfter = time.Minute
+)
+
+// copiedGroup is the last commit for a group.
+type copiedGroup struct {
+	offsets []admin.GroupOffset
+	at      time.Time
+}
+
+// readGroups returns the source's groups that the mirror copies, and whether all brokers have
+// listed theirs.
+func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListed bool) {
+	if r.groups == nil {
+		return nil, true
+	}
+	var mu sync.Mutex // mu guards the results, and the matcher.
+	matches := func(group string) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return r.groups.Matches(group)
+	}
+	q := source.GroupQuery{Matches: matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
+	areListed = true
+	var asking sync.WaitGroup
+	for _, broker := range r.view.Brokers {
+		asking.Go(func() {
+			found, err := source.Groups(ctx, r.atSource, broker, q)
+			mu.Lock()
+			defer mu.Unlock()
+			groups = append(groups, found...)
+			if err != nil {
+				areListed = false
+				r.fail("%v", err)
+			}
+		})
+	}
+	asking.Wait()
+	slices.SortFunc(groups, func(a, b source.Group) int { return cmp.Compare(a.Name, b.Name) })
+	return groups, areListed
+}
+
+// copyOffsets commits the offsets of the groups here, and reports whether it has copied all that it
+// may.
+func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone bool) {
+	image := r.target.Image()
+	follows := map[string]bool{}
+	for _, t := range r.following {
+		follows[t.Name] = true
+	}
+	for i := range groups {
+		groups[i].Offsets = slices.DeleteFunc(groups[i].Offsets, func(c source.Commit) bool {
+			return !follows[c.Topic] || image.Partition(c.Topic, c.Partition) == nil
+		})
+	}
+	ends := r.ownEnds(ctx, image, groups)
+	copies := make([]copiedGroup, len(groups))
+	errs := make([]error, len(groups))
+	limit := make(turn.Limit, groupsSideBySide)
+	var committing sync.WaitGroup
+	for i, g := range groups {
+		committing.Go(func() {
+			errs[i] = limit.Do(ctx, func() (err error) {
+				copies[i], err = r.copyGroup(ctx, image, g, ends)
+				return err
+			})
+		})
+	}
+	committing.Wait()
+	clear(r.committed)
+	var used []string
+	isDone = true
+	for i, g := range groups {
+		name := words.Printable(g.Name, 250)
+		r.committed[g.Name] = copies[i]
+		if g.HasMembers && len(g.Offsets) > 0 && len(r.ActiveGroups) < mostMessages {
+			r.ActiveGroups = append(r.ActiveGroups, name)
+		}
+		if errors.Is(errs[i], admin.ErrGroupActive) {
+			used = append(used, name)
+		} else if errs[i] != nil {
+			isDone = false
+			r.fail("the offsets of group %s are not copied: %v", name, errs[i])
+		}
+	}
+	if len(used) > 0 {
+		r.warn("The offsets of %s are not copied, because clients use that name here. To copy them again, stop those clients, "+
+			"and delete the group here", words.SomeNamed("group", used, namesShown))
+	}
+	return isDone
+}
+
+// ownEnds returns the high watermarks of the partitions for which the groups have offsets.
+func (r *round) ownEnds(ctx context.Context, image *metadata.Image, groups []source.Group) map[ident.TopicPartition]source.Offset {
+	isAsked := map[ident.TopicPartition]bool{}
+	byLeader := map[int32][]ident.TopicPartition{}
+	for _, g := range groups {
+		for _, c := range g.Offsets {
+			leader := image.Partition(c.Topic, c.Partition).Leader
+			if !isAsked[c.TopicPartition] && leader != metadata.NoLeader {
+				isAsked[c.TopicPartition] = true
+				byLeader[leader] = append(byLeader[leader], c.TopicPartition)
+			}
+		}
+	}
+	return source.ListOffsets(ctx, r.target.to, byLeader, request.Latest, source.Uncommitted)
+}
+
+// copyGroup commits the offsets of one group. An offset beyond the copied records would make a
+// consumer reset its position, or later skip the records that are written here. So the end of the
+// copy is committed instead.
+func (r *round) copyGroup(
+	ctx context.Context, image *metadata.Image, g source.Group, ends map[ident.TopicPartition]source.Offset,
+) (copiedGroup, error) {
+	var offsets []admin.GroupOffset
+	missing := g.Err
+	for _, c := range g.Offsets {
+		end, found := ends[c.TopicPartition]
+		if !found || end.Err != nil {
+			missing = cmp.Or(missing, errors.New(c.TopicPartition.String()+" has no leader here that answers"))
+			continue
+		}
+		partition := tiered.Partition{Topic: c.Topic, TopicID: image.Topic(c.Topic).ID, Index: c.Partition}
+		offsets = append(offsets, admin.GroupOffset{Partition: partition, Offset: min(c.Offset, end.Offset), Metadata: c.Metadata})
+	}
+	slices.SortFunc(offsets, func(a, b admin.GroupOffset) int {
+		return cmp.Or(cmp.Compare(a.Partition.Topic, b.Partition.Topic), cmp.Compare(a.Partition.Index, b.Partition.Index))
+	})
+	last := r.committed[g.Name]
+	if len(offsets) == 0 || !r.isComplete && slices.Equal(offsets, last.offsets) && time.Since(last.at) < commitAgainAfter {
+		return last, missing
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	client := admin.Client(r.target.Client)
+	var err error
+	if g.IsShare {
+		err = r.advanceShareGroup(ctx, client, g.Name, offsets)
+	} else {
+		err = client.MirrorOffsets(ctx, r.mirror.Name, g.Name, offsets)
+	}
+	if err != nil {
+		return copiedGroup{}, err
+	}
+	return copiedGroup{offsets, time.Now()}, missing
+}
+
+// advanceShareGroup raises the start offsets of a share group. It never lowers one, because nothing
+// tells a copied start offset from the progress that consumers have made here.
+func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name string, offsets []admin.GroupOffset) error {
+	coordinator, err := client.Coordinator(ctx, name)
+	if err != nil {
+		return err
+	}
+	own := []source.Group{{Name: name}}
+	source.FetchShareOffsets(ctx, r.target.to(coordinator), own)
+	if own[0].Err != nil {
+		return own[0].Err
+	}
+	reached := map[ident.TopicPartition]int64{}
+	for _, c := range own[0].Offsets {
+		reached[c.TopicPartition] = c.Offset
+	}
+	offsets = slices.DeleteFunc(slices.Clone(offsets), func(o admin.GroupOffset) bool {
+		at, found := reached[ident.TopicPartition{Topic: o.Partition.Topic, Partition: o.Partition.Index}]
+		return found && at >= o.Offset
+	})
+	if len(offsets) == 0 {
+		return nil
+	}
+	return client.SetOffsets(ctx, name, true, offsets)
+}

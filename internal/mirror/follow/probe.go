@@ -1,0 +1,178 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+	"gregor/internal/mirror"
+	"gregor/internal/mirror/copier"
+	"gregor/internal/mirror/source"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+)
+
+// Probe checks that this broker can read all that the mirror would copy. It changes nothing. The
+// error names what to correct or to grant. reversed has the topics of this cluster that are about
+// to follow the source.
+func (f *Follower) Probe(ctx context.Context, reversed []string) (*mirror.Probe, error) {
+	r := &round{Follower: f, isComplete: true, reversed: map[string]bool{}}
+	for _, name := range reversed {
+		r.reversed[name] = true
+	}
+	if !r.survey(ctx) {
+		return nil, errors.New(r.Errors[0])
+	}
+	if r.view.ClusterID == f.target.Image().ClusterID() {
+		return nil, errors.New("the source is this cluster itself; correct --source or --bootstrap-server")
+	}
+	r.Errors = nil // A topic that is just being created is no reason to fail.
+	topics := slices.Concat(r.added, r.following)
+	probe := &mirror.Probe{ClusterID: r.view.ClusterID}
+	for _, t := range topics {
+		probe.Topics = append(probe.Topics, t.SourceTopic)
+	}
+	for some := range slices.Chunk(topics, topicsAtOnce) {
+		r.describe(ctx, some)
+	}
+	if len(r.Errors) > 0 {
+		return nil, errors.New(r.Errors[0])
+	}
+	r.readACLs(ctx)
+	if err := cmp.Or(r.probeHiddenTopics(ctx), r.probeReads(ctx, topics), r.probeGroups(ctx), r.probeSchemas(ctx)); err != nil {
+		return nil, err
+	}
+	probe.Warnings = r.Warnings
+	return probe, nil
+}
+
+// probeHiddenTopics finds topics that the user may not describe. The source leaves those out of its
+// list, but refuses a question about a name, whether or not the topic exists.
+func (r *round) probeHiddenTopics(ctx context.Context) error {
+	var visible []string
+	for name, t := range r.view.Topics {
+		if !t.IsInternal {
+			visible = append(visible, name)
+		}
+	}
+	for _, name := range unseenNames(r.mirror.Topics, visible) {
+		if metadata.ValidateTopicName(name) != nil {
+			name = ident.ProbeTopic
+		}
+		view, err := r.source.Describe(ctx, name)
+		if err != nil {
+			return err
+		}
+		if t := view.Topics[name]; t != nil && request.IsDenial(t.Err) {
+			return fmt.Errorf("the source refuses the mirror's user; grant it Read and DescribeConfigs on the topics that match %s",
+				r.mirror.Topics)
+		}
+	}
+	return nil
+}
+
+// unseenNames returns a name for each alternative of an expression that matches none of the visible
+// names. It is the text with which all matches of the alternative begin, or a made-up name.
+func unseenNames(expression string, visible []string) (names []string) {
+	alternatives := []string{expression}
+	if !strings.ContainsAny(expression, "([") {
+		alternatives = strings.Split(expression, "|")
+	}
+	for _, text := range alternatives {
+		whole, err := regexp.Compile("^(?:" + text + ")$")
+		if err != nil || slices.ContainsFunc(visible, whole.MatchString) {
+			continue
+		}
+		name, _ := regexp.MustCompile(text).LiteralPrefix()
+		if metadata.ValidateTopicName(text) == nil {
+			name = text // A dot in such a name is meant as a dot.
+		}
+		names = append(names, cmp.Or(name, ident.ProbeTopic))
+	}
+	return names
+}
+
+// probeReads fetches from each leader of the source, at least one partition of each topic.
+func (r *round) probeReads(ctx context.Context, topics []*source.Topic) error {
+	byLeader := map[int32][]copier.Position{}
+	for _, t := range topics {
+		isAsked := false
+		for partition, leader := range t.Leaders {
+			if leader >= 0 && (!isAsked || byLeader[leader] == nil) {
+				key := copier.Key{Topic: t.Name, TopicID: ident.UUID(t.ID), Partition: int32(partition)}
+				// The offset is out of range, so the source checks the permission and sends no
+				// record.
+				byLeader[leader] = append(byLeader[leader], copier.Position{Key: key, Offset: 1 << 62, LastEpoch: -1})
+				isAsked = true
+			}
+		}
+	}
+	for leader, positions := range byLeader {
+		stream, err := r.source.Open(ctx, leader)
+		if err != nil {
+			return fmt.Errorf("broker %d of the source: %w", leader, err)
+		}
+		resp, err := stream.Read(ctx, copier.Request{Set: positions, MaxBytes: 1, PartitionBytes: 1})
+		stream.Close()
+		if err != nil {
+			return err
+		}
+		for _, part := range resp.Parts {
+			if part.Err != nil && !request.IsTransient(part.Err) {
+				return part.Err
+			}
+		}
+	}
+	return nil
+}
+
+// probeGroups is like probeHiddenTopics, for groups.
+func (r *round) probeGroups(ctx context.Context) error {
+	if r.groups == nil {
+		return nil
+	}
+	groups, _ := r.readGroups(ctx)
+	var visible []string
+	for _, g := range groups {
+		visible = append(visible, g.Name)
+	}
+	for _, name := range unseenNames(r.mirror.Groups, visible) {
+		// The source checks the permission before it finds that another broker is the coordinator.
+		asked := []source.Group{{Name: name}}
+		source.FetchOffsets(ctx, r.atSource(mirror.AnyBroker), asked, source.GroupQuery{})
+		if request.IsDenial(asked[0].Err) {
+			return fmt.Errorf("the source refuses the mirror's user; grant it Describe on the groups that match %s", r.mirror.Groups)
+		}
+	}
+	return nil
+}
+
+// probeSchemas refuses to mix the source's schemas with others, which have the same ids.
+func (r *round) probeSchemas(ctx context.Context) error {
+	topic := r.target.schemasTopic()
+	if slices.Contains(r.taken, topic) {
+		return fmt.Errorf("this cluster has schemas of its own in topic %s, whose ids mean other schemas at the source. "+
+			"Use a cluster without schemas, or leave %s out of --topics", topic, topic)
+	}
+	if !r.importsSchemas() {
+		return nil
+	}
+	image := r.target.Image()
+	for _, name := range metadata.MirrorNames(image.Config(metadata.BrokerConfig, "")) {
+		if other := image.Mirror(name); name != r.mirror.Name && other != nil && other.State != metadata.MirrorEnded && HasRegistry(other) {
+			return fmt.Errorf("mirror %s already imports schemas into this cluster; remove %s from the source's settings",
+				name, registryKey)
+		}
+	}
+	return r.imports.Check(ctx)
+}
+
+const registryKey = "schema.registry.url"
+
+// HasRegistry reports whether the settings of a mirror name a registry to import from.
+func HasRegistry(m *metadata.Mirror) bool { return m.Client[registryKey] != "" }

@@ -1,0 +1,264 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/words"
+	"gregor/internal/metadata"
+	"gregor/internal/mirror"
+	"gregor/internal/mirror/source"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+)
+
+// fork is a topic of this cluster and its opened copy, which have gone separate ways since the cut.
+type fork struct {
+	ours, theirs mirror.Topic
+	// cuts has the offset from which each partition's records are set aside. It is 0 for a
+	// partition that is copied anew.
+	cuts []int64
+}
+
+// Reverse lets this cluster follow the cluster that has taken its topics over. m has the name, the
+// source, and the client's settings. Its expressions default to those of the other cluster.
+func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool) error {
+	v, err := o.look(ctx, m.Name)
+	if err != nil {
+		return err
+	}
+	m.State = metadata.MirrorFollowing
+	former, err := o.former(ctx, v, &m)
+	if err != nil {
+		return err
+	}
+	forks, err := o.findForks(ctx, former)
+	if err != nil {
+		return err
+	}
+	var topics []mirror.Topic
+	for _, f := range forks {
+		topics = append(topics, f.ours)
+	}
+	if _, err := o.probe(ctx, v, &m, mirror.NamesOf(topics)); err != nil {
+		return err
+	}
+	if v.isDefined() && v.SourceID != m.SourceID {
+		return fmt.Errorf("this cluster has a mirror %s of another cluster; delete that one first", m.Name)
+	}
+	o.sayForks(&m, forks, topics)
+	if !execute {
+		o.say("Nothing was changed. Stop the clients of this cluster, and add --execute to reverse the mirror.")
+		return nil
+	}
+	if err := o.rewindGroups(ctx, v, forks); err != nil {
+		return err
+	}
+	if err := o.store(ctx, &m); err != nil {
+		return err
+	}
+	return o.reverse(ctx, &m, forks, topics)
+}
+
+// former returns the mirror of the other cluster, and fills in the expressions of m.
+func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mirror.Mirror, error) {
+	asked := *m
+	asked.Topics = cmp.Or(asked.Topics, ".*")
+	a, err := mirror.Ask(ctx, o.Client(v.responsible), mirror.Question{Kind: mirror.AskFormer, Definition: &asked})
+	if err != nil {
+		return nil, err
+	}
+	if len(a.Mirrors) == 0 {
+		return nil, fmt.Errorf("the cluster at %s has no mirror %s. "+
+			"Send the command to the former source, and name the former target in --source", m.Source, m.Name)
+	}
+	former := &a.Mirrors[0]
+	cluster, err := request.Metadata(ctx, o.Client(mirror.AnyBroker))
+	if err != nil {
+		return nil, err
+	}
+	if former.SourceID != "" && cluster.ClusterID != nil && former.SourceID != *cluster.ClusterID {
+		return nil, fmt.Errorf("mirror %s at %s has followed cluster %s, but this is cluster %s. "+
+			"Use gregor mirror create for a new cluster", m.Name, m.Source, former.SourceID, *cluster.ClusterID)
+	}
+	if closed := where(former.Topics, isClosed); len(closed) > 0 {
+		return nil, fmt.Errorf("the other cluster still has %s as a copy; promote the mirror there first, or fail over",
+			words.SomeNamed("topic", mirror.NamesOf(closed), namesShown))
+	}
+	// If the other cluster has deleted its mirror, only the topics are left.
+	var quoted []string
+	for _, t := range former.Topics {
+		quoted = append(quoted, regexp.QuoteMeta(t.Name))
+	}
+	m.Topics = cmp.Or(m.Topics, former.Mirror.Topics, strings.Join(quoted, "|"))
+	m.Groups = cmp.Or(m.Groups, former.Groups)
+	m.Rate = cmp.Or(m.Rate, former.Rate)
+	matches, err := matcher(m.Topics)
+	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return err == nil && matches(t.Name) })
+	return former, err
+}
+
+// findForks pairs the other cluster's topics with those of this cluster. It leaves out the topics
+// that this cluster lacks, which are simply copied, and those that already follow.
+func (o *Operator) findForks(ctx context.Context, former *mirror.Mirror) (forks []fork, _ error) {
+	status, err := mirror.Collect(ctx, o.Client, mirror.Question{Kind: mirror.AskLogs, Topics: mirror.NamesOf(former.Topics)})
+	if err != nil {
+		return nil, err
+	}
+	theirs := map[string]mirror.Topic{}
+	for _, t := range former.Topics {
+		theirs[t.Name] = t
+	}
+	for _, ours := range status.Mirrors[0].Topics {
+		f := fork{ours: ours, theirs: theirs[ours.Name]}
+		switch {
+		case ours.State != "" && isClosed(&ours) && ours.SourceID == f.theirs.ID:
+			continue
+		case f.theirs.SourceID != ours.ID, ours.State != "" && isClosed(&ours):
+			err = errors.New("the other cluster's topic is not a copy of this one. Delete the topic here, and it is copied anew")
+		case ours.Detail.Partitions > f.theirs.Detail.Partitions:
+			err = fmt.Errorf("it has %d partitions here, and only %d in the other cluster. Add the missing ones there",
+				ours.Detail.Partitions, f.theirs.Detail.Partitions)
+		default:
+			err = cmp.Or(firstError([]mirror.Topic{ours}), firstError([]mirror.Topic{f.theirs}), f.findCuts())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("topic %s cannot be reversed: %w", ours.Name, err)
+		}
+		forks = append(forks, f)
+	}
+	return forks, nil
+}
+
+// findCuts decides how much of each partition stays.
+func (f *fork) findCuts() error {
+	for i, p := range f.ours.Partitions {
+		cut := f.theirs.Partitions[i].Detail.Cut
+		if !f.theirs.Partitions[i].Detail.IsCutExact || p.Detail.CompactedTo > cut {
+			cut = 0
+		}
+		switch {
+		case p.Detail.TieredTo > cut:
+			return fmt.Errorf("partition %d has records in tiered storage that the other cluster lacks. Save them with gregor dump, "+
+				"and delete the topic here; it is then copied anew", i)
+		case f.ours.Detail.IsProtected && p.Detail.LogEnd > max(cut, p.Detail.Start):
+			return errors.New("it has deletion.protection=true, and records would be taken out of it. Turn that off first")
+		}
+		f.cuts = append(f.cuts, cut)
+	}
+	return nil
+}
+
+func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.Topic) {
+	o.say("Reversing mirror %s makes %s read-only here, and lets them follow %s.", m.Name, describe(topics), m.Source)
+	total := int64(0)
+	for _, f := range forks {
+		for i, p := range f.ours.Partitions {
+			name, shared := nameOf(&f.ours, &p), f.theirs.Partitions[i].Detail.Cut
+			only := max(p.Detail.LogEnd-max(shared, p.Detail.Start), 0)
+			total += only
+			if only > 0 {
+				o.say("  %s: %s from offset %d on", name, words.Count(only, "record"), max(shared, p.Detail.Start))
+			}
+			if f.cuts[i] < shared && p.Detail.LogEnd > p.Detail.Start {
+				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed offset %d", name, shared)
+			}
+		}
+	}
+	o.say("This cluster has %s that the other one lacks, and that a reverse sets aside.", words.Count(total, "record"))
+}
+
+// rewindGroups moves the offsets that lie beyond a cut back to it. A group that the other cluster
+// does not have would otherwise skip the records that take the place of those set aside.
+func (o *Operator) rewindGroups(ctx context.Context, v *view, forks []fork) error {
+	if len(forks) == 0 {
+		return nil
+	}
+	byName := map[string]*fork{}
+	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
+	for i, f := range forks {
+		byName[f.ours.Name] = &forks[i]
+		q.TopicNames[ident.UUID(f.ours.ID)] = f.ours.Name
+	}
+	for _, broker := range v.brokers {
+		groups, err := source.Groups(ctx, o.Client, broker, q)
+		if err != nil {
+			return err
+		}
+		for _, g := range groups {
+			err := cmp.Or(g.Err, o.rewind(ctx, g, byName))
+			if errors.Is(err, admin.ErrGroupActive) {
+				o.say("Warning: Group %q has members here, and has read records that are set aside. Stop them, and reset its offsets.",
+					g.Name)
+			} else if err != nil {
+				return fmt.Errorf("the offsets of group %q cannot be moved back to the cut: %w", g.Name, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Operator) rewind(ctx context.Context, g source.Group, forks map[string]*fork) error {
+	var offsets []admin.GroupOffset
+	for _, c := range g.Offsets {
+		f := forks[c.Topic]
+		if f == nil || int(c.Partition) >= len(f.cuts) {
+			continue
+		}
+		if cut := f.theirs.Partitions[c.Partition].Detail.Cut; c.Offset > cut {
+			partition := tiered.Partition{Topic: c.Topic, TopicID: ident.UUID(f.ours.ID), Index: c.Partition}
+			offsets = append(offsets, admin.GroupOffset{Partition: partition, Offset: cut, Metadata: c.Metadata})
+		}
+	}
+	if len(offsets) == 0 {
+		return nil
+	}
+	return admin.Client(o.Client).SetOffsets(ctx, g.Name, g.IsShare, offsets)
+}
+
+// reverse lets the topics follow, and waits until their leaders have set the records aside.
+func (o *Operator) reverse(ctx context.Context, m *metadata.Mirror, forks []fork, topics []mirror.Topic) error {
+	err := o.takeStep(ctx, m.Name, topics, metadata.StepReverse, func(topic string, c *metadata.MirrorChange) {
+		at, _ := slices.BinarySearchFunc(forks, topic, func(f fork, name string) int { return cmp.Compare(f.ours.Name, name) })
+		c.SourceID, c.SourceEpoch, c.Cuts = forks[at].theirs.ID, forks[at].theirs.Detail.Epoch, forks[at].cuts
+	})
+	if err != nil {
+		return err
+	}
+	v, err := o.await(ctx, m.Name, patience, func(v *view) string {
+		if len(where(among(v.Topics, topics), isClosed)) < len(topics) {
+			return "not all topics follow"
+		}
+		return notObeying(v, where(v.Topics, isClosed))
+	})
+	if err != nil {
+		return err
+	}
+	reversed := where(v.Topics, func(t *mirror.Topic) bool { return t.Detail.MustAlign })
+	setAside := int64(0)
+	for t, p := range mirror.Partitions(reversed) {
+		setAside += p.Detail.SetAside
+		if p.Detail.IsBlocked {
+			return fmt.Errorf("%s does not follow: %s", nameOf(t, p), p.Error)
+		}
+	}
+	if setAside > 0 {
+		o.say("Set %s aside. gregor recover --config FILE shows them on each broker.", words.Count(setAside, "record"))
+	}
+	if err := o.takeStep(ctx, m.Name, reversed, metadata.StepAlign, nil); err != nil {
+		return err
+	}
+	if v, err = o.begin(ctx, m.Name); err != nil {
+		return err
+	}
+	o.say("Mirror %s copies %s from %s. To fail back, promote it here.", m.Name, describe(where(v.Topics, isClosed)), m.Source)
+	o.sayWarnings(v.Warnings)
+	return nil
+}

@@ -1,0 +1,162 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/mirror"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/lag"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// groupsAtOnce is the number of groups in one OffsetFetch.
+const groupsAtOnce = 200
+
+// Group is a group of any cluster, with its committed offsets.
+type Group struct {
+	Name       string
+	IsShare    bool
+	HasMembers bool
+	Offsets    []Commit
+	Err        error // Err says why offsets are missing.
+}
+
+// Commit is a committed offset, or the start offset of a share group.
+type Commit struct {
+	ident.TopicPartition
+	Offset   int64
+	Metadata string
+}
+
+// GroupQuery says which groups to read.
+type GroupQuery struct {
+	Matches func(group string) bool
+	// TopicNames resolves the ids by which newer responses name topics.
+	TopicNames map[ident.UUID]string
+	// RequireStable makes an offset in an open transaction an error.
+	RequireStable bool
+}
+
+// Groups returns the groups that one broker coordinates, with their offsets.
+func Groups(ctx context.Context, client mirror.Client, broker int32, q GroupQuery) ([]Group, error) {
+	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, client(broker))
+	if err == nil {
+		err = Refusal(listed.ErrorCode, nil, "Describe on the groups")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the groups of broker %d cannot be listed: %w", broker, err)
+	}
+	var consumers, shares []Group
+	for _, g := range listed.Groups {
+		group := Group{Name: g.Group, IsShare: strings.EqualFold(g.GroupType, "share")}
+		group.HasMembers = g.GroupState != "" && g.GroupState != "Empty" && g.GroupState != "Dead"
+		switch {
+		case !q.Matches(g.Group):
+		case group.IsShare:
+			shares = append(shares, group)
+		default:
+			consumers = append(consumers, group)
+		}
+	}
+	for some := range slices.Chunk(consumers, groupsAtOnce) {
+		FetchOffsets(ctx, client(broker), some, q)
+	}
+	for some := range slices.Chunk(shares, groupsAtOnce) {
+		FetchShareOffsets(ctx, client(broker), some)
+	}
+	return append(consumers, shares...), nil
+}
+
+// FetchOffsets fills in the offsets of groups other than share groups.
+func FetchOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Group, q GroupQuery) {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group = groups[0].Name
+	req.RequireStable = q.RequireStable
+	byName := map[string]*Group{}
+	for i := range groups {
+		wanted := kmsg.NewOffsetFetchRequestGroup()
+		wanted.Group = groups[i].Name
+		req.Groups = append(req.Groups, wanted)
+		byName[groups[i].Name] = &groups[i]
+	}
+	resp, err := req.RequestWith(ctx, coordinator)
+	for i := range groups {
+		groups[i].Err = cmp.Or(err, request.ErrIncomplete)
+	}
+	if err != nil {
+		return
+	}
+	const firstWithGroups = 8
+	if resp.Version < firstWithGroups {
+		resp.Groups = []kmsg.OffsetFetchResponseGroup{onlyGroupOf(req.Group, resp)}
+		for i := 1; i < len(groups); i++ {
+			FetchOffsets(ctx, coordinator, groups[i:i+1], q)
+		}
+	}
+	for _, answer := range resp.Groups {
+		if g := byName[answer.Group]; g != nil {
+			g.take(&answer, q.TopicNames)
+		}
+	}
+}
+
+// onlyGroupOf converts a response of Kafka 2, which has one group.
+func onlyGroupOf(name string, resp *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResponseGroup {
+	g := kmsg.OffsetFetchResponseGroup{Group: name, ErrorCode: resp.ErrorCode}
+	for _, t := range resp.Topics {
+		topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+		}
+		g.Topics = append(g.Topics, topic)
+	}
+	return g
+}
+
+func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, topicNames map[ident.UUID]string) {
+	needs := "Describe on group " + g.Name
+	g.Err = Refusal(answer.ErrorCode, nil, needs)
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			g.Err = cmp.Or(g.Err, Refusal(p.ErrorCode, nil, needs))
+			if p.ErrorCode != 0 || p.Offset < 0 {
+				continue
+			}
+			commit := Commit{Offset: p.Offset}
+			commit.Topic, commit.Partition = cmp.Or(t.Topic, topicNames[t.TopicID]), p.Partition
+			if p.Metadata != nil {
+				commit.Metadata = *p.Metadata
+			}
+			g.Offsets = append(g.Offsets, commit)
+		}
+	}
+}
+
+// FetchShareOffsets fills in the start offsets of share groups.
+func FetchShareOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Group) {
+	names := make([]string, len(groups))
+	for i := range groups {
+		names[i] = groups[i].Name
+	}
+	found, err := lag.Shared(ctx, coordinator, names)
+	for i := range groups {
+		g := &groups[i]
+		at := slices.IndexFunc(found, func(other lag.Group) bool { return other.Name == g.Name })
+		if at < 0 {
+			g.Err = cmp.Or(err, request.ErrIncomplete)
+			continue
+		}
+		g.Err = found[at].Err
+		for _, p := range found[at].Positions {
+			if p.Offset >= 0 {
+				g.Offsets = append(g.Offsets, Commit{TopicPartition: p.TopicPartition, Offset: p.Offset})
+			}
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"gregor/internal/metadata"
+	"gregor/internal/mirror"
+	"gregor/internal/mirror/copier"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// View is what the source says about its brokers and topics.
+type View struct {
+	ClusterID string
+	Brokers   []int32
+	Topics    map[string]*Topic
+}
+
+// Topic is a topic of the source.
+type Topic struct {
+	mirror.SourceTopic
+	// Leaders has the leader of each partition, or -1.
+	Leaders    []int32
+	IsInternal bool
+	Err        error
+}
+
+// Describe returns the named topics, or without names all that the user may describe.
+func (c *Cluster) Describe(ctx context.Context, names ...string) (*View, error) {
+	req := request.NewMetadata(names...)
+	if len(names) == 0 {
+		req.Topics = nil
+	}
+	resp, err := req.RequestWith(ctx, c.To(mirror.AnyBroker))
+	if err != nil {
+		return nil, err
+	}
+	if err := c.learn(resp); err != nil {
+		return nil, err
+	}
+	v := &View{ClusterID: clusterIDOf(resp), Topics: map[string]*Topic{}}
+	for _, b := range resp.Brokers {
+		v.Brokers = append(v.Brokers, b.NodeID)
+	}
+	slices.Sort(v.Brokers)
+	for i := range resp.Topics {
+		if name := resp.Topics[i].Topic; name != nil && metadata.ValidateTopicName(*name) == nil {
+			v.Topics[*name] = topicOf(&resp.Topics[i])
+		}
+	}
+	return v, nil
+}
+
+func topicOf(answer *kmsg.MetadataResponseTopic) *Topic {
+	t := &Topic{SourceTopic: mirror.SourceTopic{Name: *answer.Topic, ID: answer.TopicID, Partitions: int32(len(answer.Partitions))}}
+	t.IsInternal = answer.IsInternal || ident.IsInternal(t.Name) || t.Name == ident.RemoteLogTopic
+	t.Err = Refusal(answer.ErrorCode, nil, "Read and DescribeConfigs on topic "+t.Name)
+	if t.Err == nil && t.Partitions == 0 {
+		t.Err = Refusal(kerr.LeaderNotAvailable.Code, nil, "")
+	}
+	t.Leaders = slices.Repeat([]int32{-1}, len(answer.Partitions))
+	for _, p := range answer.Partitions {
+		if p.Partition >= 0 && p.Partition < t.Partitions {
+			t.Leaders[p.Partition] = p.Leader
+			t.Epoch = max(t.Epoch, p.LeaderEpoch)
+		}
+	}
+	return t
+}
+
+// NamesByID returns the names of the topics by their ids.
+func (v *View) NamesByID() map[ident.UUID]string {
+	names := make(map[ident.UUID]string, len(v.Topics))
+	for name, t := range v.Topics {
+		names[ident.UUID(t.ID)] = name
+	}
+	return names
+}
+
+// Locate returns the broker of the source that leads a partition.
+func (v *View) Locate(key copier.Key) copier.Location {
+	const kept = "The copy is kept as it is. Open it with gregor mirror failover, or delete the topic here"
+	var err error
+	switch t := v.Topics[key.Topic]; {
+	case t == nil || errors.Is(t.Err, kerr.UnknownTopicOrPartition):
+		// A broker of the source may also just be late with a new topic.
+		err = request.Transient(fmt.Errorf("the source has no topic %s, so it was deleted there. %s", key.Topic, kept))
+	case t.Err != nil:
+		err = t.Err
+	case ident.UUID(t.ID) != key.TopicID && !key.TopicID.IsZero():
+		err = fmt.Errorf("the source's topic was deleted and created again: it has the id %s, and had %s. %s, and it is copied anew",
+			t.ID, key.TopicID, kept)
+	case key.Partition >= t.Partitions:
+		err = request.Transient(fmt.Errorf("the source's topic has only %d partitions", t.Partitions))
+	case t.Leaders[key.Partition] < 0:
+		err = request.Transient(errors.New("the partition has no leader at the source"))
+	default:
+		return copier.Location{Server: t.Leaders[key.Partition]}
+	}
+	return copier.Location{Server: -1, Err: err}
+}
+
+// Locate implements [copier.Source].
+func (c *Cluster) Locate(ctx context.Context, keys []copier.Key) []copier.Location {
+	names := make([]string, len(keys))
+	for i, key := range keys {
+		names[i] = key.Topic
+	}
+	slices.Sort(names)
+	view, err := c.Describe(ctx, slices.Compact(names)...)
+	locations := make([]copier.Location, len(keys))
+	for i, key := range keys {
+		locations[i] = copier.Location{Server: -1, Err: err}
+		if err == nil {
+			locations[i] = view.Locate(key)
+		}
+	}
+	return locations
+}
+
+// Offset is the result of ListOffsets for one partition.
+type Offset struct {
+	Offset int64
+	Err    error
+}
+
+// The isolation levels of ListOffsets.
+const (
+	Uncommitted int8 = 0
+	Committed   int8 = 1
+)
+
+// ListOffsets asks the leaders of any cluster, side by side, for an offset of their partitions. The
+// result has every partition.
+func ListOffsets(
+	ctx context.Context, client mirror.Client, byLeader map[int32][]ident.TopicPartition, timestamp int64, isolation int8,
+) map[ident.TopicPartition]Offset {
+	all := map[ident.TopicPartition]Offset{}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for leader, partitions := range byLeader {
+		asking.Go(func() {
+			req := request.NewListOffsets(timestamp, partitions...)
+			req.IsolationLevel = isolation
+			offsets, err := request.ListOffsets(ctx, client(leader), req)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, p := range partitions {
+				result := Offset{Offset: -1, Err: err}
+				if err == nil {
+					result.Offset, result.Err = offsets.Of(p)
+				}
+				all[p] = result
+			}
+		})
+	}
+	asking.Wait()
+	return all
+}
+
+// Ends returns where the logs of the source end.
+func (c *Cluster) Ends(ctx context.Context, keys []copier.Key) ([]mirror.End, error) {
+	view, err := c.Describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ends := make([]mirror.End, len(keys))
+	byLeader := map[int32][]ident.TopicPartition{}
+	for i, key := range keys {
+		ends[i].TopicPartition = ident.TopicPartition{Topic: key.Topic, Partition: key.Partition}
+		if at := view.Locate(key); at.Err != nil {
+			ends[i].Error = at.Err.Error()
+		} else {
+			byLeader[at.Server] = append(byLeader[at.Server], ends[i].TopicPartition)
+		}
+	}
+	// Ask in this order, so that records which arrive in between do not look like a transaction.
+	latest := ListOffsets(ctx, c.To, byLeader, request.Latest, Uncommitted)
+	stable := ListOffsets(ctx, c.To, byLeader, request.Latest, Committed)
+	for i := range ends {
+		end := &ends[i]
+		end.Offset, end.Stable = latest[end.TopicPartition].Offset, stable[end.TopicPartition].Offset
+		for _, err := range []error{latest[end.TopicPartition].Err, stable[end.TopicPartition].Err} {
+			if err != nil {
+				end.Error = "the source does not say where the partition ends: " + err.Error()
+			}
+		}
+	}
+	return ends, nil
+}

@@ -1,0 +1,147 @@
+package log
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"sync/atomic"
+
+	"gregor/internal/base/jsonfile"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
+)
+
+// A mirrored log has batches of another cluster's producers. Both clusters count producer ids from
+// 0, so a producer of this cluster may have the same id and sequence number as a mirrored batch.
+// Its batch would be taken for a retry, acknowledged, and not written.
+//
+// So the log forgets its producers where its leader epochs reach the one in which the topic was
+// opened. Every replica must do that, and every replay too. A start replays before it has the
+// metadata, so the epoch is in a file, which is durable before any record of that epoch is written.
+
+// mirrorNote is the content of logfile.MirrorNoteFile.
+type mirrorNote struct {
+	Version   int   `json:"version"`
+	OpenEpoch int32 `json:"openEpoch"`
+}
+
+const mirrorNoteVersion = 1
+
+// opening is the leader epoch from which a mirrored log has the records of this cluster's clients.
+type opening struct {
+	epoch atomic.Int32 // epoch is 0 for a log that was never opened.
+	saved int32        // saved is the epoch in the file. Log.mu guards it.
+}
+
+// OpenEpoch returns the epoch of SetOpenEpoch, or 0.
+func (l *Log) OpenEpoch() int32 { return l.opening.epoch.Load() }
+
+// SetOpenEpoch makes the log forget its producers at the first batch with the given leader epoch or
+// a later one. It must be called before that batch is appended. If it fails, that append tries
+// again to save the epoch.
+func (l *Log) SetOpenEpoch(epoch int32) error {
+	if epoch <= l.OpenEpoch() {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.opening.epoch.Store(epoch)
+	return l.writeFailed(l.saveOpenEpoch())
+}
+
+// saveOpenEpoch writes logfile.MirrorNoteFile, unless it is up to date. mu is held.
+func (l *Log) saveOpenEpoch() error {
+	epoch := l.OpenEpoch()
+	if l.opening.saved == epoch {
+		return nil
+	}
+	err := jsonfile.Write(l.fs, filepath.Join(l.dir, logfile.MirrorNoteFile), mirrorNote{mirrorNoteVersion, epoch})
+	if err == nil {
+		l.opening.saved = epoch
+	}
+	return err
+}
+
+// loadOpenEpoch reads logfile.MirrorNoteFile, if the log has one.
+func (l *Log) loadOpenEpoch(names []fs.DirEntry) error {
+	if !hasFile(names, logfile.MirrorNoteFile) {
+		return nil
+	}
+	path := filepath.Join(l.dir, logfile.MirrorNoteFile)
+	text, err := logio.ReadFile(l.fs, path)
+	if err != nil {
+		return err
+	}
+	var note mirrorNote
+	if err := jsonfile.Decode(text, mirrorNoteVersion, &note); err != nil {
+		l.slog.Warn("ignoring a damaged file of a mirrored log; it is written again from the metadata", "file", path, "error", err)
+		return nil
+	}
+	l.opening.epoch.Store(note.OpenEpoch)
+	l.opening.saved = note.OpenEpoch
+	return nil
+}
+
+// enterEpochOf prepares the producer state for batches that are about to be written. They must not
+// cross the open epoch. mu is held.
+func (l *Log) enterEpochOf(records []byte) error {
+	l.producers.EnterEpoch(record.Batch(records).LeaderEpoch(), l.OpenEpoch())
+	return l.saveOpenEpoch()
+}
+
+// crossesOpenEpoch reports whether the open epoch begins after the batch first, and at or before
+// the batch b.
+func (l *Log) crossesOpenEpoch(first, b record.Batch) bool {
+	open := l.OpenEpoch()
+	return open > 0 && first.LeaderEpoch() < open && b.LeaderEpoch() >= open
+}
+
+// noteRestored tells a producer state that was restored from the snapshot at offset which leader
+// epoch it has reached. If the records before the offset are deleted, the epoch is unknown, and
+// counts as one before the open epoch. Then the log forgets producers that have no records left,
+// which is safe, instead of keeping those of the source.
+func (l *Log) noteRestored(ps *producer.Table, offset int64) {
+	ps.EnterEpoch(l.epochs.forOffset(offset-1), 0)
+}
+
+// stateReplayer is like replayer, but for a caller that needs the state of the producers, and not
+// the aborted transactions.
+func (l *Log) stateReplayer(ps *producer.Table, s *segment) func(record.Batch, *record.Scanner, int64, int64) error {
+	replay := replayer(ps, s, ignoreAborted)
+	return func(b record.Batch, w *record.Scanner, pos, limit int64) error {
+		ps.EnterEpoch(b.LeaderEpoch(), l.OpenEpoch())
+		return replay(b, w, pos, limit)
+	}
+}
+
+// CompactedTo returns the offset below which this replica has compacted the log, or -1.
+func (l *Log) CompactedTo() int64 { return l.compactedTo.Load() }
+
+// BatchAt returns the local batch that contains offset, or nil if there is none.
+func (l *Log) BatchAt(offset int64) (record.Batch, error) {
+	if offset < l.LocalStartOffset() || offset < l.StartOffset() || offset >= l.EndOffset() {
+		return nil, nil
+	}
+	s, err := l.Read(offset, l.EndOffset(), 1, true)
+	if err != nil || s.Len() == 0 {
+		return nil, err
+	}
+	defer s.Close()
+	bytes, err := s.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	b, _, err := record.Next(bytes)
+	if err != nil {
+		return nil, fmt.Errorf("%s at offset %d: %w", l.dir, offset, err)
+	}
+	if b.BaseOffset() > offset {
+		return nil, nil
+	}
+	return b, nil
+}

@@ -1,0 +1,136 @@
+package replica
+
+import (
+	"fmt"
+	"math"
+
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
+)
+
+// This file has the rules for a mirrored topic; see [metadata.Mirrored] and
+// docs/decisions/0050-mirrors.md. Each change of the topic's state begins a new leader epoch. So a
+// leader reads the state once, and the change of role is what fences producers and the mirror.
+
+// mirroredOf returns the mirror's setting of a topic, which may be in the trash, or nil.
+func (m *Manager) mirroredOf(id metadata.UUID) *metadata.Mirrored {
+	image := m.current.Load()
+	if t := image.TopicByID(id); t != nil {
+		return image.Mirrored(t.Name)
+	}
+	if t := image.Trashed(id); t != nil {
+		return metadata.MirroredOf(t.SettingsAs(t.Name))
+	}
+	return nil
+}
+
+// checkNotMirrored refuses the write of a client to a mirrored topic that is not open.
+func (ld *leader) checkNotMirrored() error {
+	switch m := ld.mirrored; {
+	case m == nil:
+		return nil
+	case ld.epoch < m.Epoch():
+		return ld.p.errorf(ErrNotLeader) // The next role is on its way.
+	case m.IsClosed():
+		return fmt.Errorf("topic %s %w %s; write to the source, or open the topic with gregor mirror promote or failover",
+			ld.p.topic, ErrMirrored, m.Mirror)
+	}
+	return nil
+}
+
+// epochEnd is like [log.Log.EndOffsetForEpoch], but also answers for an epoch of the source.
+//
+// A consumer that moves here without a restart asks where the epoch of its last record ends. By the
+// usual rule that is where the log starts, and the consumer would read everything again. The answer
+// is instead the cut: the offset up to which this log is a copy of the source.
+func (ld *leader) epochEnd(asked int32) (epoch int32, end int64) {
+	m := ld.mirrored
+	if m == nil || asked <= m.Own || asked >= m.First {
+		return ld.log.Load().EndOffsetForEpoch(asked)
+	}
+	return asked, ld.cut()
+}
+
+// cut returns the offset at which the mirrored records end, or the high watermark while the topic
+// follows. If the log starts after that offset, it returns the start.
+func (ld *leader) cut() int64 {
+	l := ld.log.Load()
+	if stop := ld.mirrored.Stop; stop > 0 && ld.epoch >= stop {
+		return l.StartOfEpoch(stop)
+	}
+	return l.HighWatermark()
+}
+
+// prepareMirrored brings the log of a mirrored topic in line with the topic's state, before a role
+// begins. It returns why the log cannot take the records of the source, or nil.
+func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, leads bool) error {
+	if m == nil || l == nil {
+		return nil
+	}
+	_ = l.SetOpenEpoch(m.Open) // The first append of that epoch tries again, and fails if it must.
+	if int(p.index) >= len(m.Cuts) {
+		return nil
+	}
+	// The topic was reversed. Its own records from the cut on are a second history, which the other
+	// cluster lacks. An empty log has no epoch that tells whose offsets it has passed. These are
+	// its own only until every leader has been here.
+	cut := m.Cuts[p.index]
+	epoch := l.EpochForOffset(max(cut, l.StartOffset()))
+	if l.EndOffset() <= cut || epoch >= m.First || epoch < 0 && (m.Aligned || !m.Follows()) {
+		return nil
+	}
+	reason := fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror)
+	switch {
+	case l.Copied() > cut || isRemote(l, cut):
+		return fmt.Errorf("its own records from offset %d on are in tiered storage, and cannot be set aside. "+
+			"Delete the topic here, and it is copied anew", cut)
+	case l.CompactedTo() > cut:
+		// Records of the second history may have replaced older ones, which would then be missing.
+		// Each replica compacts by itself, so followers check that too.
+		cut = 0
+	case !leads:
+		return nil // A follower learns of the cut from its leader, as of any divergence.
+	}
+	if err := l.TruncateAndKeepAll(cut, reason); err != nil {
+		return fmt.Errorf("%w. Then restart the broker, or give the partition another leader", err)
+	}
+	return nil
+}
+
+// abortThoseOfSource aborts the open transactions that began in a cluster which the topic has
+// stopped to follow. They have no coordinator here, and would block read_committed for ever. Every
+// later leader checks again, because it may lack the markers. It returns the other transactions.
+func (p *Partition) abortThoseOfSource(l *log.Log, m *metadata.Mirrored, open []openTxn, leaderEpoch int32) (own []openTxn, _ error) {
+	if m == nil {
+		return open, nil
+	}
+	if leaderEpoch < m.Epoch() {
+		return nil, nil // The next role is on its way, and this one takes no writes.
+	}
+	// If a transaction's first record is deleted, its epoch is unknown. But until a client has
+	// written here, every transaction is one of the source.
+	hasOwnRecords := !m.IsClosed() && l.EpochForOffset(max(l.EndOffset()-1, l.StartOffset())) >= m.Open
+	for _, t := range open {
+		if hasOwnRecords && !t.precedes(m.Stop) {
+			own = append(own, t)
+			continue
+		}
+		p.manager.logger.Warn("aborting a transaction that was open at the source of a mirror; other partitions may have its commit",
+			"topic", p.topic, "partition", p.index, "producer_id", t.ProducerID, "first_offset", t.CurrentTxnStartOffset)
+		if _, err := l.AppendMarker(abortMarker(t.State), leaderEpoch); err != nil {
+			return nil, err
+		}
+	}
+	return own, nil
+}
+
+// abortMarker returns the marker for a transaction of the source. Its producer epoch is higher than
+// that of the transaction, so that no later batch can pass for a retry of a mirrored one.
+func abortMarker(open producer.State) log.Marker {
+	return log.Marker{
+		ProducerID:       open.ProducerID,
+		ProducerEpoch:    min(open.ProducerEpoch, math.MaxInt16-1) + 1,
+		CoordinatorEpoch: max(open.CoordinatorEpoch, 0),
+	}
+}
