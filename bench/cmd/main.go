@@ -9,6 +9,7 @@
 //	build/bench -cases 'prod-.*' -servers gregor -profiles build/profiles
 //	build/bench distant -cases 'distant-acks|distant-catch-up' -round-trip 10ms -release 0.3.0
 //	build/bench settings -cases 'settings-fetch-.*'
+//	build/bench mirror -cases mirror-delay
 package main
 
 import (
@@ -25,6 +26,7 @@ import (
 	"gregor/bench/cases/production"
 	"gregor/bench/distant"
 	"gregor/bench/harness"
+	"gregor/bench/mirror"
 	"gregor/bench/plot"
 )
 
@@ -51,9 +53,11 @@ func run(ctx context.Context, args []string) error {
 		case "tables":
 			return tables(args[1:])
 		case "distant":
-			return runSuite(ctx, distant.Goals, args)
+			return runSuite(ctx, distant.Goals, cases.Apache, args)
 		case "settings":
-			return runSuite(ctx, distant.Variations, args)
+			return runSuite(ctx, distant.Variations, cases.Apache, args)
+		case "mirror":
+			return runSuite(ctx, func(s distant.Settings) mirror.Suite { return mirror.Suite{Extra: s.Extra} }, mirror.MirrorMaker, args)
 		}
 	}
 	c, err := parse(args)
@@ -149,7 +153,7 @@ func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
 			return r, err
 		}
 		var names []string
-		for _, one := range slices.Concat(cases.All(), distant.Goals(distant.Default).Cases()) {
+		for _, one := range slices.Concat(cases.All(), distant.Goals(distant.Default).Cases(), mirror.Suite{}.Cases()) {
 			names = append(names, one.Name)
 		}
 		if len(outcomes) == 0 {
@@ -206,6 +210,13 @@ func page(text string, r harness.Report, server string) (string, error) {
 		table, _ := harness.Judge(distant.Goals(distant.Default).Rows(), r.Cases, server, []harness.Peer{cases.Apache}, 1)
 		var err error
 		if text, err = harness.Document(text, "distant", table); err != nil {
+			return "", err
+		}
+	}
+	if slices.ContainsFunc(r.Cases, func(o harness.Outcome) bool { return strings.HasPrefix(o.Name, mirror.Prefix) }) {
+		table, _ := harness.Judge(mirror.Suite{}.Rows(), r.Cases, server, []harness.Peer{mirror.MirrorMaker}, 1)
+		var err error
+		if text, err = harness.Document(text, "mirror", table); err != nil {
 			return "", err
 		}
 	}

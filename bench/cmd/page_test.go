@@ -75,7 +75,8 @@ func TestThePageGetsTheDistantTableWithItsFigures(t *testing.T) {
 // benchmark.
 func TestDocumentWithoutMeasuring(t *testing.T) {
 	document := t.TempDir() + "/page.md"
-	const empty = "<!-- bench production -->\n<!-- /bench -->\n<!-- bench distant -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"
+	const empty = "<!-- bench production -->\n<!-- /bench -->\n<!-- bench distant -->\n<!-- /bench -->\n" +
+		"<!-- bench mirror -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"
 	if err := os.WriteFile(document, []byte(empty), 0o644); err != nil {
 		t.Fatal(err)
 	}

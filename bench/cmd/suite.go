@@ -7,19 +7,26 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/bench/cases"
 	"gregor/bench/distant"
 	"gregor/bench/harness"
 	"gregor/test/kit/namespace"
-	"gregor/test/kit/reference"
 )
 
 // errReported ends the command with a failure that another process has printed.
 var errReported = errors.New("the isolated process has failed")
 
-// runSuite measures a suite of package distant, and fails if gregor misses a goal. args begins with
-// the name of the subcommand.
-func runSuite(ctx context.Context, choose func(distant.Settings) distant.Suite, args []string) error {
+// isolatedSuite is a list of cases with goals, which runs in a network of its own.
+type isolatedSuite interface {
+	Cases() []harness.Case
+	Rows() []harness.Row
+	// Download fetches what the cases need, while the process still has a route out.
+	Download(ctx context.Context, o harness.Options, servers []harness.Server) error
+	Run(ctx context.Context, o harness.Options, servers []harness.Server) ([]harness.Outcome, error)
+}
+
+// runSuite measures a suite, and fails if gregor misses a goal. apache is the column for Apache
+// Kafka. args begins with the name of the subcommand.
+func runSuite[S isolatedSuite](ctx context.Context, choose func(distant.Settings) S, apache harness.Peer, args []string) error {
 	c, err := parse(args[1:])
 	if err != nil {
 		return err
@@ -37,12 +44,15 @@ func runSuite(ctx context.Context, choose func(distant.Settings) distant.Suite, 
 	if c.document != "" && !c.settings.IsDefault() {
 		return errors.New("the document describes the default times and sizes, so -document allows no others")
 	}
-	servers, peers := c.brokers()
+	servers, peers := c.brokers(apache)
 	if len(servers) == 0 {
 		return errors.New("-servers matches neither gregor nor apache")
 	}
 	if !namespace.Isolated() {
-		return isolate(ctx, servers)
+		if err := suite.Download(ctx, c.options, servers); err != nil {
+			return err
+		}
+		return isolate()
 	}
 	outcomes, errRun := suite.Run(ctx, c.options, servers)
 	for i := range outcomes {
@@ -64,7 +74,7 @@ func runSuite(ctx context.Context, choose func(distant.Settings) distant.Suite, 
 
 // brokers returns the chosen servers that can form a cluster. Apache Kafka comes last, because it
 // takes longest. The peers are all of these servers except the main one.
-func (c *command) brokers() (servers []harness.Server, peers []harness.Peer) {
+func (c *command) brokers(apache harness.Peer) (servers []harness.Server, peers []harness.Peer) {
 	for _, s := range c.servers {
 		if _, ours := s.(harness.Gregor); !ours || !c.options.Servers.MatchString(s.Name()) {
 			continue
@@ -76,18 +86,13 @@ func (c *command) brokers() (servers []harness.Server, peers []harness.Peer) {
 	}
 	if c.options.Servers.MatchString(harness.ApacheName) {
 		servers = append(servers, harness.Apache{})
-		peers = append(peers, cases.Apache)
+		peers = append(peers, apache)
 	}
 	return servers, peers
 }
 
-// isolate runs the command again without a route out, so it downloads Apache Kafka first.
-func isolate(ctx context.Context, servers []harness.Server) error {
-	if slices.Contains(servers, harness.Server(harness.Apache{})) {
-		if _, err := reference.Fetch(ctx, reference.Version); err != nil {
-			return err
-		}
-	}
+// isolate runs the command again without a route out.
+func isolate() error {
 	code, err := namespace.Isolate()
 	if code != 0 {
 		return errReported

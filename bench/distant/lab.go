@@ -88,7 +88,7 @@ func (l *lab) series(b benchmark) func(context.Context, *harness.Target) error {
 		if err := l.setRoundTrip(ctx, b.roundTrip); err != nil {
 			return err
 		}
-		if r.roundTrip, err = r.ping(); err != nil {
+		if r.roundTrip, err = l.link().Ping(ctx, l.delay); err != nil {
 			return err
 		}
 		err = b.measure(r)

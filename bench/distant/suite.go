@@ -10,6 +10,7 @@ import (
 
 	"gregor/bench/harness"
 	"gregor/test/kit/namespace"
+	"gregor/test/kit/reference"
 )
 
 // Settings are the conditions and sizes of the cases.
@@ -64,6 +65,14 @@ func (s Suite) Cases() (cases []harness.Case) {
 		cases = append(cases, c)
 	}
 	return cases
+}
+
+// Download fetches Apache Kafka, if it is among the servers.
+func (Suite) Download(ctx context.Context, _ harness.Options, servers []harness.Server) (err error) {
+	if slices.Contains(servers, harness.Server(harness.Apache{})) {
+		_, err = reference.Fetch(ctx, reference.Version)
+	}
+	return err
 }
 
 // Run measures the cases that the options choose. The process must be [namespace.Isolated].

@@ -193,8 +193,8 @@ func (Apache) Settles() {}
 var ApacheJava = []string{"-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
 	"-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true"}
 
-// quietLogs makes Apache Kafka log only errors.
-var quietLogs = []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+// QuietLogs makes Apache Kafka log only errors.
+var QuietLogs = []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 	"-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory"}
 
 // Start formats the directories and starts a process for each node.
@@ -207,7 +207,7 @@ func (Apache) Start(ctx context.Context, c Config) (Instance, error) {
 		if err := format(ctx, k, node.Dir, file); err != nil {
 			return nil, err
 		}
-		args := slices.Concat(ApacheJava, quietLogs, c.Java)
+		args := slices.Concat(ApacheJava, QuietLogs, c.Java)
 		return exec.Command("java", append(args, "-cp", k.ClassPath(), "kafka.Kafka", file)...), nil
 	}
 	c.Extra = append([]string{"log.initial.task.delay.ms=100"}, c.Extra...)

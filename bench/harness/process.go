@@ -27,6 +27,11 @@ func StartProcess(cmd *exec.Cmd, dir string) (*Process, error) {
 	return startWith((*exec.Cmd).Start, cmd, dir)
 }
 
+// StartProcess is like the function StartProcess, but runs cmd on the host.
+func (h Host) StartProcess(cmd *exec.Cmd, dir string) (*Process, error) {
+	return startWith(h.Start, cmd, dir)
+}
+
 func startWith(start func(*exec.Cmd) error, cmd *exec.Cmd, dir string) (*Process, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -64,6 +69,12 @@ func (p *Process) Log() string {
 	}
 	return string(text)
 }
+
+// Pause stops the process with SIGSTOP, until Resume is called.
+func (p *Process) Pause() { pause([]int{p.Pid()}) }
+
+// Resume lets a paused process run again.
+func (p *Process) Resume() { resume([]int{p.Pid()}) }
 
 // Kill ends the process at once, as kill -9 does, and waits for it.
 func (p *Process) Kill() {
