@@ -22,6 +22,8 @@ const (
 	shortPoll = 10 * time.Millisecond
 	// staysInBacklog is how long a partition must be up to date before it leaves a backlog lane.
 	staysInBacklog = 30 * time.Second
+	// sweepEvery is how often a backlog lane looks for such partitions.
+	sweepEvery = 5 * time.Second
 	// idleLane is how long a lane without partitions keeps its connection.
 	idleLane = 2 * longestPause
 
@@ -187,20 +189,36 @@ func (l *lane) read(ctx context.Context, stream Stream) error {
 		l.resize(now.Sub(began), stream.RoundTrip())
 	}
 	l.tidy(now, !isFull && resp.Pause == 0)
-	if resp.Pause > 0 {
-		clock.Sleep(ctx, resp.Pause)
+	if pause := max(resp.Pause, l.pay(received)); pause > 0 {
+		clock.Sleep(ctx, pause)
 	}
-	return l.throttle.Wait(ctx, received)
+	return nil
+}
+
+// pay charges a read to the rate limit, and returns how long the lane must pause.
+func (l *lane) pay(bytes int) time.Duration {
+	if l.Rate == 0 || bytes == 0 {
+		return 0
+	}
+	debt := l.limit.charge(bytes, l.Rate, time.Now())
+	if l.isBacklog() {
+		return debt
+	}
+	return debt - headStart
 }
 
 // request returns what has changed since the last request.
 func (l *lane) request() Request {
 	req := Request{Wait: longPoll, MaxBytes: min(l.readBytes, l.budget.share()), PartitionBytes: mostReadBytes}
-	if l.number == 0 {
+	if !l.isBacklog() {
 		req.PartitionBytes = leastReadBytes
 	}
 	if l.Rate > 0 {
-		req.MaxBytes = int(min(int64(req.MaxBytes), max(l.Rate/backlogLanes, 1)))
+		// One read of each lane together takes a second's worth of bytes.
+		l.mu.Lock()
+		share := l.Rate / int64(len(l.lanes))
+		l.mu.Unlock()
+		req.MaxBytes = int(min(int64(req.MaxBytes), max(share, 1)))
 	}
 	for p := range l.moved {
 		offset, epoch, err := p.cursor.position()
@@ -262,11 +280,12 @@ func (l *lane) take(part *Part, checksEpochs bool, now time.Time) error {
 	case isLook:
 		l.release(p, nil, longestPause)
 		return nil
-	case isBehind:
+	case isBehind && (len(part.Batches) > 0 || l.number == arrivalLane):
+		// A partition that gets nothing may only have been crowded out by another one.
 		p.behindAt = now
 	}
 	p.pauses.Reset()
-	if isBehind && l.number == 0 {
+	if isBehind && !l.isBacklog() || l.number == arrivalLane && p.cursor.IsVerified {
 		l.release(p, nil, 0)
 		return nil
 	}
@@ -304,7 +323,7 @@ func (l *lane) tidy(now time.Time, isDrained bool) {
 	if isDrained {
 		l.drainedAt = now
 	}
-	if l.number == 0 || now.Sub(l.sweptAt) < staysInBacklog {
+	if !l.isBacklog() || now.Sub(l.sweptAt) < sweepEvery {
 		return
 	}
 	l.sweptAt = now

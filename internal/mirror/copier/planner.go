@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
-	"gregor/internal/storage/log/cleaner"
 )
 
 const (
@@ -27,26 +26,30 @@ const (
 type run struct {
 	*Copier
 	Settings
-	throttle *cleaner.Throttle
-	ended    chan struct{}
-	reading  sync.WaitGroup
+	limit   rateLimit
+	ended   chan struct{}
+	reading sync.WaitGroup
 
 	lanes map[laneKey]*lane // Copier.mu guards lanes.
 }
 
-// laneKey identifies a lane. The number 0 is for the partitions that are up to date.
+// The numbers of the lanes to one server. The backlog lanes count from 1.
+const (
+	arrivalLane = -1 // for the partitions of which it is unknown how far they are behind
+	currentLane = 0  // for the partitions that are up to date
+)
+
+// laneKey identifies a lane.
 type laneKey struct {
 	server int32
 	number int
 }
 
 func newRun(c *Copier, s Settings) *run {
-	r := &run{Copier: c, Settings: s, ended: make(chan struct{}), lanes: map[laneKey]*lane{}}
-	if s.Rate > 0 {
-		r.throttle = cleaner.NewThrottle(func() float64 { return float64(s.Rate) })
-	}
-	return r
+	return &run{Copier: c, Settings: s, ended: make(chan struct{}), lanes: map[laneKey]*lane{}}
 }
+
+func (k laneKey) isBacklog() bool { return k.number > currentLane }
 
 // plan gives the waiting partitions to lanes, until ctx ends. When it returns, all partitions wait.
 func (r *run) plan(ctx context.Context) {
@@ -54,6 +57,7 @@ func (r *run) plan(ctx context.Context) {
 	r.mu.Lock()
 	for p := range r.waiting {
 		p.server, p.dueAt = -1, time.Time{}
+		p.isSynced = false
 	}
 	r.mu.Unlock()
 	relocateAt := time.Now().Add(relocateEvery)
@@ -145,9 +149,12 @@ func (r *run) locate(ctx context.Context, partitions []*partition) {
 
 // assign moves a partition from the planner to a lane. mu is held.
 func (r *run) assign(ctx context.Context, p *partition, now time.Time) {
-	key := laneKey{server: p.server}
-	if now.Sub(p.behindAt) < staysInBacklog {
+	key := laneKey{p.server, arrivalLane}
+	switch {
+	case now.Sub(p.behindAt) < staysInBacklog:
 		key = r.leastBusy(p.server)
+	case p.isSynced:
+		key.number = currentLane
 	}
 	l := r.lanes[key]
 	if l == nil {

@@ -1,0 +1,199 @@
+package copier_test
+
+import (
+	"errors"
+	"math"
+	"testing"
+	"time"
+
+	"gregor/internal/mirror/copier"
+	"gregor/test/kit"
+)
+
+// usualDelay is the delay of a record that just misses a read.
+const usualDelay = siteRoundTrip*3/2 + 2*time.Millisecond
+
+// addLive returns a partition that is up to date.
+func (s *site) addLive() *siteLog {
+	live := s.add("live", 1, 1, 0)[0]
+	s.awaitCopies(live)
+	time.Sleep(2 * time.Second)
+	return live
+}
+
+func TestOtherPartitionsDoNotDelayNewRecords(t *testing.T) {
+	for name, disturb := range map[string]func(*site){
+		"none":          func(*site) {},
+		"a new backlog": func(s *site) { s.add("large", 40, 150, 0) },
+		"slow reads":    func(s *site) { s.add("tiered", 40, 150, 3*time.Second) },
+		"a log that fails": func(s *site) {
+			// For a log that takes no records, the source is asked for its offsets again and again.
+			broken := s.add("broken", 1, 1, 0)[0]
+			s.locked(func() { broken.targetErr = errors.New("the disk is full") })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
+				s := newSite(t, copier.Settings{})
+				live := s.addLive()
+				disturb(s)
+				if got := s.longestDelay(live, 20*time.Second); got > usualDelay {
+					t.Errorf("a record took %v, want at most %v", got, usualDelay)
+				}
+			})
+		})
+	}
+}
+
+func TestASmallPartitionLeavesTheBacklogThatItHasCaughtUpIn(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{Rate: 500_000})
+		large := s.add("large", 32, 150, 0)
+		small := s.add("small", 1, 3, 0)[0]
+		s.longestDelay(small, time.Minute)
+		small.write(1)
+		if got := s.awaitCopies(small); got > usualDelay || large[0].lag() == 0 {
+			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, large[0].lag(), usualDelay)
+		}
+	})
+}
+
+func TestABacklogIsReadSideBySideAndItsStreamsEndAfterwards(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		const slow = time.Second
+		// One after the other, the 32 reads of 1 MB would take 32 s.
+		if took := s.awaitCopies(s.add("tiered", 16, 150, slow)...); took > 5*slow {
+			t.Errorf("the backlog took %v, want at most %v", took, 5*slow)
+		}
+		time.Sleep(time.Minute)
+		s.locked(func() {
+			if s.streams != 1 {
+				t.Errorf("%d streams are open a minute later, want 1", s.streams)
+			}
+		})
+	})
+}
+
+func TestTheReadsOfABacklogGrowOnALongLink(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		s.awaitCopies(s.add("large", 1, 5000, 0)...)
+		s.locked(func() {
+			if s.reads > 7 {
+				t.Errorf("50 MB took %d reads, want at most 7", s.reads)
+			}
+		})
+	})
+}
+
+func TestIdlePartitionsCostTwoEmptyReadsASecondAndStayUpToDate(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		idle := s.add("idle", 100, 0, 0)
+		time.Sleep(10 * time.Second)
+		s.locked(func() { s.reads, s.positions = 0, 0 })
+		time.Sleep(100 * time.Second)
+		s.locked(func() {
+			if s.reads > 200 || s.positions > 0 || s.streams != 1 {
+				t.Errorf("got %d reads with %d positions on %d streams, want at most 200 with none on 1", s.reads, s.positions, s.streams)
+			}
+		})
+		if age := time.Since(idle[0].progress().SyncedAt); age > time.Second {
+			t.Errorf("an idle partition was last up to date %v ago, want at most 1s", age)
+		}
+	})
+}
+
+// wantRate fails unless the Copier copies at a rate for the next 20 s.
+func (s *site) wantRate(want float64) {
+	s.t.Helper()
+	const window = 20
+	before := s.CopiedBytes()
+	time.Sleep(window * time.Second)
+	if got := float64(s.CopiedBytes()-before) / window; math.Abs(got/want-1) > 0.07 {
+		s.t.Errorf("got %.0f bytes per second, want %.0f", got, want)
+	}
+}
+
+func TestTheRateLimitHoldsAndChanges(t *testing.T) {
+	for name, partitions := range map[string]int{"one partition": 1, "many partitions": 40} {
+		t.Run(name, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
+				s := newSite(t, copier.Settings{})
+				var large []*siteLog
+				for _, rate := range []int64{1_000_000, 200_000, 500_000} {
+					s.configure(copier.Settings{Rate: rate})
+					if large == nil {
+						large = s.add("large", partitions, 6000/partitions, 0)
+					}
+					time.Sleep(3 * time.Second)
+					s.wantRate(float64(rate))
+				}
+				s.configure(copier.Settings{})
+				if took := s.awaitCopies(large...); took > 2*time.Second {
+					t.Errorf("the rest took %v without a limit, want at most 2s", took)
+				}
+			})
+		})
+	}
+}
+
+func TestNewRecordsPassABacklogUnderARateLimit(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{Rate: 1_000_000})
+		live := s.addLive()
+		large := s.add("large", 20, 200, 0)
+		if got := s.longestDelay(live, 20*time.Second); got > usualDelay || large[0].lag() == 0 {
+			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, large[0].lag(), usualDelay)
+		}
+	})
+}
+
+func TestTheRateLimitHoldsForPartitionsThatSeemUpToDate(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		const rate = 100_000
+		s := newSite(t, copier.Settings{Rate: rate})
+		live := s.addLive()
+		before := s.CopiedBytes()
+		// Each record is written when the last one has arrived, at up to 150 KB/s.
+		s.longestDelay(live, 100*time.Second)
+		if got := s.CopiedBytes() - before; got > 103*rate || got < 97*rate {
+			t.Errorf("got %d bytes in 100 s, want about %d", got, 100*rate)
+		}
+	})
+}
+
+func TestAStreamPausesAsLongAsTheSourceAsks(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		const pause = 10 * time.Second
+		s := newSite(t, copier.Settings{})
+		live := s.addLive()
+		s.locked(func() { s.pause = pause })
+		time.Sleep(time.Second)
+		live.write(1)
+		if took := s.awaitCopies(live); took < pause-time.Second || took > pause {
+			t.Errorf("the next record took %v, want the rest of %v", took, pause)
+		}
+	})
+}
+
+func TestAPartitionWaitsForItsFollowersWhileOthersGoOn(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		logs := s.add("live", 2, 1, 0)
+		time.Sleep(3 * time.Second)
+		s.locked(func() { logs[0].uncommitted = 1 << 30 })
+		logs[0].write(1)
+		s.awaitCopies(logs[0])
+		logs[0].write(1)
+		s.longestDelay(logs[1], 5*time.Second)
+		if age := time.Since(logs[0].progress().SyncedAt); logs[0].lag() != 1 || age < 4*time.Second {
+			t.Errorf("got a lag of %d batches and %v, want 1 and about 5s", logs[0].lag(), age)
+		}
+		s.locked(func() { logs[0].uncommitted = 0 })
+		if took := s.awaitCopies(logs[0]); took > 3*siteRoundTrip {
+			t.Errorf("the partition went on after %v, want at most %v", took, 3*siteRoundTrip)
+		}
+	})
+}
