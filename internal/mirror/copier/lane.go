@@ -34,6 +34,8 @@ const (
 	roundTripsPerRead  = 16
 	longestRead        = 4 * time.Second
 	allReadsUsualBytes = 256 << 20
+	// firstBacklogBytes lets the first reads of all backlog lanes cross a link of 2 Mbit/s in time.
+	firstBacklogBytes = 256 << 10
 )
 
 // Budget shares the memory for reads among the lanes of all mirrors. The zero value is ready.
@@ -68,10 +70,14 @@ type lane struct {
 }
 
 func newLane(r *run, key laneKey) *lane {
-	return &lane{
+	l := &lane{
 		run: r, laneKey: key, woken: make(chan struct{}, 1), readBytes: leastReadBytes,
 		members: map[Key]*partition{}, moved: map[*partition]struct{}{}, starting: map[*partition]struct{}{}, looks: map[*partition]error{},
 	}
+	if key.isBacklog() {
+		l.readBytes = firstBacklogBytes
+	}
+	return l
 }
 
 func (l *lane) wakeUp() { wake.Up(l.woken) }
@@ -304,7 +310,7 @@ func (l *lane) resize(took, roundTrip time.Duration) {
 	switch {
 	case took > longestRead:
 		l.readBytes = max(l.readBytes/2, leastReadBytes/16)
-	case took < min(roundTripsPerRead*roundTrip, longestRead/4), l.readBytes < leastReadBytes && took < longestRead/4:
+	case took < min(roundTripsPerRead*roundTrip, longestRead/4), l.readBytes < leastReadBytes:
 		l.readBytes = min(l.readBytes*4, mostReadBytes)
 	}
 }

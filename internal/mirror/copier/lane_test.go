@@ -80,10 +80,21 @@ func TestTheReadsOfABacklogGrowOnALongLink(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		s.awaitCopies(s.add("large", 1, 5000, 0)...)
 		s.locked(func() {
-			if s.reads > 7 {
-				t.Errorf("50 MB took %d reads, want at most 7", s.reads)
+			if s.reads > 8 {
+				t.Errorf("50 MB took %d reads, want at most 8", s.reads)
 			}
 		})
+	})
+}
+
+func TestABacklogCrossesASlowLinkWithoutTimeouts(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		s.locked(func() { s.bytesPerSecond = 250_000 })
+		// The link needs 128 s for these 32 MB.
+		if took := s.awaitCopies(s.add("large", 16, 200, 0)...); took > 150*time.Second {
+			t.Errorf("the backlog took %v, want at most 150s", took)
+		}
 	})
 }
 

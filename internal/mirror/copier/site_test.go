@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/mirror/copier"
+	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
@@ -32,6 +33,8 @@ type site struct {
 	logs    map[copier.Key]*siteLog
 	changed chan struct{} // changed is closed and replaced after each write.
 	pause   time.Duration // pause is what the next response asks for.
+	// bytesPerSecond is the rate of the link, which the streams share equally. It is 0 for no limit.
+	bytesPerSecond int
 	// The counters are of open streams, of reads, and of the positions in them.
 	streams, reads, positions int
 }
@@ -234,6 +237,10 @@ func (st *siteStream) Read(ctx context.Context, req copier.Request) (copier.Resp
 	s.mu.Lock()
 	resp, slow := st.answer(req)
 	s.mu.Unlock()
+	if slow > peer.DefaultTimeout {
+		clock.Sleep(ctx, peer.DefaultTimeout)
+		return copier.Response{}, peer.ErrTimeout
+	}
 	// ListOffsets takes one round trip for the starts, and one for the ends.
 	clock.Sleep(ctx, slow+siteRoundTrip/2+time.Duration(min(len(req.Look), 1))*2*siteRoundTrip)
 	return resp, ctx.Err()
@@ -282,6 +289,9 @@ func (st *siteStream) answer(req copier.Request) (resp copier.Response, slow tim
 		}
 	}
 	st.order = append(others, served...)
+	if rate := st.site.bytesPerSecond; rate > 0 {
+		slow += time.Duration(sent*st.site.streams) * time.Second / time.Duration(rate)
+	}
 	for _, key := range req.Look {
 		resp.Parts = append(resp.Parts, st.site.logs[key].offsets())
 	}
