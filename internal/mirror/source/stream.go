@@ -21,7 +21,7 @@ import (
 
 // The versions of Fetch that have added something.
 const (
-	leastFetch     = 4  // record batches, and the last stable offset
+	leastFetch     = 5  // record batches, the last stable offset, and the log start offset
 	fetchWithEpoch = 12 // LastFetchedEpoch
 	fetchByID      = 13 // topic ids instead of names
 )
@@ -73,6 +73,18 @@ func (s *stream) keyOf(topic string, id ident.UUID, partition int32) ident.Parti
 	return ident.PartitionKey{Topic: topic, Partition: partition}
 }
 
+// useNames goes back to the last version that names topics. A source on ZooKeeper may offer a newer
+// one before its topics have ids. A session cannot mix both kinds, so a new one begins.
+func (s *stream) useNames() {
+	byID := s.partitions
+	s.version = fetchByID - 1
+	s.partitions = map[ident.PartitionKey]wanted{}
+	for _, p := range byID {
+		s.partitions[s.keyOf(p.Topic, p.TopicID, p.Partition)] = p
+	}
+	s.sessionEpoch = 0
+}
+
 // Read implements [copier.Stream].
 func (s *stream) Read(ctx context.Context, req copier.Request) (resp copier.Response, err error) {
 	fetch := s.nextFetch(&req)
@@ -108,7 +120,11 @@ func (s *stream) Read(ctx context.Context, req copier.Request) (resp copier.Resp
 
 // nextFetch applies the changes of a request, and returns the Fetch that tells the broker of them.
 func (s *stream) nextFetch(req *copier.Request) *kmsg.FetchRequest {
+	if s.version >= fetchByID && slices.ContainsFunc(req.Set, func(p copier.Position) bool { return p.TopicID == ident.UUID{} }) {
+		s.useNames()
+	}
 	fetch := kmsg.NewPtrFetchRequest()
+	fetch.Version = s.version
 	fetch.MaxWaitMillis = int32(req.Wait.Milliseconds())
 	fetch.MinBytes = 1
 	fetch.MaxBytes = int32(req.MaxBytes)
@@ -153,7 +169,7 @@ func (s *stream) nextFetch(req *copier.Request) *kmsg.FetchRequest {
 
 // fetch sends a Fetch, and adds its result to resp.
 func (s *stream) fetch(ctx context.Context, req *kmsg.FetchRequest, resp *copier.Response) error {
-	fetched, err := request.Await(ctx, func(done func(*peer.Fetched, error)) { s.conn.SendFetch(req, done) })
+	fetched, err := request.Await(ctx, func(done func(*peer.Fetched, error)) { s.conn.SendFetchAs(req, done) })
 	if err != nil {
 		return unreachable(err)
 	}

@@ -231,13 +231,22 @@ func (f *Fetched) Release() { f.frame.Release() }
 
 // SendFetch sends a Fetch. Unlike Send it does not copy the records of the response.
 func (c *Conn) SendFetch(req *kmsg.FetchRequest, done func(*Fetched, error)) {
-	c.send(req, true, func(resp kmsg.Response, frame *wire.Frame, err error) {
+	c.send(req, true, asFetched(done))
+}
+
+// SendFetchAs is like SendFetch, but sends the request in the version that is already set on it.
+func (c *Conn) SendFetchAs(req *kmsg.FetchRequest, done func(*Fetched, error)) {
+	c.sendAs(req, true, asFetched(done))
+}
+
+func asFetched(done func(*Fetched, error)) func(kmsg.Response, *wire.Frame, error) {
+	return func(resp kmsg.Response, frame *wire.Frame, err error) {
 		if err != nil {
 			done(nil, err)
 			return
 		}
 		done(&Fetched{resp.(*kmsg.FetchResponse), frame}, nil)
-	})
+	}
 }
 
 func (c *Conn) send(req kmsg.Request, pooled bool, done func(kmsg.Response, *wire.Frame, error)) {
