@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 
@@ -39,6 +40,9 @@ type Round struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// ActiveGroups are the groups that have members at the source.
 	ActiveGroups []string `json:"activeGroups,omitempty"`
+	// TakenTopics are the matching topics that are skipped, because this cluster has a topic of its
+	// own with the name.
+	TakenTopics []string `json:"takenTopics,omitempty"`
 	// OffsetsCopiedMs is when the offsets of the groups were last copied, or 0 if that is unknown.
 	OffsetsCopiedMs int64 `json:"offsetsCopiedMs,omitempty"`
 }
@@ -137,6 +141,24 @@ func (t *Topic) Lag() (records int64, seconds float64, unknown int) {
 	return records, seconds, unknown
 }
 
+// Failing returns the number of partitions that have an error.
+func (t *Topic) Failing() (partitions int) {
+	for _, p := range t.Partitions {
+		if p.Error != "" {
+			partitions++
+		}
+	}
+	return partitions
+}
+
+// Missed returns the number of offsets that the source deleted before they were copied.
+func (t *Topic) Missed() (offsets int64) {
+	for _, p := range t.Partitions {
+		offsets += p.Missed
+	}
+	return offsets
+}
+
 // NamesOf returns the names of topics.
 func NamesOf(topics []Topic) []string {
 	names := make([]string, len(topics))
@@ -195,6 +217,9 @@ func Collect(ctx context.Context, client Client, q Question) (Status, error) {
 	for i, id := range status.Brokers {
 		asking.Go(func() {
 			a, err := Ask(ctx, request.WithTimeout(client(id), statusTimeout), q)
+			if err == nil {
+				err = checkPartitionCounts(a.Mirrors)
+			}
 			if err != nil {
 				errs[i] = fmt.Errorf("broker %d: %w", id, err)
 				return
@@ -208,7 +233,38 @@ func Collect(ctx context.Context, client Client, q Question) (Status, error) {
 		return status, cmp.Or(append(errs, request.Transient(errors.New("no broker runs")))...)
 	}
 	status.Mirrors, status.Responsible = merge(answers)
+	if i := slices.Index(status.Brokers, status.Responsible); i >= 0 && errs[i] != nil {
+		status.warnOfSilence()
+	}
 	return status, nil
+}
+
+// warnOfSilence notes that the result of the rounds is unknown, lest a mirror seem to have no
+// errors.
+func (s *Status) warnOfSilence() {
+	for i := range s.Mirrors {
+		if m := &s.Mirrors[i]; m.State == metadata.MirrorFollowing {
+			m.Warnings = append(m.Warnings,
+				fmt.Sprintf("Broker %d does not answer, so it is unknown whether topics, settings and offsets are copied", s.Responsible))
+		}
+	}
+}
+
+// maxPartitions limits the memory that an answer can make merge take. In a reverse, a broker
+// collects the answers of another cluster.
+const maxPartitions = 1 << 20
+
+func checkPartitionCounts(mirrors []Mirror) error {
+	var total int64
+	for _, m := range mirrors {
+		for _, t := range m.Topics {
+			total += int64(t.Detail.Partitions)
+			if t.Detail.Partitions < 0 || total > maxPartitions {
+				return fmt.Errorf("the answer has a negative number of partitions, or more than %d", maxPartitions)
+			}
+		}
+	}
+	return nil
 }
 
 // noLeader is the error of a partition for which no broker has answered.
@@ -250,9 +306,11 @@ func withoutAnswers(m Mirror) Mirror {
 
 // add adds the answer of one broker. The topics of both are sorted by name.
 func (m *Mirror) add(answer *Mirror) {
-	m.Errors = append(m.Errors, answer.Errors...)
-	m.Warnings = append(m.Warnings, answer.Warnings...)
-	m.ActiveGroups = append(m.ActiveGroups, answer.ActiveGroups...)
+	// Two brokers run the rounds for a moment when a broker with a lower id starts.
+	m.Errors = lists.Distinct(slices.Concat(m.Errors, answer.Errors))
+	m.Warnings = lists.Distinct(slices.Concat(m.Warnings, answer.Warnings))
+	m.ActiveGroups = lists.Distinct(slices.Concat(m.ActiveGroups, answer.ActiveGroups))
+	m.TakenTopics = lists.Distinct(slices.Concat(m.TakenTopics, answer.TakenTopics))
 	m.OffsetsCopiedMs = max(m.OffsetsCopiedMs, answer.OffsetsCopiedMs)
 	m.IsSettled = m.IsSettled && answer.State == m.State
 	for i := range m.Topics {

@@ -2,12 +2,15 @@ package health
 
 import "time"
 
-// The problems of mirrors. The subject is a partition, or for the last two kinds a mirror.
+// The problems of mirrors. The subject is a partition for the first two kinds, a topic for the
+// third, and a mirror for the others.
 const (
 	MirrorStalled       Kind = "mirror_stalled"
 	MirrorMissedRecords Kind = "mirror_missed_records"
+	MirrorStopped       Kind = "mirror_stopped"
 	MirrorIncomplete    Kind = "mirror_incomplete"
 	MirrorSkips         Kind = "mirror_skips"
+	MirrorPaused        Kind = "mirror_paused"
 )
 
 // mirrorKinds describes the health problems that mirrors can report.
@@ -29,6 +32,13 @@ func mirrorKinds() []Description {
 		Advice: "The copy goes on after these records, which neither cluster has any more. " +
 			"Raise the retention at the source, or the rate of the mirror, and keep its pauses short.",
 	}, {
+		Kind:        MirrorStopped,
+		Severity:    Error,
+		GracePeriod: grace,
+		AlertAfter:  time.Minute,
+		Summary:     "A promotion or a failover has begun, but has not opened a topic.",
+		Advice:      "Repeat gregor mirror promote or gregor mirror failover. To follow the source again instead, run gregor mirror resume.",
+	}, {
 		Kind:        MirrorIncomplete,
 		Severity:    Error,
 		GracePeriod: grace,
@@ -42,5 +52,11 @@ func mirrorKinds() []Description {
 		AlertAfter:  time.Hour,
 		Summary:     "A mirror leaves out a topic, a group, a setting or the ACLs.",
 		Advice:      "The detail says what is left out, and why. Correct that, or narrow the mirror with gregor mirror update.",
+	}, {
+		Kind:       MirrorPaused,
+		Severity:   Note,
+		AlertAfter: time.Hour,
+		Summary:    "A mirror is paused, so a failover would lose all that its source has received since.",
+		Advice:     "Run gregor mirror resume before the retention of the source deletes records that are not copied.",
 	}}
 }

@@ -41,7 +41,7 @@ func (s *Service) Answer(ctx context.Context, question, answer *kmsg.Tags) {
 	case err != nil:
 		mirror.Answer{Error: err.Error()}.Put(answer)
 	case q.Kind == mirror.AskStatus:
-		s.status(q.Mirror).Put(answer)
+		s.status(q).Put(answer)
 	default:
 		s.await(ctx, q).Put(answer)
 	}
@@ -158,7 +158,12 @@ func (s *Service) askSource(ctx context.Context, q mirror.Question) (a mirror.An
 		return a, err
 	}
 	if stored := s.snapshot(q.Definition.Name).definition; stored != nil && q.Definition.Client == nil {
-		q.Definition.Client = stored.Client // An update keeps the settings, which the tool cannot read.
+		// An update keeps the settings, which the tool cannot read. Sent to an address of the
+		// user's choice, they would be as good as read.
+		if len(stored.Client) > 0 && q.Definition.Source != stored.Source {
+			return a, errors.New("the stored login is not sent to another address; give --source-config together with --source")
+		}
+		q.Definition.Client = stored.Client
 	}
 	from := s.connect(q.Definition)
 	defer from.Close()
@@ -182,6 +187,9 @@ func former(ctx context.Context, from *source.Cluster, name string) ([]mirror.Mi
 		m := &status.Mirrors[0]
 		var logs mirror.Status
 		logs, err = mirror.Collect(ctx, client, mirror.Question{Kind: mirror.AskLogs, Topics: mirror.NamesOf(m.Topics)})
+		if err == nil && len(logs.Mirrors) == 0 {
+			err = request.ErrIncomplete
+		}
 		if err == nil {
 			m.Topics = logs.Mirrors[0].Topics
 		}

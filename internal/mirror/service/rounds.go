@@ -20,6 +20,7 @@ var errNotResponsible = errors.New("the mirror does not follow, or another broke
 
 // rounds is the goroutine that copies everything of a mirror but its records.
 type rounds struct {
+	began time.Time
 	stop  context.CancelFunc
 	ended chan struct{}
 	// asked has the requests for a complete round.
@@ -43,7 +44,7 @@ func (s *Service) reviewRounds(m *running, isResponsible bool) {
 		m.rounds = nil
 	case isWanted && m.rounds == nil:
 		ctx, stop := context.WithCancel(s.ctx)
-		r := &rounds{stop: stop, ended: make(chan struct{}), asked: make(chan chan<- mirror.Round)}
+		r := &rounds{began: time.Now(), stop: stop, ended: make(chan struct{}), asked: make(chan chan<- mirror.Round)}
 		r.last.Store(&lastRound{})
 		m.rounds = r
 		definition, from, previous := m.definition, m.source, m.roundsEnded

@@ -45,14 +45,9 @@ type Service struct {
 	// it is held.
 	mu      sync.Mutex
 	mirrors map[string]*running
-	// led has the partitions that were given to a copier.
-	led map[ident.TopicPartition]ledPartition
-}
-
-type ledPartition struct {
-	key    copier.Key
-	epoch  int32
-	copier *copier.Copier
+	// led has the partitions of topics that are not open, and undated those for dateLogs.
+	led     map[ident.TopicPartition]*ledPartition
+	undated []*ledPartition
 }
 
 // running is a mirror on this broker.
@@ -62,6 +57,7 @@ type running struct {
 
 	// Service.mu guards these fields. definition is nil if the metadata has none.
 	definition *metadata.Mirror
+	stateSince time.Time // stateSince is when this broker learned of the definition's state.
 	source     *source.Cluster
 	rounds     *rounds // rounds is nil unless this broker is responsible, and the mirror follows.
 	// roundsEnded is closed when the last rounds that were stopped have returned. It may be nil.
@@ -70,7 +66,7 @@ type running struct {
 
 // New returns a Service that does nothing until the metadata has a mirror.
 func New(o Options) *Service {
-	s := &Service{o: o, mirrors: map[string]*running{}, led: map[ident.TopicPartition]ledPartition{}}
+	s := &Service{o: o, mirrors: map[string]*running{}, led: map[ident.TopicPartition]*ledPartition{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -137,6 +133,9 @@ func (s *Service) define(name string, next *metadata.Mirror) {
 	if m.source != nil {
 		s.working.Go(m.source.Close)
 	}
+	if m.definition == nil || m.definition.State != next.State {
+		m.stateSince = time.Now()
+	}
 	m.definition = next
 	m.source = s.connect(next)
 	m.copier.Configure(copier.Settings{Source: m.source, IsPaused: next.State == metadata.MirrorPaused, Rate: next.Rate})
@@ -171,39 +170,4 @@ func (s *Service) connect(m *metadata.Mirror) *source.Cluster {
 // clientOf returns the properties with which this broker logs in at the source of a mirror.
 func (s *Service) clientOf(m *metadata.Mirror) (map[string]string, error) {
 	return s.o.Target.Config().ForMirror(m.Client)
-}
-
-// Elected is called when this broker begins to lead a partition. It does not block.
-func (s *Service) Elected(p *replica.Partition, epoch int32) {
-	target, mirrored := p.AsMirrorTarget(epoch)
-	if !mirrored.Follows() {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return
-	}
-	m := s.mirrors[mirrored.Mirror]
-	if m == nil {
-		m = s.add(mirrored.Mirror) // The topic was restored from the trash, after its mirror was deleted.
-	}
-	key, copy := keyOf(p.Topic(), p.TopicID(), p.Index(), mirrored)
-	s.led[ident.TopicPartition{Topic: p.Topic(), Partition: p.Index()}] = ledPartition{key, epoch, m.copier}
-	m.copier.Lead(copier.Leadership{Key: key, Copy: copy, Target: target, CaughtUpAt: time.UnixMilli(mirrored.LastCaughtUpMs())})
-}
-
-// Resigned is called when a leader epoch of this broker ends. It does not block.
-func (s *Service) Resigned(topic string, partition, epoch int32) {
-	name := ident.TopicPartition{Topic: topic, Partition: partition}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if led, found := s.led[name]; found && led.epoch == epoch {
-		delete(s.led, name)
-		led.copier.Resign(led.key)
-	}
-}
-
-func keyOf(topic string, id metadata.UUID, partition int32, m *metadata.Mirrored) (copier.Key, copier.Copy) {
-	return copier.Key{Topic: topic, TopicID: metadata.UUID(m.SourceID), Partition: partition}, copier.Copy{TopicID: id, FirstEpoch: m.First}
 }

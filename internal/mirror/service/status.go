@@ -2,41 +2,38 @@ package service
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"time"
 
-	"gregor/internal/base/health"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/copier"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 )
 
-const (
-	// quietFor is how long a partition counts as up to date after the source was last heard. It
-	// covers a long poll, and the time between two looks at a paused partition.
-	quietFor = 3 * time.Second
-	// missedIsNews is how long missed records are a problem.
-	missedIsNews = time.Hour
-)
+// quietFor is how long a partition counts as up to date after the source was last heard. It covers
+// a long poll, and the time between two looks at a paused partition.
+const quietFor = 3 * time.Second
 
-// status returns what this broker knows about the named mirror, or about all if the name is "".
-func (s *Service) status(name string) mirror.Answer {
+// status returns what this broker knows about the mirrors that a question asks for.
+func (s *Service) status(q mirror.Question) mirror.Answer {
 	image := s.o.Target.Image()
 	a := mirror.Answer{Offset: image.Offset(), Responsible: responsibleIn(image)}
-	s.report(image, name, func(m mirror.Mirror, _ *lastRound) { a.Mirrors = append(a.Mirrors, m) }, nil)
+	a.Mirrors = s.report(image, q, nil)
 	return a
 }
 
-// report calls each for the mirrors, in the order of their names, and onProgress for the partitions
-// that follow and that this broker leads. onProgress may be nil. A mirror that was deleted is
-// reported if it is asked for by name, or if a topic of it has come back from the trash.
-func (s *Service) report(
-	image *metadata.Image, name string, each func(mirror.Mirror, *lastRound), onProgress func(string, *mirror.Partition, copier.Progress),
-) {
+// progressFunc receives a partition that follows and that this broker leads.
+type progressFunc func(*mirror.Topic, *mirror.Partition, copier.Progress)
+
+// report returns the mirrors that a question asks for, in the order of their names. A mirror that
+// was deleted is reported if it is asked for by name, or if a topic of it has come back from the
+// trash. onProgress may be nil.
+func (s *Service) report(image *metadata.Image, q mirror.Question, onProgress progressFunc) (all []mirror.Mirror) {
+	name := q.Mirror
 	byName := map[string]*mirror.Mirror{}
 	find := func(name string) *mirror.Mirror {
 		if byName[name] == nil {
@@ -50,19 +47,34 @@ func (s *Service) report(
 			find(defined).Mirror = *m
 		}
 	}
-	for t, mirrored := range image.MirroredTopics() {
+	for t, mirrored := range mirroredAmong(image, q.Topics) {
 		if mirrored.Mirror == name || name == "" && (byName[mirrored.Mirror] != nil || mirrored.IsClosed()) {
 			m := find(mirrored.Mirror)
 			m.Topics = append(m.Topics, s.topicStatus(image, &m.Mirror, t, mirrored, onProgress))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		last := &lastRound{}
 		if m := s.snapshot(name); m.rounds != nil {
-			last = m.rounds.last.Load()
+			byName[name].Round = m.rounds.last.Load().Round
 		}
-		byName[name].Round = last.Round
-		each(*byName[name], last)
+		all = append(all, *byName[name])
+	}
+	return all
+}
+
+// mirroredAmong yields the mirrored topics among the named ones, or all if none is named. They are
+// sorted by name.
+func mirroredAmong(image *metadata.Image, names []string) iter.Seq2[*metadata.Topic, *metadata.Mirrored] {
+	if len(names) == 0 {
+		return image.MirroredTopics()
+	}
+	return func(yield func(*metadata.Topic, *metadata.Mirrored) bool) {
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+			t, mirrored := image.Topic(name), image.Mirrored(name)
+			if t != nil && mirrored != nil && !yield(t, mirrored) {
+				return
+			}
+		}
 	}
 }
 
@@ -78,8 +90,7 @@ func (s *Service) snapshot(name string) (m running) {
 
 // topicStatus describes a topic, with the partitions that this broker leads. mirrored may be nil.
 func (s *Service) topicStatus(
-	image *metadata.Image, m *metadata.Mirror, t *metadata.Topic, mirrored *metadata.Mirrored,
-	onProgress func(string, *mirror.Partition, copier.Progress),
+	image *metadata.Image, m *metadata.Mirror, t *metadata.Topic, mirrored *metadata.Mirrored, onProgress progressFunc,
 ) mirror.Topic {
 	status := mirror.Topic{Name: t.Name, ID: metadata.TextUUID(t.ID)}
 	status.Detail.Partitions = int32(len(t.Partitions))
@@ -109,9 +120,9 @@ func (s *Service) topicStatus(
 		partition := s.partitionStatus(int32(index), &state)
 		partition.Detail.Obeys = state.LeaderEpoch >= mp.LeaderEpoch
 		if mirrored.IsClosed() {
-			progress := addProgress(&partition, &run, t, mirrored, &state)
+			progress := s.addProgress(&partition, &run, t, mirrored, &state)
 			if onProgress != nil && mirrored.Follows() {
-				onProgress(t.Name, &partition, progress)
+				onProgress(&status, &partition, progress)
 			}
 		}
 		status.Partitions = append(status.Partitions, partition)
@@ -127,7 +138,7 @@ func (s *Service) partitionStatus(index int32, state *replica.MirrorState) mirro
 }
 
 // addProgress adds the lag and the error to the status of a partition that is not open.
-func addProgress(
+func (s *Service) addProgress(
 	p *mirror.Partition, run *running, t *metadata.Topic, mirrored *metadata.Mirrored, state *replica.MirrorState,
 ) copier.Progress {
 	p.Lag = mirror.Unknown
@@ -142,28 +153,57 @@ func addProgress(
 	if !found {
 		return progress
 	}
-	if progress.SourceEnd >= 0 {
-		p.Lag = max(progress.SourceEnd-state.Cut, 0)
+	if isUndated(&progress) {
+		progress.SyncedAt = syncedBefore(&progress, s.leadership(t.Name, p.Partition).newestRecord)
 	}
-	// Records that wait for their commit do not make a lag in seconds.
-	if behind := time.Since(progress.SyncedAt); behind > quietFor || progress.SourceEnd > state.End {
-		p.LagSeconds = behind.Round(time.Millisecond).Seconds()
-	}
+	p.Lag = lagOf(&progress, state)
+	p.LagSeconds = behindOf(&progress, state, run.definition.State == metadata.MirrorPaused, time.Now()).Seconds()
 	p.Missed = progress.Missed
 	p.Detail.IsVerified = progress.IsVerified
 	p.Detail.CaughtUpMs = progress.CaughtUpAt.UnixMilli()
-	isCaughtUp := state.HighWatermark == state.End && state.End == progress.SourceEnd
-	switch {
-	case !mirrored.Follows():
-	case state.Obstacle != nil:
-		p.Error = state.Obstacle.Error()
-	case progress.Err != nil:
-		p.Error = progress.Err.Error()
-	case isCaughtUp && max(state.Stable, progress.SourceStart) < progress.SourceStable:
-		p.Error = fmt.Sprintf("the source has removed the marker of the transaction at offset %d before it was copied, "+
-			"so read_committed consumers stop there. Delete the topic here, and it is copied anew", state.Stable)
+	if mirrored.Follows() {
+		p.Error = errorOf(&progress, state)
 	}
 	return progress
+}
+
+// lagOf returns the number of offsets that the source has and the partition has not committed.
+func lagOf(progress *copier.Progress, state *replica.MirrorState) int64 {
+	if progress.SourceEnd < 0 {
+		return mirror.Unknown
+	}
+	return max(progress.SourceEnd-max(state.Cut, progress.SourceStart), 0)
+}
+
+// behindOf returns how long ago the partition last had all records of the source. Records that wait
+// for their commit do not count.
+func behindOf(progress *copier.Progress, state *replica.MirrorState, isPaused bool, now time.Time) time.Duration {
+	behind := now.Sub(progress.SyncedAt).Round(time.Millisecond)
+	switch {
+	case progress.SourceEnd > state.End:
+		return behind
+	case isPaused && !progress.IsVerified && progress.Err == nil && progress.SourceEnd == state.End:
+		return 0 // A pause compares no records, so the offsets are all that can be known.
+	case behind <= quietFor:
+		return 0
+	}
+	return behind
+}
+
+// errorOf says why a partition that follows does not get the records of its source, or returns "".
+func errorOf(progress *copier.Progress, state *replica.MirrorState) string {
+	// The source reads its last stable offset after its end, so it may have passed that end.
+	isCaughtUp := state.HighWatermark == state.End && state.End == progress.SourceEnd && progress.SourceStable <= progress.SourceEnd
+	switch {
+	case state.Obstacle != nil:
+		return state.Obstacle.Error()
+	case progress.Err != nil:
+		return progress.Err.Error()
+	case isCaughtUp && max(state.Stable, progress.SourceStart) < progress.SourceStable:
+		return fmt.Sprintf("the source has removed the marker of the transaction at offset %d before it was copied, "+
+			"so read_committed consumers stop there. Delete the topic here, and it is copied anew", state.Stable)
+	}
+	return ""
 }
 
 // logs describes the named topics for a reverse, as the topics of a mirror without a name.
@@ -191,57 +231,4 @@ func (s *Service) logs(names []string) mirror.Answer {
 		all.Topics = append(all.Topics, status)
 	}
 	return mirror.Answer{Offset: image.Offset(), Responsible: responsibleIn(image), Mirrors: []mirror.Mirror{all}}
-}
-
-// isIdle reports whether this broker knows of no mirror.
-func (s *Service) isIdle() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.mirrors) == 0
-}
-
-// Stats are the figures of one mirror on one broker.
-type Stats struct {
-	mirror.Mirror
-	CopiedBytes int64
-}
-
-// Stats returns the mirrors with the partitions that this broker leads.
-func (s *Service) Stats() (all []Stats) {
-	if s.isIdle() {
-		return nil
-	}
-	s.report(s.o.Target.Image(), "", func(m mirror.Mirror, _ *lastRound) {
-		stats := Stats{Mirror: m}
-		if run := s.snapshot(m.Name); run.copier != nil {
-			stats.CopiedBytes = run.copier.CopiedBytes()
-		}
-		all = append(all, stats)
-	}, nil)
-	return all
-}
-
-// ReportProblems reports the errors of the mirrors. Pass it to [health.Board.Watch].
-func (s *Service) ReportProblems(report health.Report) {
-	if s.isIdle() {
-		return
-	}
-	ofMirror := func(m mirror.Mirror, last *lastRound) {
-		if len(m.Errors) > 0 {
-			report(health.Problem{Kind: health.MirrorIncomplete, Subject: m.Name, Detail: m.Errors[0], Since: last.failingSince})
-		}
-		if len(m.Warnings) > 0 {
-			report(health.Problem{Kind: health.MirrorSkips, Subject: m.Name, Detail: m.Warnings[0], Since: last.warningSince})
-		}
-	}
-	s.report(s.o.Target.Image(), "", ofMirror, func(topic string, p *mirror.Partition, progress copier.Progress) {
-		subject := ident.TopicPartition{Topic: topic, Partition: p.Partition}.String()
-		if p.Error != "" {
-			report(health.Problem{Kind: health.MirrorStalled, Subject: subject, Detail: p.Error, Since: progress.FailingSince})
-		}
-		if p.Missed > 0 && time.Since(progress.MissedAt) < missedIsNews {
-			detail := fmt.Sprintf("%d offsets were deleted at the source before they were copied", p.Missed)
-			report(health.Problem{Kind: health.MirrorMissedRecords, Subject: subject, Detail: detail, Since: progress.MissedAt})
-		}
-	})
 }
