@@ -17,7 +17,8 @@ func TestLogIsProvisionalWithoutValidSettings(t *testing.T) {
 			t.Errorf("%s provisional is %v, want %v", when, got, want)
 		}
 	}
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), setting("t", "min.insync.replicas", "nonsense"))
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node),
+		setting("t", "min.insync.replicas", "nonsense"))
 	expect("with invalid first settings", true)
 	f.publish(setting("t", "min.insync.replicas", "1"))
 	expect("with valid settings", false)

@@ -169,6 +169,8 @@ type Manager struct {
 	ticker     ticker
 	// failures collects failed fetches, moves and controller requests for the health report.
 	failures health.Recent
+	// lastMirrored is the last result of parseMirrored.
+	lastMirrored atomic.Pointer[parsedMirrored]
 
 	// anyStaysOut is set if some follower may be keeping itself out of the ISR because its disk is
 	// full.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/producer"
@@ -17,12 +18,33 @@ import (
 func (m *Manager) mirroredOf(id metadata.UUID) *metadata.Mirrored {
 	image := m.current.Load()
 	if t := image.TopicByID(id); t != nil {
-		return image.Mirrored(t.Name)
+		return m.parseMirrored(image.Config(metadata.TopicConfig, t.Name))
 	}
 	if t := image.Trashed(id); t != nil {
-		return metadata.MirroredOf(t.SettingsAs(t.Name))
+		return m.parseMirrored(t.SettingsAs(t.Name))
 	}
 	return nil
+}
+
+// parsedMirrored is the value of a topic's setting gregor.mirror, with its text.
+type parsedMirrored struct {
+	text  string
+	value *metadata.Mirrored
+}
+
+// parseMirrored is like [metadata.MirroredOf], but remembers the last result. The partitions of a
+// topic change their roles together, and the setting of a reversed topic has a number for each.
+func (m *Manager) parseMirrored(settings map[string]string) *metadata.Mirrored {
+	text, found := settings[config.MirrorKey]
+	if !found {
+		return nil
+	}
+	last := m.lastMirrored.Load()
+	if last == nil || last.text != text {
+		last = &parsedMirrored{text, metadata.MirroredOf(settings)}
+		m.lastMirrored.Store(last)
+	}
+	return last.value
 }
 
 // checkNotMirrored refuses the write of a client to a mirrored topic that is not open.
@@ -64,7 +86,7 @@ func (ld *leader) cut() int64 {
 
 // prepareMirrored brings the log of a mirrored topic in line with the topic's state, before a role
 // begins. It returns why the log cannot take the records of the source, or nil.
-func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, leads bool) error {
+func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored) error {
 	if m == nil || l == nil {
 		return nil
 	}
@@ -73,10 +95,15 @@ func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, leads bool
 		return nil
 	}
 	// The topic was reversed. Its own records from the cut on are a second history, which the other
-	// cluster lacks. An empty log has no epoch that tells whose offsets it has passed. These are
-	// its own only until every leader has been here.
+	// cluster lacks. Nothing is appended before they are gone, so the last record tells whether the
+	// log still has them. The epoch at the cut does not: a replica that was filled from a compacted
+	// log begins an epoch only at the first record that has survived. For the same reason a
+	// follower cannot leave it to its leader to find the divergence.
+	//
+	// An empty log may have no epoch that tells whose offsets it has passed. These are its own only
+	// until every leader has been here.
 	cut := m.Cuts[p.index]
-	epoch := l.EpochForOffset(max(cut, l.StartOffset()))
+	epoch := lastEpoch(l)
 	if l.EndOffset() <= cut || epoch >= m.First || epoch < 0 && (m.Aligned || !m.Follows()) {
 		return nil
 	}
@@ -87,16 +114,17 @@ func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, leads bool
 			"Delete the topic here, and it is copied anew", cut)
 	case l.CompactedTo() > cut:
 		// Records of the second history may have replaced older ones, which would then be missing.
-		// Each replica compacts by itself, so followers check that too.
 		cut = 0
-	case !leads:
-		return nil // A follower learns of the cut from its leader, as of any divergence.
 	}
 	if err := l.TruncateAndKeepAll(cut, reason); err != nil {
 		return fmt.Errorf("%w. Then restart the broker, or give the partition another leader", err)
 	}
 	return nil
 }
+
+// lastEpoch returns the leader epoch of the last record. For an empty log it returns the epoch at
+// its end, or -1.
+func lastEpoch(l *log.Log) int32 { return l.EpochForOffset(max(l.EndOffset()-1, l.StartOffset())) }
 
 // abortThoseOfSource aborts the open transactions that began in a cluster which the topic has
 // stopped to follow. They have no coordinator here, and would block read_committed for ever. Every
@@ -110,7 +138,7 @@ func (p *Partition) abortThoseOfSource(l *log.Log, m *metadata.Mirrored, open []
 	}
 	// If a transaction's first record is deleted, its epoch is unknown. But until a client has
 	// written here, every transaction is one of the source.
-	hasOwnRecords := !m.IsClosed() && l.EpochForOffset(max(l.EndOffset()-1, l.StartOffset())) >= m.Open
+	hasOwnRecords := !m.IsClosed() && lastEpoch(l) >= m.Open
 	for _, t := range open {
 		if hasOwnRecords && !t.precedes(m.Stop) {
 			own = append(own, t)

@@ -80,7 +80,8 @@ func TestLogThatIsNewerThanTheMetadataIsAProblem(t *testing.T) {
 
 func TestInvalidSettingsAreAProblemUntilTheyAreCorrected(t *testing.T) {
 	f := newFixture(t)
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), setting("t", "min.insync.replicas", "nonsense"))
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node),
+		setting("t", "min.insync.replicas", "nonsense"))
 	problems.Want(t, f.manager.ReportProblems, "invalid_topic_config t")
 	f.publish(setting("t", "min.insync.replicas", "1"))
 	problems.Want(t, f.manager.ReportProblems)

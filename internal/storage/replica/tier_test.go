@@ -151,7 +151,8 @@ func TestTieredListsWhatTieredStorageHasToDoWith(t *testing.T) {
 	step("its new leader epoch", false, "t", elect("u", 1))
 	step("switching it on", true, "tu", setting("u", "remote.storage.enable", "true"))
 	step("a new role", true, "tu", elect("u", metadata.NoLeader))
-	step("switching it off", true, "tu", setting("u", "remote.storage.enable", "false"), setting("u", "remote.log.delete.on.disable", "true"))
+	step("switching it off", true, "tu",
+		setting("u", "remote.storage.enable", "false"), setting("u", "remote.log.delete.on.disable", "true"))
 	step("its deletion", true, "t", &metadata.RemoveTopicRecord{TopicID: id("u")})
 	step("a remote part without settings", true, "t", setting("t", "remote.storage.enable", "false"))
 }
