@@ -33,6 +33,9 @@ func (m *machine) applyMirrorSettings(
 		if err := m.checkMirror(name, next); err != nil {
 			return nil, err
 		}
+		if err := checkLoginStays(m.hard.image.Mirror(name), old, next, named); err != nil {
+			return nil, err
+		}
 		if m.hard.image.Mirror(name) == nil && slices.Contains(metadata.MirrorNames(next), name) {
 			records = append(records, m.leaveProducerIDs(e, pending)...)
 		}
@@ -61,6 +64,23 @@ func (m *machine) checkMirror(name string, next map[string]string) *apiError {
 		return refuse(kerr.InvalidConfig, "Mirror %s has topics of cluster %s, so it cannot follow another cluster.", name, old.SourceID)
 	case old == nil:
 		return m.checkMirrorsAreHonoured()
+	}
+	return nil
+}
+
+// checkLoginStays refuses a change that would make the brokers send a stored login to another
+// address. Whoever changes the source, or a part of the client's properties, must replace them all.
+// stored is nil for a new mirror.
+func checkLoginStays(stored *metadata.Mirror, old, next map[string]string, named []string) *apiError {
+	if stored == nil || len(stored.Client) == 0 {
+		return nil
+	}
+	isChanged := func(key string) bool { return old[key] != next[key] }
+	isKept := func(key string) bool { return old[key] != "" && !slices.Contains(named, key) }
+	keys := stored.ClientKeys()
+	if slices.ContainsFunc(keys, isKept) && (isChanged(stored.Key("source")) || slices.ContainsFunc(keys, isChanged)) {
+		return refuse(kerr.InvalidConfig,
+			"The stored login of mirror %s is not sent to another address. Give --source-config together with --source.", stored.Name)
 	}
 	return nil
 }

@@ -59,6 +59,11 @@ func (b *topicBatch) restoreTrashed(t *kmsg.CreateTopicsRequestTopic, id metadat
 	if err != nil {
 		return err
 	}
+	if metadata.MirroredOf(settings).IsClosed() {
+		if err := b.checkMirrorsAreHonoured(); err != nil {
+			return err
+		}
+	}
 	if err := b.beginProtection(b.newPendingSettings(), t.Topic, settings, old.Partitions, nil); err != nil {
 		return err
 	}
