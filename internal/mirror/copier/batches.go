@@ -10,11 +10,16 @@ import (
 )
 
 // wholeBatches returns the batches without one that is cut off at the end, and the last of them.
-// isCompacted is set if they lack a record between the offset from and their end.
-func wholeBatches(fetched []byte, from int64) (whole []byte, last record.Batch, isCompacted bool, _ error) {
+// isCompacted is set if they lack a record between the offset from and their end. sourceEnd is the
+// source's high watermark.
+func wholeBatches(fetched []byte, from, sourceEnd int64) (whole []byte, last record.Batch, isCompacted bool, _ error) {
 	rest := fetched
 	for len(rest) > 0 {
 		b, after, err := record.Next(rest)
+		if err == nil && b.BaseOffset() > max(from, sourceEnd) {
+			// The checksum does not cover the offset, and a log never returns from a gap.
+			err = fmt.Errorf("it claims the offset %d, but the source ends at %d", b.BaseOffset(), sourceEnd)
+		}
 		if errors.Is(err, record.ErrTruncated) || err != nil && last != nil {
 			break // A bad batch comes first in the next answer.
 		}

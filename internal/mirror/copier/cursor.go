@@ -46,6 +46,9 @@ type Progress struct {
 	// suspicion says why the source seems to have other records than the copy. Only a batch that
 	// both have ends it. A lack of evidence does not, because retention removes the evidence.
 	suspicion error
+	// absence says that tombstones may have been missed. A longer delete.retention.ms does not
+	// bring them back, so nothing ends it.
+	absence error
 }
 
 // cursor decides what to fetch for one partition, and what to do with the answer.
@@ -75,6 +78,8 @@ func (c *cursor) position() (offset int64, lastEpoch int32, _ error) {
 	}
 	c.end = at.End
 	switch {
+	case c.absence != nil:
+		return 0, 0, c.absence
 	case !c.IsVerified && at.End > max(at.Start, c.SourceStart):
 		c.asked = at.End - 1
 		return c.asked, -1, nil
@@ -87,9 +92,9 @@ func (c *cursor) position() (offset int64, lastEpoch int32, _ error) {
 	return c.asked, c.lastEpoch, nil
 }
 
-// restart prepares for another Stream. Without an epoch to compare, the source could have replaced
-// records meanwhile.
-func (c *cursor) restart() { c.IsVerified = c.IsVerified && c.lastEpoch >= 0 }
+// restart prepares for another Stream. The source could have replaced records meanwhile. Its leader
+// epochs do not always show that: a source that is restored from a backup repeats them.
+func (c *cursor) restart() { c.IsVerified = false }
 
 // take handles the answer to the last position. It returns how many bytes it has appended.
 func (c *cursor) take(part *Part, checksEpochs bool, now time.Time) (appended int, _ error) {
@@ -113,7 +118,7 @@ func (c *cursor) take(part *Part, checksEpochs bool, now time.Time) (appended in
 		}
 		return 0, nil
 	}
-	batches, last, isCompacted, err := wholeBatches(part.Batches, c.asked)
+	batches, last, isCompacted, err := wholeBatches(part.Batches, c.asked, part.End)
 	if err != nil {
 		return 0, err
 	}
@@ -148,7 +153,7 @@ func (c *cursor) take(part *Part, checksEpochs bool, now time.Time) (appended in
 // look handles the offsets of a partition that is not fetched.
 func (c *cursor) look(part *Part, now time.Time) {
 	c.noteOffsets(part)
-	if c.IsVerified && c.end == part.End {
+	if c.suspicion == nil && c.end == part.End {
 		c.noteSynced(now)
 	}
 }
@@ -238,8 +243,11 @@ func (c *cursor) checkAbsence(at *replica.MirrorPosition, now time.Time) error {
 	if !at.Config.CleanupCompact || at.End == at.Start || now.Sub(c.CaughtUpAt) <= max(kept, shortestAbsence) {
 		return nil
 	}
-	return fmt.Errorf("the mirror has been behind for longer than delete.retention.ms, and the source has compacted records "+
-		"that are not copied yet. Tombstones may be gone, so deleted keys would stay. %s", wayOut)
+	c.absence = errors.New("the mirror has been behind for longer than delete.retention.ms, and the source has compacted records " +
+		"that are not copied yet. Tombstones may be gone, so deleted keys would stay. The copy is kept as it is. " +
+		"Open it with gregor mirror failover. Or raise delete.retention.ms at the source above the time that a whole copy takes, " +
+		"and then delete the topic here, and it is copied anew")
+	return c.absence
 }
 
 // append appends the batches that follow the position.
