@@ -257,12 +257,8 @@ func (o *Operator) Delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if v.isDefined() && v.State != metadata.MirrorEnded && len(where(v.Topics, isClosed)) == 0 {
-		// The registry must not stay in the mode of an import that nobody can end.
-		if err := o.end(ctx, name); err != nil {
-			return err
-		}
-		if err := o.endImport(ctx, name, true); err != nil {
+	if v.isDefined() && len(where(v.Topics, isClosed)) == 0 {
+		if err := o.endBeforeDeletion(ctx, v); err != nil {
 			return err
 		}
 	}
@@ -273,6 +269,31 @@ func (o *Operator) Delete(ctx context.Context, name string) error {
 		o.say("This cluster has no mirror %s.", name)
 		return nil
 	}
-	o.say("Mirror %s is deleted, with its secrets. Its topics stay.", name)
-	return nil
+	_, err = o.await(ctx, name, patience, func(v *view) string {
+		if v.isDefined() {
+			return "the brokers still have the mirror"
+		}
+		return ""
+	})
+	if err == nil {
+		o.say("Mirror %s is deleted, with its secrets. Its topics stay.", name)
+	}
+	return err
+}
+
+// endBeforeDeletion ends a mirror that has no closed topics, so that the registry does not stay in
+// the mode of an import that nobody can end. A mirror that gets a topic meanwhile goes on as it
+// was, and the controller then refuses the deletion.
+func (o *Operator) endBeforeDeletion(ctx context.Context, before *view) error {
+	if err := o.end(ctx, before.Name); err != nil {
+		return err
+	}
+	v, err := o.look(ctx, before.Name)
+	switch {
+	case err != nil:
+		return err
+	case len(where(v.Topics, isClosed)) > 0:
+		return o.setState(ctx, before.Name, before.State)
+	}
+	return o.endImport(ctx, before.Name, true)
 }

@@ -44,11 +44,16 @@ func (o *Operator) Promote(ctx context.Context, t Takeover) error {
 	if err != nil {
 		return err
 	}
+	if err := t.checkMatches(v); err != nil {
+		return err
+	}
 	p := &promotion{o, t, selected}
 	if !t.Execute {
 		return p.plan(ctx, v)
 	}
-	if v.State != metadata.MirrorEnded || len(where(selected(v), (*mirror.Topic).Follows)) > 0 {
+	// Topics that an interrupted promotion has stopped follow once more. The source may have got
+	// offsets, partitions and topics since.
+	if v.State != metadata.MirrorEnded || len(selected(v)) > 0 {
 		if err := p.catchUp(ctx, v); err != nil {
 			return p.refuse(ctx, v, err)
 		}
@@ -101,7 +106,7 @@ func (p *promotion) plan(ctx context.Context, v *view) error {
 	}
 	if err == nil {
 		p.say("%s left to copy.", words.Count(missingRecords(topics, ends), "record"))
-		err = errors.Join(firstError(topics), ends.checkTransactions())
+		err = errors.Join(firstError(topics), ends.checkTransactions(), p.checkTaken(v.Round))
 	}
 	if err == nil && len(v.Errors) > 0 {
 		err = errors.New(v.Errors[0])
@@ -129,12 +134,12 @@ func (p *promotion) catchUp(ctx context.Context, v *view) error {
 	if _, err := p.ends(ctx, p.selected(v)); err != nil {
 		return err
 	}
-	if v.State != metadata.MirrorFollowing {
+	if v.State != metadata.MirrorFollowing || len(where(p.selected(v), isStopped)) > 0 {
 		if err := p.followAgain(ctx, p.Mirror); err != nil {
 			return err
 		}
 	}
-	if _, err := p.round(ctx, p.Mirror, lastingError); err != nil {
+	if _, err := p.completeRound(ctx); err != nil {
 		return err
 	}
 	v, err := p.find(ctx, p.Mirror)
@@ -150,9 +155,28 @@ func (p *promotion) catchUp(ctx context.Context, v *view) error {
 		return err
 	}
 	// The copies now reach as far as any offset can, so this round commits the offsets unchanged.
-	round, err := p.round(ctx, p.Mirror, lastingError)
+	round, err := p.completeRound(ctx)
 	p.sayRound(round)
 	return err
+}
+
+// completeRound copies everything but the records, and fails if something is left out.
+func (p *promotion) completeRound(ctx context.Context) (mirror.Round, error) {
+	round, err := p.round(ctx, p.Mirror, lastingError)
+	if err == nil {
+		err = p.checkTaken(round)
+	}
+	return round, err
+}
+
+// checkTaken refuses to end a mirror that skips a topic. Clients would move to a topic with the
+// same name and other records, and nothing could copy the source's topic any more.
+func (p *promotion) checkTaken(round mirror.Round) error {
+	if p.Topics != "" || len(round.TakenTopics) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the mirror skips %s, because this cluster uses the name for a topic of its own. "+
+		"Delete that topic here, or leave it out with gregor mirror update --topics", words.SomeNamed("topic", round.TakenTopics, namesShown))
 }
 
 // ends asks the source where the logs of the topics end.

@@ -12,11 +12,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
-	"gregor/internal/mirror/source"
-	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
-	"gregor/internal/tiered"
-	"gregor/internal/tiered/admin"
 )
 
 // fork is a topic of this cluster and its opened copy, which have gone separate ways since the cut.
@@ -58,13 +54,28 @@ func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool)
 		o.say("Nothing was changed. Stop the clients of this cluster, and add --execute to reverse the mirror.")
 		return nil
 	}
-	if err := o.rewindGroups(ctx, v, forks); err != nil {
-		return err
+	// The mirror waits until the topics follow. Its rounds would take them for unrelated topics.
+	if len(forks) > 0 || v.isDefined() && v.State == metadata.MirrorPaused {
+		m.State = metadata.MirrorPaused
 	}
 	if err := o.store(ctx, &m); err != nil {
 		return err
 	}
-	return o.reverse(ctx, &m, forks, topics)
+	if err := o.turnAround(ctx, m.Name, forks, topics); err != nil {
+		return err
+	}
+	if err := o.align(ctx, m.Name, topics, former.Topics); err != nil {
+		return err
+	}
+	if err := o.setState(ctx, m.Name, metadata.MirrorFollowing); err != nil {
+		return err
+	}
+	if v, err = o.begin(ctx, m.Name); err != nil {
+		return err
+	}
+	o.say("Mirror %s copies %s from %s. To fail back, promote it here.", m.Name, describe(where(v.Topics, isClosed)), m.Source)
+	o.sayWarnings(v.Warnings)
+	return nil
 }
 
 // former returns the mirror of the other cluster, and fills in the expressions of m.
@@ -145,6 +156,9 @@ func (f *fork) findCuts() error {
 			cut = 0
 		}
 		switch {
+		case p.Detail.Stable < p.End:
+			// Its producer could still commit, and would be told that it has succeeded.
+			return fmt.Errorf("partition %d has an open transaction here. Let its producer finish, or wait until it times out", i)
 		case p.Detail.TieredTo > cut:
 			return fmt.Errorf("partition %d has records in tiered storage that the other cluster lacks. Save them with gregor dump, "+
 				"and delete the topic here; it is then copied anew", i)
@@ -175,64 +189,19 @@ func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.To
 	o.say("This cluster has %s that the other one lacks, and that a reverse sets aside.", words.Count(total, "record"))
 }
 
-// rewindGroups moves the offsets that lie beyond a cut back to it. A group that the other cluster
-// does not have would otherwise skip the records that take the place of those set aside.
-func (o *Operator) rewindGroups(ctx context.Context, v *view, forks []fork) error {
-	if len(forks) == 0 {
-		return nil
-	}
-	byName := map[string]*fork{}
-	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
-	for i, f := range forks {
-		byName[f.ours.Name] = &forks[i]
-		q.TopicNames[ident.UUID(f.ours.ID)] = f.ours.Name
-	}
-	for _, broker := range v.brokers {
-		groups, err := source.Groups(ctx, o.Client, broker, q)
-		if err != nil {
-			return err
-		}
-		for _, g := range groups {
-			err := cmp.Or(g.Err, o.rewind(ctx, g, byName))
-			if errors.Is(err, admin.ErrGroupActive) {
-				o.say("Warning: Group %q has members here, and has read records that are set aside. Stop them, and reset its offsets.",
-					g.Name)
-			} else if err != nil {
-				return fmt.Errorf("the offsets of group %q cannot be moved back to the cut: %w", g.Name, err)
-			}
-		}
-	}
-	return nil
-}
-
-func (o *Operator) rewind(ctx context.Context, g source.Group, forks map[string]*fork) error {
-	var offsets []admin.GroupOffset
-	for _, c := range g.Offsets {
-		f := forks[c.Topic]
-		if f == nil || int(c.Partition) >= len(f.cuts) {
-			continue
-		}
-		if cut := f.theirs.Partitions[c.Partition].Detail.Cut; c.Offset > cut {
-			partition := tiered.Partition{Topic: c.Topic, TopicID: ident.UUID(f.ours.ID), Index: c.Partition}
-			offsets = append(offsets, admin.GroupOffset{Partition: partition, Offset: cut, Metadata: c.Metadata})
-		}
-	}
-	if len(offsets) == 0 {
-		return nil
-	}
-	return admin.Client(o.Client).SetOffsets(ctx, g.Name, g.IsShare, offsets)
-}
-
-// reverse lets the topics follow, and waits until their leaders have set the records aside.
-func (o *Operator) reverse(ctx context.Context, m *metadata.Mirror, forks []fork, topics []mirror.Topic) error {
-	err := o.takeStep(ctx, m.Name, topics, metadata.StepReverse, func(topic string, c *metadata.MirrorChange) {
+// turnAround lets the topics follow.
+func (o *Operator) turnAround(ctx context.Context, name string, forks []fork, topics []mirror.Topic) error {
+	return o.takeStep(ctx, name, topics, metadata.StepReverse, func(topic string, c *metadata.MirrorChange) {
 		at, _ := slices.BinarySearchFunc(forks, topic, func(f fork, name string) int { return cmp.Compare(f.ours.Name, name) })
 		c.SourceID, c.SourceEpoch, c.Cuts = forks[at].theirs.ID, forks[at].theirs.Detail.Epoch, forks[at].cuts
 	})
-	if err != nil {
-		return err
-	}
-	v, err := o.await(ctx, m.Name, patience, func(v *view) string {
+}
+
+// align waits until the leaders of the topics have set their records aside, and moves the groups
+// back. It also finishes that for the topics of an interrupted reverse. theirs are the topics of
+// the other cluster.
+func (o *Operator) align(ctx context.Context, name string, topics, theirs []mirror.Topic) error {
+	v, err := o.await(ctx, name, patience, func(v *view) string {
 		if len(where(among(v.Topics, topics), isClosed)) < len(topics) {
 			return "not all topics follow"
 		}
@@ -246,19 +215,14 @@ func (o *Operator) reverse(ctx context.Context, m *metadata.Mirror, forks []fork
 	for t, p := range mirror.Partitions(reversed) {
 		setAside += p.Detail.SetAside
 		if p.Detail.IsBlocked {
-			return fmt.Errorf("%s does not follow: %s", nameOf(t, p), p.Error)
+			return fmt.Errorf("%s does not follow: %s. The mirror stays paused until you repeat the command", nameOf(t, p), p.Error)
 		}
 	}
 	if setAside > 0 {
 		o.say("Set %s aside. gregor recover --config FILE shows them on each broker.", words.Count(setAside, "record"))
 	}
-	if err := o.takeStep(ctx, m.Name, reversed, metadata.StepAlign, nil); err != nil {
+	if err := o.rewindGroups(ctx, v, reversed, theirs); err != nil {
 		return err
 	}
-	if v, err = o.begin(ctx, m.Name); err != nil {
-		return err
-	}
-	o.say("Mirror %s copies %s from %s. To fail back, promote it here.", m.Name, describe(where(v.Topics, isClosed)), m.Source)
-	o.sayWarnings(v.Warnings)
-	return nil
+	return o.takeStep(ctx, name, reversed, metadata.StepAlign, nil)
 }

@@ -38,6 +38,18 @@ func (t Takeover) closedTopics() (func(*view) []mirror.Topic, error) {
 	}, nil
 }
 
+// checkMatches refuses an expression that matches no topic of the mirror, open or not.
+func (t Takeover) checkMatches(v *view) error {
+	if t.Topics == "" {
+		return nil
+	}
+	matches, err := matcher(t.Topics)
+	if err == nil && !slices.ContainsFunc(mirror.NamesOf(v.Topics), matches) {
+		err = fmt.Errorf("mirror %s has no topic that matches %s; gregor mirror status lists its topics", t.Mirror, t.Topics)
+	}
+	return err
+}
+
 func matcher(topics string) (matches func(string) bool, _ error) {
 	expression, err := pattern.Parse(topics)
 	if err != nil {
@@ -59,6 +71,11 @@ func (o *Operator) Failover(ctx context.Context, t Takeover) error {
 	if !v.isDefined() && len(selected(v)) == 0 {
 		return noMirror(t.Mirror)
 	}
+	if err := t.checkMatches(v); err != nil {
+		return err
+	}
+	// A topic that has stopped has no errors any more.
+	o.sayErrors(v, selected(v))
 	if !t.Execute {
 		o.say("A failover would open %s without asking the source.", describe(selected(v)))
 		o.sayLoss(v, selected(v))
@@ -84,6 +101,43 @@ func (o *Operator) Failover(ctx context.Context, t Takeover) error {
 	}
 	o.say("Move all clients to this cluster. Those that stay at the source write records that never arrive here.")
 	return nil
+}
+
+// sayErrors says what has kept the mirror from copying. Partitions with the same error share a
+// line.
+func (o *Operator) sayErrors(v *view, topics []mirror.Topic) {
+	const errorsShown = 20
+	var texts []string
+	byText := map[string][]ident.TopicPartition{}
+	var missed []ident.TopicPartition
+	for t, p := range mirror.Partitions(topics) {
+		if p.Missed > 0 {
+			missed = append(missed, nameOf(t, p))
+		}
+		if p.Error == "" {
+			continue
+		}
+		if byText[p.Error] == nil {
+			texts = append(texts, p.Error)
+		}
+		byText[p.Error] = append(byText[p.Error], nameOf(t, p))
+	}
+	for _, text := range texts[:min(len(texts), errorsShown)] {
+		o.say("Warning: The copy of %s has stalled: %s.", words.SomeNamed("partition", byText[text], namesShown), text)
+	}
+	if len(texts) > errorsShown {
+		o.say("Warning: The partitions have %s.", words.Count(len(texts)-errorsShown, "other error"))
+	}
+	if len(missed) > 0 {
+		o.say("Warning: The source deleted records of %s before they were copied.", words.SomeNamed("partition", missed, namesShown))
+	}
+	if unfinished := where(topics, func(t *mirror.Topic) bool { return t.Detail.MustAlign }); len(unfinished) > 0 {
+		o.say("Warning: The reverse of %s was not finished, so groups may have offsets beyond the end. Reset those.",
+			words.SomeNamed("topic", mirror.NamesOf(unfinished), namesShown))
+	}
+	for _, text := range v.Errors {
+		o.say("Warning: The last round did not copy everything: %s.", text)
+	}
 }
 
 // sayLoss says what may be missing after a failover.
@@ -203,6 +257,10 @@ func (o *Operator) open(ctx context.Context, t Takeover, v *view, topics []mirro
 	switch {
 	case err != nil:
 		return err
+	case len(topics) > 0 && t.Topics != "" && v.isDefined():
+		o.say("Opened %s.", describe(topics))
+		o.say("Remove them from the mirror's expression with gregor mirror update --topics. " +
+			"Otherwise one that is deleted here is copied again.")
 	case len(topics) > 0:
 		o.say("Opened %s.", describe(topics))
 	case t.Topics != "":
