@@ -241,14 +241,14 @@ $(FAULTS) faults-distant faults-mixed: build
 
 # Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes
 # and an operator's mistakes, sim-groups with whole nodes and groups of all types, sim-tiered with tiered storage, sim-last-copy with
-# all that can remove a record at once, in PROCESSES processes.
+# all that can remove a record at once, sim-mirrors with two clusters, in PROCESSES processes.
 # `make sim-mutants` makes mistakes in the program, and looks whether the simulations find each within MUTANTS worlds.
 SEEDS     ?= 2000
 SEED      ?= $(or $(GREGOR_SEED),0)
 MUTANTS   ?= 300
 PROCESSES ?= $(shell getconf _NPROCESSORS_ONLN)
 
-sim: sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy ## runs these five simulations, with SEEDS seeds from SEED on:
+sim: sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy sim-mirrors ## runs these six simulations, with SEEDS seeds from SEED on:
 
 sim-nodes: ## whole nodes, outages and an operator's mistakes
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestSeeds$$|TestSame' -timeout 120m -nodes.exact \
@@ -268,6 +268,11 @@ sim-tiered: ## tiered storage
 sim-last-copy: SEEDS = 100
 sim-last-copy: ## everything that can remove a record
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestLastCopy$$' -timeout 120m -nodes.exact \
+		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
+
+sim-mirrors: SEEDS = 100
+sim-mirrors: ## two clusters that mirror each other in turn
+	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestMirrors$$' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 sim-replicas: ## controllers and replicas

@@ -47,6 +47,7 @@ var suites = []job{
 	{name: "sim-groups", kind: "nodes", command: "make sim-groups SEEDS=200"},
 	{name: "sim-tiered", kind: "nodes", command: "make sim-tiered SEEDS=200"},
 	{name: "sim-last-copy", kind: "nodes", command: "make sim-last-copy SEEDS=100"},
+	{name: "sim-mirrors", kind: "nodes", command: "make sim-mirrors SEEDS=100"},
 	{name: "sim-mutants", kind: "mutants", command: "make sim-mutants", once: true},
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }

@@ -42,6 +42,7 @@ const (
 type application struct {
 	world   *world
 	topic   *topic // the output topic; it is checked separately from other topics
+	key     []byte // the key of every record; may be nil
 	client  *groupClient
 	commits atomic.Int64
 	lastErr atomic.Pointer[error]
@@ -189,7 +190,7 @@ func (a *application) writeRecords(number int) error {
 		if err != nil {
 			return err
 		}
-		req := produceRequest(name, -1, newBatch(a.producer, true, nil, strconv.Itoa(number)))
+		req := produceRequest(name, -1, newBatch(a.producer, true, a.key, strconv.Itoa(number)))
 		req.TransactionID = new(transactionalID)
 		if a.bumpsEpoch {
 			req.Version = 12

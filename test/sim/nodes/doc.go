@@ -1,6 +1,6 @@
 // Package nodes simulates clusters of complete gregor nodes. The simulations cover outages,
-// operator mistakes, replica moves, all group types, tiered storage, and the interplay of all
-// features that can delete a record.
+// operator mistakes, replica moves, all group types, tiered storage, the interplay of all features
+// that can delete a record, and mirrors between two clusters.
 //
 // The real node.Start and the real ZooKeeper server run, and each node reads a properties file. The
 // network and the disks are in memory, and the clock comes from testing/synctest.
@@ -157,6 +157,32 @@
 //
 //	go test ./test/sim/nodes -run 'TestLastCopy$' -nodes.seeds=50 -nodes.processes=2 -nodes.mistakes=trash,decommission
 //
+// # Mirrors
+//
+// TestMirrors has two clusters, called sites, on controllers or on ZooKeeper. One mirrors the
+// other, and they change roles four times: by a promotion or a failover, and then a reverse. The
+// source has idempotent and transactional producers and a group, and its topics are compacted,
+// expire, grow, or are tiered. Servers of both sites stop, die or lose power, and the link is cut.
+// The target balances its replicas, puts a copy into the trash, or has a full disk. Most commands
+// are interrupted, and then repeated. These invariants are checked:
+//
+//   - Each mirrored batch on any disk of the target has the bytes of the source's batch, apart from
+//     the leader epoch and from compaction. When the faults end, the lag reaches 0, and every
+//     replica has all batches.
+//   - A topic takes no client's record before it is open, and does not grow during a pause.
+//   - After a promotion, a read_committed consumer reads the same at both sites, and the group has
+//     the same offsets. A copied offset is never beyond the end, and none arrives after a failover.
+//   - After a failover no transaction is open. No acknowledged record is dropped, even if its
+//     producer has the id of a producer of the source.
+//   - A source that is restored from a backup is not followed, and the copy stays as it is.
+//   - A reverse sets aside exactly the records beyond the cut.
+//
+// TestInterruptedMirrorCommands has no faults. It lets every command die before and after each of
+// its steps, or lose the answer. The first repetition must then succeed. -nodes.mistakes selects
+// the events of TestMirrors by name.
+//
+//	go test ./test/sim/nodes -run 'TestMirrors$' -nodes.seeds=100 -nodes.processes=2 -nodes.mistakes=trashed-copy
+//
 // # Serial syncs
 //
 // TestSerialSyncs has no faults and no random steps. Each sync takes a fixed time, and the test
@@ -202,10 +228,10 @@
 //
 // The operator follows the nodes' advice with the real `gregor recover`.
 //
-// The simulations of moves, groups, tiered storage and the last copy build on these parts. The
-// files of each simulation share a prefix, and the one with "world" in its name is the starting
-// point. For tiered storage and the last copy, that file contains the table to which new troubles
-// or stories are added.
+// The simulations of moves, groups, tiered storage, the last copy and mirrors build on these parts.
+// The files of each simulation share a prefix, and the one with "world" in its name is the starting
+// point. For the last three, that file contains the table to which new troubles, stories or events
+// are added.
 //
 // To add a mistake, write a function that makes it and then recovers from it, and add a row to
 // mistakes.go. Wrap each step that may remove a copy of a record in world.destroy. Call world.blame

@@ -16,38 +16,6 @@ const (
 	bucketSubject  = "the bucket"
 )
 
-// lastingFault is a fault that stays active across several steps of the simulation. The simulated
-// operator repairs it at a random time, or when it blocks progress.
-type lastingFault struct {
-	subject string // what has failed; each subject has one fault at a time
-	end     func()
-}
-
-func (w *lastCopyWorld) addFault(subject string, end func()) {
-	w.dropFault(subject)
-	w.faults = append(w.faults, &lastingFault{subject, end})
-}
-
-func (w *lastCopyWorld) dropFault(subject string) (dropped *lastingFault) {
-	if i := slices.IndexFunc(w.faults, func(f *lastingFault) bool { return f.subject == subject }); i >= 0 {
-		dropped = w.faults[i]
-		w.faults = slices.Delete(w.faults, i, i+1)
-	}
-	return dropped
-}
-
-func (w *lastCopyWorld) endFault(subject string) {
-	if f := w.dropFault(subject); f != nil {
-		f.end()
-	}
-}
-
-func (w *lastCopyWorld) endAllFaults() {
-	for len(w.faults) > 0 {
-		w.endFault(w.faults[0].subject)
-	}
-}
-
 // bringServersBack ends the faults of the machines and of the network.
 func (w *lastCopyWorld) bringServersBack() {
 	w.endFault(networkSubject)

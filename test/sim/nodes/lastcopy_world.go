@@ -38,7 +38,7 @@ type lastCopyWorld struct {
 	moves *moveWorld   // runs the commands that move replicas
 	admin *groupClient // has a timeout so long that requests take effect in order
 
-	faults []*lastingFault // the oldest first
+	lastingFaults
 	census census
 	trash  []*trashedTopic
 	clone  *clusterCopy // the running copy of the cluster, or nil

@@ -77,7 +77,7 @@ func (w *world) build(l layout) {
 	}
 	w.dynamic = !l.zooKeeper && w.oneIn(2)
 	if l.zooKeeper {
-		zooKeeper := newMachine("zk", -1, 100)
+		zooKeeper := w.newMachine("zk", -1, 100)
 		zooKeeper.isZooKeeper = true
 		w.machines = append(w.machines, zooKeeper)
 	}
@@ -100,7 +100,7 @@ func (w *world) addNode(roles string) *machine {
 	for _, m := range w.nodes() {
 		id = max(id, int(m.id)+1)
 	}
-	m := newMachine(fmt.Sprintf("n%d", id), int32(id), id)
+	m := w.newMachine(fmt.Sprintf("n%d", id), int32(id), id)
 	maps.Copy(m.settings, w.settings)
 	m.settings["node.id"] = strconv.Itoa(id)
 	if len(w.machines) > 0 && w.onZooKeeper() {

@@ -17,6 +17,7 @@ import (
 
 const (
 	clientHost     = "127.0.1.200"
+	secondSubnet   = "127.0.2."
 	brokerPort     = 9092
 	controllerPort = 9093
 	zooKeeperPort  = 2181
@@ -58,6 +59,17 @@ func newMachine(name string, id int32, number int) *machine {
 	m := &machine{name: name, id: id, host: fmt.Sprintf("127.0.1.%d", number), settings: map[string]string{}}
 	m.disk = vfstest.NewMem(m.now)
 	m.disk.SetLimit(diskBytes)
+	return m
+}
+
+// newMachine is like the function newMachine. The machines of the second site have another subnet,
+// and names in capitals.
+func (w *world) newMachine(name string, id int32, number int) *machine {
+	m := newMachine(name, id, number)
+	if w.site > 0 {
+		m.name = strings.ToUpper(name)
+		m.host = fmt.Sprint(secondSubnet, number)
+	}
 	return m
 }
 

@@ -42,6 +42,9 @@ func allMutants() (all []mutants.Mutant, searches map[string]search) {
 	for _, m := range lastCopyMutations {
 		add(m.name, m.changes, m.findings, "-test.run=TestLastCopy$", "-nodes.mistakes="+m.troubles)
 	}
+	for _, m := range mirrorMutations {
+		add(m.name, m.changes, m.findings, "-test.run=TestMirrors$", "-nodes.mistakes="+m.troubles)
+	}
 	return all, searches
 }
 

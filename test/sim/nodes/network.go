@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -50,6 +51,7 @@ type network struct {
 	cut       map[string]bool // the hosts on one side of a network partition; clients reach both sides
 	stalled   map[string]bool // hosts that accept connections, but neither send nor receive
 	oneWay    oneWay
+	isLinkCut bool // no packet passes between the two sites
 	dials     map[[2]string]uint64
 }
 
@@ -141,6 +143,9 @@ func (n *network) loses(from, to string, senderHasDialed bool) bool {
 	if n.cut[from] != n.cut[to] {
 		return true
 	}
+	if n.isLinkCut && strings.HasPrefix(from, secondSubnet) != strings.HasPrefix(to, secondSubnet) {
+		return true
+	}
 	if n.oneWay.byConnection && !senderHasDialed {
 		from, to = to, from
 	}
@@ -156,6 +161,8 @@ func (n *network) separated(a, b string, firstHasDialed bool) bool {
 }
 
 func (n *network) setOneWay(o oneWay) { n.update(func() { n.oneWay = o }) }
+
+func (n *network) setLinkCut(isCut bool) { n.update(func() { n.isLinkCut = isCut }) }
 
 // setCut cuts these hosts off from the others, and heals any previous cut.
 func (n *network) setCut(hosts ...string) {

@@ -39,7 +39,7 @@ func isSet(name string) (set bool) {
 
 func optionsFromFlags(t *testing.T) Options {
 	o := Options{
-		Mistakes: names(t, *onlyMistakes, slices.Concat(MistakeNames(), TroubleNames(), StoryNames())),
+		Mistakes: names(t, *onlyMistakes, slices.Concat(MistakeNames(), TroubleNames(), StoryNames(), MirrorEventNames())),
 		Layouts:  names(t, *onlyLayouts, LayoutNames()),
 	}
 	if *trace {
@@ -293,7 +293,7 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 222416721839, Options{Tiered: true})
 }
 
-func checkSeed(t *testing.T, seed uint64, o Options) {
+func checkSeed(t *testing.T, seed uint64, o Options) Result {
 	r := simulate(t, seed, o)
 	for try := 1; try < *tries && r.Err == nil; try++ {
 		r = simulate(t, seed, o)
@@ -304,12 +304,13 @@ func checkSeed(t *testing.T, seed uint64, o Options) {
 	}
 	if r.Err == nil {
 		t.Log(world)
-		return
+		return r
 	}
 	if !*brief && !*trace {
 		t.Logf("the history:\n%v", r.History)
 	}
 	t.Errorf("seed %d: %v (%s)\nagain: %s", seed, r.Err, world, replayCommand(seed, o))
+	return r
 }
 
 func replayCommand(seed uint64, o Options) string {
@@ -322,6 +323,12 @@ func replayCommand(seed uint64, o Options) string {
 	}
 	if o.LastCopy {
 		test = "TestLastCopy"
+	}
+	if o.Mirror {
+		test = "TestMirrors"
+	}
+	if o.Interruption != nil {
+		return "go test ./test/sim/nodes -run TestInterruptedMirrorCommands -nodes.tries=100"
 	}
 	command := fmt.Sprintf("go test ./test/sim/nodes -run '%s$' -nodes.seed=%d", test, seed)
 	if *runtimeIsExact {

@@ -28,6 +28,12 @@ type Options struct {
 	// LastCopy replaces the operator mistakes with overlapping scenarios that can each remove
 	// records, such as topic deletions, reassignments and lost disks.
 	LastCopy bool
+	// Mirror simulates two clusters, of which one mirrors the other.
+	Mirror bool
+	// Interruption, with Mirror, replaces the random steps with a fixed list of all commands, each
+	// of which is interrupted in this way.
+	Interruption *Interruption
+
 	Mistakes []string   // the names of the mistakes to choose from; empty: all
 	Layouts  []string   // the names of the layouts to choose from; empty: all
 	Trace    io.Writer  // gets the history while it happens; may be nil
@@ -41,6 +47,8 @@ type Result struct {
 	Mistakes []string // the mistakes that were started
 	Took     time.Duration
 	History  fmt.Stringer
+	// IsUninterrupted means that no command had as many steps as Options.Interruption needs.
+	IsUninterrupted bool
 }
 
 // world is one run of the simulation: a cluster, its clients, and a simulated human operator. The
@@ -50,6 +58,10 @@ type world struct {
 	random  *rand.Rand // the operator's choices
 	history *history
 	network *network
+
+	// site is 0 for the first cluster and 1 for the second, which only a simulation of mirrors has.
+	site       int
+	secondSite *world
 
 	layout   string
 	settings map[string]string // the settings that all nodes share
@@ -111,19 +123,34 @@ func recoverAbort() {
 
 func newWorld(seed uint64, o Options) *world {
 	w := &world{
-		options:   o,
-		random:    rand.New(rand.NewPCG(seed, 1)),
-		history:   &history{began: time.Now(), trace: o.Trace},
-		network:   newNetwork(seed),
-		bootstrap: bootstrapServers{processes: map[string]*process{}},
-		ledger:    ledger{records: map[partitionName][]*ackedRecord{}},
-		seen:      observations{metadataLeaders: map[int32]*machine{}, partitionLeaders: map[partitionEpoch]partitionLeader{}},
+		options: o,
+		random:  rand.New(rand.NewPCG(seed, 1)),
+		history: &history{began: time.Now(), trace: o.Trace},
+		network: newNetwork(seed),
 	}
 	w.failed, w.setFailed = context.WithCancelCause(context.Background())
+	w.prepareClients()
+	return w
+}
+
+// addSite returns the world of a second cluster. It shares the operator, the network and the
+// history with the first.
+func (w *world) addSite() *world {
+	w.secondSite = &world{
+		options: w.options, random: w.random, history: w.history, network: w.network, site: 1, failed: w.failed, setFailed: w.setFailed,
+	}
+	w.secondSite.prepareClients()
+	return w.secondSite
+}
+
+func (w *world) prepareClients() {
+	w.bootstrap.processes = map[string]*process{}
+	w.ledger.records = map[partitionName][]*ackedRecord{}
+	w.seen.metadataLeaders = map[int32]*machine{}
+	w.seen.partitionLeaders = map[partitionEpoch]partitionLeader{}
 	w.clientPort = w.network.attach(clientHost, false)
 	w.client = w.newClient()
 	w.producer = w.newProducer("a")
-	return w
 }
 
 // Run simulates one world. It must be called in a bubble of testing/synctest.
@@ -147,6 +174,8 @@ func (w *world) play(seed uint64, result *Result) {
 		w.playTiered(seed, result)
 	case w.options.LastCopy:
 		w.playLastCopy(seed, result)
+	case w.options.Mirror:
+		w.playMirror(seed, result)
 	default:
 		w.playMistakes(seed, result)
 	}
@@ -218,6 +247,9 @@ func (w *world) close() {
 		p.end(false)
 	}
 	w.clientPort.close(false)
+	if w.secondSite != nil {
+		w.secondSite.close()
+	}
 	w.goroutines.Wait()
 	// The goroutines of the ZooKeeper client library sleep before they exit. Wait for them here,
 	// because the synctest clock stops when the test returns.
