@@ -106,6 +106,23 @@ groups:
         annotations:
           summary: "{{ $labels.consumergroup }} has been rebalancing again and again for half an hour. The log of its coordinator has the reasons."
           manual: docs/operate/alerts.md#groupkeepsrebalancing
+      - alert: MirrorFallsBehind
+        # Set the limit to the time whose records you can afford to lose. A pause has the alert MirrorPaused.
+        expr: >-
+          max by (job, mirror) (last_over_time(gregor_mirror_max_lag_seconds[2m])) > 300
+          unless on (job, mirror) last_over_time(gregor_mirror_info{state="paused"}[2m])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is over five minutes behind its source, and a failover would lose that. gregor mirror status names the topics."
+          manual: docs/operate/alerts.md#mirrorfallsbehind
+      - alert: MirroredOffsetsAreOld
+        expr: max by (job, mirror) (gregor_mirror_group_offsets_age_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} does not copy the offsets of all groups, so they would read records again after a failover. gregor mirror status says why."
+          manual: docs/operate/alerts.md#mirroredoffsetsareold
       - alert: FileDescriptorsRunOut
         expr: process_open_fds{job=~"gregor.*"} / (process_max_fds > 0) > 0.9
         for: 5m
@@ -779,6 +796,14 @@ groups:
           summary: "{{ $labels.instance }}: Within the last hour, the source of a mirror has deleted records before they were copied."
           description: "The copy goes on after these records, which neither cluster has any more. Raise the retention at the source, or the rate of the mirror, and keep its pauses short."
           manual: docs/reference/problems.md#mirror_missed_records
+      - alert: MirrorStopped
+        expr: gregor_problems{kind="mirror_stopped"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A promotion or a failover has begun, but has not opened a topic."
+          description: "Repeat gregor mirror promote or gregor mirror failover. To follow the source again instead, run gregor mirror resume."
+          manual: docs/reference/problems.md#mirror_stopped
       - alert: MirrorIncomplete
         expr: gregor_problems{kind="mirror_incomplete"} > 0
         for: 5m
@@ -795,3 +820,11 @@ groups:
           summary: "{{ $labels.instance }}: A mirror leaves out a topic, a group, a setting or the ACLs."
           description: "The detail says what is left out, and why. Correct that, or narrow the mirror with gregor mirror update."
           manual: docs/reference/problems.md#mirror_skips
+      - alert: MirrorPaused
+        expr: gregor_problems{kind="mirror_paused"} > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: A mirror is paused, so a failover would lose all that its source has received since."
+          description: "Run gregor mirror resume before the retention of the source deletes records that are not copied."
+          manual: docs/reference/problems.md#mirror_paused

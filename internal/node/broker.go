@@ -125,7 +125,7 @@ func (n *Node) monitoredParts() monitoring.Parts {
 			AnswerLag: b.server.AnswerLag,
 			Replicas:  b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
 			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
-			Tiered: n.tieredStats, Schemas: b.schemas,
+			Tiered: n.tieredStats, Mirrors: b.mirrors.Stats, Schemas: b.schemas,
 		}
 	}
 	return parts

@@ -34,7 +34,8 @@ func Catalog() []Subject {
 	return []Subject{
 		problemsSubject(), clusterSubject(), replicationSubject(), partitionsSubject(), trafficSubject(), groupsSubject(),
 		transactionsSubject(), requestsSubject(), securitySubject(), clientsSubject(), disksSubject(), compactionSubject(),
-		tieredTopicsSubject(), tieredBrokerSubject(), schemasSubject(), quorumSubject(), processSubject(), zookeeperSubject(),
+		tieredTopicsSubject(), tieredBrokerSubject(), mirrorsSubject(), schemasSubject(), quorumSubject(), processSubject(),
+		zookeeperSubject(),
 	}
 }
 

@@ -74,6 +74,7 @@ func TestServersReportEachMetricOfTheCatalog(t *testing.T) {
 	writeFile(t, schema, `"string"`)
 	kit.MustTool(t, "schemas", "register", "--url", registry, "--subject", "invoices-value", "--file", schema)
 	withControllerListener := node{kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{anyPort}}).Node(1), t}
+	mirrorAnEmptyCluster(withControllerListener)
 	port := kit.FreePort(t)
 	zookeeper.Start(t, zookeeper.Options{Extra: zooKeeperMetricsOn(port)})
 

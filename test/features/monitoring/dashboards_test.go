@@ -71,7 +71,7 @@ func withQueries(panels []panel) (all []panel) {
 }
 
 func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
-	for _, path := range append([]string{tieredDashboard}, shippedDashboards...) {
+	for _, path := range append([]string{tieredDashboard, mirrorsDashboard}, shippedDashboards...) {
 		panels := readDashboard(t, path).Panels
 		for i, p := range panels {
 			if !slices.Contains([]string{"row", "stat", "table", "timeseries"}, p.Type) {
@@ -97,11 +97,12 @@ func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
 func TestDashboardsAndRulesUseOnlyMetricsThatANodeHas(t *testing.T) {
 	t.Parallel()
 	n := node{kit.Start(t, withTiering(t)), t}
+	mirrorAnEmptyCluster(n)
 	await("/metrics", []node{n}, "^# TYPE gregor_open_transactions ", "^# TYPE gregor_remote_cache_bytes ")
 	page := get(http.DefaultClient, n.url()+"/metrics")
 	name := regexp.MustCompile(`\b(?:gregor|kafka|process|jvm)_\w+`)
-	for _, path := range append([]string{configDir + "prometheus-alerts.yml", configDir + "prometheus-strimzi.yml", tieredDashboard},
-		shippedDashboards...) {
+	others := []string{configDir + "prometheus-alerts.yml", configDir + "prometheus-strimzi.yml", tieredDashboard, mirrorsDashboard}
+	for _, path := range append(others, shippedDashboards...) {
 		for _, used := range name.FindAllString(readFile(t, path), -1) {
 			if strings.HasPrefix(used, "process_") && runtime.GOOS != "linux" {
 				continue

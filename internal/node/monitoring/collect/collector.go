@@ -27,6 +27,7 @@ import (
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/mirror/service"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/lag"
 	"gregor/internal/registry/store"
@@ -71,6 +72,7 @@ type Broker struct {
 	Send         share.SendFunc
 	AnswerLag    func(*kmsg.ListOffsetsRequest) kmsg.Response
 	Tiered       func() *TieredStats // returns nil without tiered storage
+	Mirrors      func() []service.Stats
 	Schemas      *store.Store
 }
 
@@ -105,6 +107,8 @@ type scrape struct {
 	now           time.Time
 	room, dropped int
 	exported      exportedPartitions
+	// readOnlyCopies caches the results of isReadOnlyCopy. It is nil without mirrors.
+	readOnlyCopies map[string]bool
 }
 
 // admit reserves room for series under metrics.max.series, and reports whether they fit. Only
@@ -139,6 +143,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 		if tiered != nil {
 			s.tiered(tiered)
 		}
+		s.mirrors(c.Broker.Mirrors())
 		s.groups(ctx)
 		s.transactions(ctx)
 		s.partitions()

@@ -26,6 +26,8 @@ type position struct {
 	group string
 	lag.Position
 	done int64 // records after the offset that a share group has finished
+	// isCopied is set if only a mirror moves the offset, so that no consumer here is late.
+	isCopied bool
 }
 
 // ask starts an asynchronous call and waits for its result. It returns nil if ctx ends first.
@@ -66,7 +68,7 @@ func (s *scrape) lags(all []position, lags []lag.Lag) {
 		if lags[i].Offsets >= 0 {
 			offsets.Int(l, lags[i].Offsets)
 		}
-		if lags[i].WaitMs >= 0 {
+		if lags[i].WaitMs >= 0 && !p.isCopied {
 			seconds.Float(l, float64(lags[i].WaitMs)/1e3)
 		}
 		if i+1 < len(all) && all[i+1].group == p.group && all[i+1].Topic == p.Topic {
@@ -117,6 +119,12 @@ func (s *scrape) askCoordinators(ctx context.Context) []position {
 	for _, g := range groups {
 		if g.Type == group.Share.String() {
 			all = append(all, s.sharePositions(ctx, g.ID)...)
+		}
+	}
+	for i, p := range all {
+		if s.isReadOnlyCopy(p.Topic) {
+			at, found := slices.BinarySearchFunc(groups, p.group, func(g group.Summary, id string) int { return strings.Compare(g.ID, id) })
+			all[i].isCopied = found && groups[at].Members == 0
 		}
 	}
 	s.groupStates(groups)
@@ -202,7 +210,7 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 			})
 			if r.Err == nil && r.StartOffset >= 0 {
 				at := lag.Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: r.StartOffset}
-				all = append(all, position{id, at, int64(max(r.Completed, 0))})
+				all = append(all, position{group: id, Position: at, done: int64(max(r.Completed, 0))})
 			}
 		}
 	}

@@ -140,7 +140,7 @@ func (s *scrape) partitions() {
 			}
 		}
 		if stable := stored.LastStableOffset(); stable < end {
-			late += one(s.open.see(stableOffset{l, stable}, s.now) > lateAfter)
+			late += one(!s.isReadOnlyCopy(r.Topic()) && s.open.see(stableOffset{l, stable}, s.now) > lateAfter)
 			if s.admit(1) {
 				heldBack.Int(l, end-stable)
 			}

@@ -201,6 +201,28 @@ tests:
       - {eval_time: 33m, expr: *firing, exp_samples: [{labels: '{alertname="GroupKeepsRebalancing"}', value: 1}]}
       - {eval_time: 41m, expr: *firing, exp_samples: []}
 
+  # A mirror falls behind, and the restart of its leader does not interrupt the alert. Another is paused, and a third keeps up.
+  - interval: 1m
+    input_series:
+      - {series: 'gregor_mirror_max_lag_seconds{job="gregor", instance="a", mirror="dr"}', values: "0 400x2 stale 700x3 0x4"}
+      - {series: 'gregor_mirror_info{job="gregor", instance="a", mirror="dr", state="following"}', values: "1x3 stale 1x8"}
+      - {series: 'gregor_mirror_max_lag_seconds{job="gregor", instance="a", mirror="resting"}', values: "900x13"}
+      - {series: 'gregor_mirror_info{job="gregor", instance="a", mirror="resting", state="paused"}', values: "1x13"}
+      - {series: 'gregor_mirror_max_lag_seconds{job="gregor", instance="a", mirror="near"}', values: "290x13"}
+    promql_expr_test:
+      - {eval_time: 5m45s, expr: *firing, exp_samples: []}
+      - {eval_time: 6m, expr: *firing, exp_samples: [{labels: '{alertname="MirrorFallsBehind"}', value: 1}]}
+      - {eval_time: 9m, expr: *firing, exp_samples: []}
+
+  # The offsets of a mirror's groups are not copied.
+  - interval: 1m
+    input_series:
+      - {series: 'gregor_mirror_group_offsets_age_seconds{job="gregor", instance="a", mirror="dr"}', values: "5 310+60x6 3"}
+    promql_expr_test:
+      - {eval_time: 5m45s, expr: *firing, exp_samples: []}
+      - {eval_time: 6m, expr: *firing, exp_samples: [{labels: '{alertname="MirroredOffsetsAreOld"}', value: 1}]}
+      - {eval_time: 8m, expr: *firing, exp_samples: []}
+
   # File descriptors run out.
   - interval: 1m
     input_series:
