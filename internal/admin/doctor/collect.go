@@ -109,6 +109,7 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	}
 	inParallel(visits, func(v *visit) {
 		v.failed(v.problems(ctx), checkProblems)
+		v.failed(v.mirrors(ctx), checkMirrors, checkGroups, checkTransactions)
 		v.failed(v.refusals(ctx), checkRefusals)
 		v.sample(ctx, &v.broker.Samples[1])
 	})
@@ -165,7 +166,7 @@ func (v *visit) probe(ctx context.Context) {
 	}
 	if err != nil {
 		v.broker.Unreachable = v.Explain(err)
-		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkRefusals, checkDisks, checkTiered,
+		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkRefusals, checkDisks, checkTiered, checkMirrors,
 			checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/mirror"
 	"gregor/internal/network/refusal"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/lag"
@@ -52,6 +53,8 @@ type broker struct {
 	Refusals     refusal.Answer `json:"refusals,omitzero"`
 	// Tiered describes the tiered partitions that the broker leads.
 	Tiered []tieredLog `json:"tieredPartitions,omitempty"`
+	// Mirrors has all mirrors, with the partitions that the broker leads.
+	Mirrors []mirror.Mirror `json:"mirrors,omitempty"`
 
 	reportedProblems bool
 	listsNoRefusals  bool // listsNoRefusals is set for an older release of gregor.

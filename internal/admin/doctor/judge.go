@@ -19,6 +19,7 @@ const (
 	checkMinISR       = "min-insync-replicas"
 	checkDisks        = "disks"
 	checkTiered       = "tiered-storage" // This check runs only if there are tiered topics.
+	checkMirrors      = "mirrors"        // This check runs only if there are mirrors.
 	checkBalance      = "balance"
 	checkGroups       = "groups"
 	checkTransactions = "transactions"
@@ -117,6 +118,7 @@ func judge(f *facts) Report {
 		{checkMinISR, judgeMinISR},
 		{checkDisks, judgeDisks},
 		{checkTiered, judgeTiered},
+		{checkMirrors, judgeMirrors},
 		{checkBalance, judgeBalance},
 		{checkGroups, judgeGroups},
 		{checkTransactions, judgeTransactions},
@@ -124,7 +126,7 @@ func judge(f *facts) Report {
 		{checkClocks, judgeClocks},
 		{checkFiles, judgeFiles},
 	} {
-		if check.name == checkTiered && !slices.ContainsFunc(f.Topics, (*topic).tiered) {
+		if check.name == checkTiered && !slices.ContainsFunc(f.Topics, (*topic).tiered) || check.name == checkMirrors && !f.hasMirrors() {
 			continue
 		}
 		c := Result{check.name, StatusOK, append([]Finding{}, check.judge(f)...), gapsOf(f, check.name)}

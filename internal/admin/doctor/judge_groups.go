@@ -19,6 +19,7 @@ func judgeGroups(f *facts) (found findings) {
 		maps.Copy(second, b.Samples[1].Groups)
 	}
 	var idle []string
+	copies := f.readOnlyCopies()
 	for _, name := range slices.Sorted(maps.Keys(second)) {
 		before, g := first[name], second[name]
 		if before == nil {
@@ -29,7 +30,7 @@ func judgeGroups(f *facts) (found findings) {
 			severity = StatusNote
 		}
 		title := fmt.Sprintf("Group %q (%s)", name, g.Type)
-		still := standstillOf(before, g)
+		still := standstillOf(before, g, copies)
 		stuck := still.waiting
 		still.deleted.Groups = []string{name}
 		found.addAbout(still.deleted, StatusNote, title+" has not read records that are now deleted.",
@@ -76,7 +77,7 @@ type standstill struct {
 	knownMs int64
 }
 
-func standstillOf(before, after *group) standstill {
+func standstillOf(before, after *group, readOnlyCopies map[string]bool) standstill {
 	offsets := map[ident.TopicPartition]int64{}
 	for _, p := range after.Positions {
 		offsets[p.TopicPartition] = p.Offset
@@ -89,6 +90,9 @@ func standstillOf(before, after *group) standstill {
 		}
 		if after.State != "Empty" && after.assigned != nil && !after.assigned[p.Topic] {
 			continue // the group no longer reads this topic
+		}
+		if after.State == "Empty" && readOnlyCopies[p.Topic] {
+			continue // its members are at the source
 		}
 		if l.Deleted > 0 {
 			s.deleted.addPartition(p.TopicPartition, " ("+words.Count(l.Deleted, "offset")+")")

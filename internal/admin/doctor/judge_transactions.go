@@ -49,6 +49,7 @@ func hanging(f *facts) (list affected) {
 			known[t.ProducerID] = append(known[t.ProducerID], t.Partitions...)
 		}
 	}
+	copies := f.readOnlyCopies()
 	for _, b := range f.Brokers {
 		limitMs, ok := b.settings.number("transaction.max.timeout.ms")
 		if !ok {
@@ -56,7 +57,7 @@ func hanging(f *facts) (list affected) {
 		}
 		for _, o := range b.Samples[1].Open {
 			if f.timeOnMs(b)-o.LastWriteMs > limitMs && !slices.Contains(known[o.ProducerID], o.TopicPartition) &&
-				slices.Contains(b.Samples[0].Open, o) {
+				slices.Contains(b.Samples[0].Open, o) && !copies[o.Topic] {
 				list.addPartition(o.TopicPartition, fmt.Sprintf(" (producer %d, start offset %d)", o.ProducerID, o.StartOffset))
 			}
 		}

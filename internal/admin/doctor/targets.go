@@ -41,6 +41,8 @@ func (t *Targets) addSubject(f *facts, kind health.Kind, subject string) {
 	switch {
 	case notGroup == nil:
 		t.Groups = append(t.Groups, group)
+	case kind == health.MirrorIncomplete, kind == health.MirrorSkips, kind == health.MirrorPaused:
+		// The subject is a mirror, which may have the name of a topic.
 	case kind == health.GroupBlocked:
 		t.Groups = append(t.Groups, subject)
 	case dash > 0 && err == nil && f.topic(subject[:dash]) != nil:
