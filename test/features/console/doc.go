@@ -10,6 +10,7 @@
 //   - searches, their pages and exports, which are also tested without a browser;
 //   - all types of groups, offset resets and transactions;
 //   - balancing plans and runs, and which user owns them;
+//   - mirrors with their lag, errors and pauses;
 //   - logins, users, ACLs, quotas and web.console=insecure;
 //   - markup in names and records, and requests from another site;
 //   - lists, the busiest topics, warnings and findings with 3,000 topics;

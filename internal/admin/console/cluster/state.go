@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,6 +30,7 @@ type State struct {
 	sizes        lazy[Sizes]
 	starts       lazy[Offsets]
 	readings     lazy[Readings]
+	mirrors      lazy[[]mirror.Mirror]
 	byID         map[[16]byte]*Topic
 }
 

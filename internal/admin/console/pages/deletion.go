@@ -37,6 +37,7 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil {
 		return err
 	}
+	noteReadOnlyCopy(ctx, r, page, t.Name)
 	ask := view.Ask("Preview", view.Hidden("name", t.Name), r.queryInput("partition", "Partition", "all"),
 		view.Choice("before", "Delete records before", r.Query.Get("before"), "offset", "time", "the end"),
 		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"))
@@ -132,6 +133,9 @@ func deleteRecords(ctx context.Context, r *Request) error {
 	r.next = view.URL("/topic", "name", t.Name)
 	err = r.Kafka.DeleteRecords(ctx, t, offsets, changeTimeoutMs)
 	if errors.Is(err, kerr.PolicyViolation) {
+		if name := r.Kafka.MirrorOf(ctx, r.state, t.Name); name != "" {
+			return invalid("topic %s is a read-only copy in mirror %s; delete the records at the source", t.Name, name)
+		}
 		if values, _ := topicValues(ctx, r); config.IsProtected(values) {
 			return invalid("%s", config.DeleteRecordsRefusal(t.Name))
 		}

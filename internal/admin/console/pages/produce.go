@@ -22,6 +22,7 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 	if _, err := topicPage(ctx, r, p); err != nil {
 		return err
 	}
+	noteReadOnlyCopy(ctx, r, p, r.name())
 	key, value := latestSchemaOf(ctx, r, "key"), latestSchemaOf(ctx, r, "value")
 	note := ""
 	if r.Schemas != nil {
@@ -172,7 +173,7 @@ func produce(ctx context.Context, r *Request) error {
 	for _, line := range lines(r.field("headers")) {
 		rec.Headers = append(rec.Headers, typedHeader(line))
 	}
-	if err := r.Kafka.Produce(ctx, rec); err != nil {
+	if err := r.write(ctx, rec); err != nil {
 		return err
 	}
 	shown := url.Values{}

@@ -89,6 +89,12 @@ func Routes() []Route {
 			{"cancel-reassignment", cancelReassignment, "The reassignment is cancelled."},
 		}},
 		{Path: "/controllers", menu: "Cluster", tab: "Controllers", show: controllers},
+		{Path: "/mirrors", menu: "Cluster", tab: "Mirrors", show: mirrors},
+		{Path: "/mirror", menu: "Cluster", show: oneMirror, actions: []action{
+			{"pause-mirror", pauseMirror, "The mirror is paused."},
+			{"resume-mirror", resumeMirror, "The mirror follows its source."},
+		}},
+		{Path: "/mirror/topic", menu: "Cluster", show: mirroredTopic},
 		{Path: "/transactions", menu: "Transactions", show: transactions},
 		{Path: "/refusals", menu: "Refusals", show: refusals},
 		{Path: "/users", menu: "Security", tab: "Users", show: users,

@@ -48,7 +48,7 @@ func sendAgain(ctx context.Context, r *Request) error {
 	if err != nil {
 		return err
 	}
-	if err := r.Kafka.Produce(ctx, copied); err != nil {
+	if err := r.write(ctx, copied); err != nil {
 		return err
 	}
 	r.next = recordURL(r.Query, copied.Topic, copied.Partition, copied.Offset)

@@ -67,6 +67,7 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	if err != nil {
 		return err
 	}
+	isCopy := noteReadOnlyCopy(ctx, r, p, t.Name)
 	columns := "Partition, Leader, Replicas, In sync, First offset, End offset, Records/s"
 	lags := r.Kafka.CopyLags(ctx, r.state, t)
 	if len(lags) > 0 {
@@ -90,10 +91,15 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 		}
 		facts = append(facts, view.NewFact("Copy lag in offsets", view.Count(total)))
 	}
-	p.Add(view.Section{Live: "summary", Facts: facts}, view.Section{Live: "partitions", Table: table},
-		view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
-			view.Input("partitions", "Partitions in all", "", "")).Confirmed(t.Name),
-		view.Act("delete-topic", "Delete topic", "All its records are lost, unless the brokers keep it in the trash.").Confirmed(t.Name))
+	p.Add(view.Section{Live: "summary", Facts: facts}, view.Section{Live: "partitions", Table: table})
+	deletion := "All its records are lost, unless the brokers keep it in the trash."
+	if isCopy {
+		deletion += " A mirror that follows then copies what the source still has."
+	} else {
+		p.Add(view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
+			view.Input("partitions", "Partitions in all", "", "")).Confirmed(t.Name))
+	}
+	p.Add(view.Act("delete-topic", "Delete topic", deletion).Confirmed(t.Name))
 	return nil
 }
 
