@@ -27,6 +27,7 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 	req.SetVersion(7)
 	req.TimeoutMillis = int32(b.config.Load().Int("request.timeout.ms"))
 	failed := map[string]int16{}
+	isExpected := expectedFromMirrors(b.image(), names)
 	for _, name := range names {
 		if metadata.ValidateTopicName(name) != nil {
 			failed[name] = kerr.InvalidTopicException.Code
@@ -36,6 +37,11 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 		// Tiered storage creates it with its own settings.
 		if name == ident.RemoteLogTopic {
 			failed[name] = kerr.UnknownTopicOrPartition.Code
+			continue
+		}
+		if isExpected[name] {
+			failed[name] = kerr.UnknownTopicOrPartition.Code
+			b.warnNotCreated(name, "A mirror expects a topic of this name from its source. Create the topic there, or create it here by hand.")
 			continue
 		}
 		req.Topics = append(req.Topics, b.onDemandTopic(name))
@@ -56,7 +62,7 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
 			case kerr.InvalidReplicationFactor.Code:
 				failed[t.Topic] = t.ErrorCode
-				b.warnOfTooFewBrokers(t)
+				b.warnNotCreated(t.Topic, *cmp.Or(t.ErrorMessage, &kerr.InvalidReplicationFactor.Description))
 			default:
 				failed[t.Topic] = t.ErrorCode
 			}
@@ -65,12 +71,11 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 	})
 }
 
-// warnOfTooFewBrokers logs why the controller found too few brokers for a topic, for example
-// because of cordoned log directories. The client's response can carry only an error code.
-func (b *Broker) warnOfTooFewBrokers(t kmsg.CreateTopicsResponseTopic) {
-	reason := *cmp.Or(t.ErrorMessage, &kerr.InvalidReplicationFactor.Description)
+// warnNotCreated logs why a topic is not created, for example because of cordoned log directories.
+// The client's response can carry only an error code.
+func (b *Broker) warnNotCreated(topic, reason string) {
 	if times, ok := b.server.MayLog(logging.Source{}, "automatic topics", reason); ok {
-		b.log.Warn("cannot create a topic that a client uses", "topic", t.Topic, "error", reason, "times", times)
+		b.log.Warn("cannot create a topic that a client uses", "topic", topic, "error", reason, "times", times)
 	}
 }
 

@@ -4,8 +4,11 @@ import (
 	"context"
 	"math"
 
+	"gregor/internal/auth/audit"
+	"gregor/internal/base/pattern"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +19,8 @@ type Mirrors interface {
 	// Needs returns the operation on the cluster that a question requires. isAsked is false if the
 	// tags have no question.
 	Needs(question *kmsg.Tags) (op kmsg.ACLOperation, isAsked bool)
+	// Audited returns what the audit log records of a permitted question, or nil.
+	Audited(question *kmsg.Tags) *audit.Resource
 	// Answer may block until ctx ends.
 	Answer(ctx context.Context, question, answer *kmsg.Tags)
 }
@@ -31,12 +36,14 @@ func (b *Broker) answerAboutMirrors(ctx context.Context, r *server.Request, resp
 	if !isAsked {
 		return false
 	}
-	if !b.caller(r).MayCluster(op) {
+	client := b.caller(r)
+	if !client.MayCluster(op) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		r.Reply(resp)
 		return true
 	}
 	started := b.server.Start(func() {
+		b.auditQuestion(client, question)
 		b.mirrors.Answer(ctx, question, &resp.UnknownTags)
 		r.Reply(resp)
 	})
@@ -45,6 +52,43 @@ func (b *Broker) answerAboutMirrors(ctx context.Context, r *server.Request, resp
 		r.Reply(resp)
 	}
 	return true
+}
+
+// auditQuestion records a question before the broker acts on it, so that a sender who does not wait
+// for the answer leaves a trace too. It blocks.
+func (b *Broker) auditQuestion(client caller, question *kmsg.Tags) {
+	if b.audit == nil {
+		return
+	}
+	resource := b.mirrors.Audited(question)
+	if resource == nil {
+		return
+	}
+	event := audit.Event{Client: b.auditClient(client), Request: "Mirror", Resources: []audit.Resource{*resource}}
+	if receipt := b.audit.Change(event, false); receipt != nil {
+		receipt.Wait()
+	}
+}
+
+// expectedFromMirrors returns the names that a mirror would copy if its source had them. A topic
+// that was created for a client under such a name would keep the source's topic away for good.
+func expectedFromMirrors(image *metadata.Image, names []string) map[string]bool {
+	expected := map[string]bool{}
+	settings := image.Config(metadata.BrokerConfig, "")
+	for _, name := range metadata.MirrorNames(settings) {
+		m := metadata.Mirror{Name: name}
+		topics, err := pattern.ParseStored(settings[m.Key("topics")])
+		if err != nil || metadata.MirrorState(settings[m.Key("state")]) == metadata.MirrorEnded {
+			continue
+		}
+		matcher := topics.Compile().Matcher()
+		for _, topic := range names {
+			if !ident.IsInternal(topic) && matcher.Matches(topic) {
+				expected[topic] = true
+			}
+		}
+	}
+	return expected
 }
 
 // followingSince returns since when the topics of a mirror's OffsetCommit have followed their

@@ -28,6 +28,9 @@ func reasonOf(err error) refusal.Reason {
 		if errors.As(err, new(schemaError)) {
 			return refusal.Schema
 		}
+		if errors.Is(err, replica.ErrMirrored) {
+			return refusal.ReadOnlyCopy
+		}
 		return refusal.InvalidRecord
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
 		return refusal.TooLarge

@@ -53,7 +53,8 @@ type Question struct {
 	// ID stays the same while the tool asks again for an answer that is pending.
 	ID     string
 	Mirror string `json:",omitempty"`
-	// Topics has the topics of AskLogs, and for AskProbe those that are about to be reversed.
+	// Topics limits the answer to AskStatus or AskLogs. For AskProbe it has the topics that are
+	// about to be reversed.
 	Topics     []string         `json:",omitempty"`
 	Definition *metadata.Mirror `json:",omitempty"`
 	// IsFailover is for AskEndImport.

@@ -77,6 +77,10 @@ func (m *Machine) groupFor(b *memberHeartbeat) (*epochGroup, *failure) {
 	case classic == nil && b.epoch != joinEpoch:
 		return nil, fail(kerr.GroupIDNotFound, "%s group %s not found.", [...]string{"Consumer", "Share", "Streams"}[b.kind], b.group)
 	case classic == nil:
+	case b.epoch != joinEpoch && b.kind != Share && classic.live.state == Empty && m.hasMirroredOffset(b.group):
+		// The member comes from the source of a mirror. Clients give up after GROUP_ID_NOT_FOUND,
+		// but join again after this error.
+		return nil, fail(kerr.UnknownMemberID, "Member %s is not a member of group %s.", b.member, b.group)
 	case b.epoch != joinEpoch || b.kind == Share:
 		return nil, f
 	case classic.live.state == Empty:

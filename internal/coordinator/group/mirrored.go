@@ -26,3 +26,9 @@ func (m *Machine) hasOwnCommit(group string, sinceMs int64) (found bool) {
 	})
 	return found
 }
+
+// hasMirroredOffset reports whether a mirror has committed an offset of the group.
+func (m *Machine) hasMirroredOffset(group string) (found bool) {
+	m.eachOffsetOf(group, func(_ place, o *offset) { found = found || o.isMirrored })
+	return found
+}

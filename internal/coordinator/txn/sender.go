@@ -336,7 +336,7 @@ func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.Write
 		case code == kerr.PolicyViolation.Code:
 			// The topic was reversed, and follows another cluster now. The transaction's records
 			// are set aside, or the marker that the other cluster has written for them is mirrored.
-			log.Info("no transaction marker written: the partition has become the copy of a mirror")
+			log.Warn("no transaction marker written: the partition has become the copy of a mirror, and has the other cluster's result")
 			s.delivered(p)
 		case code == kerr.UnsupportedForMessageFormat.Code, code == kerr.UnsupportedVersion.Code:
 			log.Warn(

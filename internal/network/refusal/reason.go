@@ -8,6 +8,7 @@ const (
 	InvalidRecord  Reason = "invalid_record"
 	TooLarge       Reason = "too_large"
 	Schema         Reason = "schema"
+	ReadOnlyCopy   Reason = "read_only_copy"
 	Denied         Reason = "denied"
 	UnknownTopic   Reason = "unknown_topic"
 	TooFewReplicas Reason = "too_few_replicas"
@@ -36,6 +37,8 @@ func Reasons() []Description {
 			"Send smaller records or batches, or raise the limit: usually max.message.bytes of the topic."},
 		{Schema, "Records were refused by schema validation.",
 			"Give the producer a serializer that uses the schema registry, and register the schema under the topic's subject."},
+		{ReadOnlyCopy, "Records were refused because their topic is a read-only copy in a mirror.",
+			"Write to the source, or open the topic with gregor mirror promote or failover."},
 		{Denied, "Requests were denied by the ACLs.",
 			"If the user should have the permission, add it with gregor acls."},
 		{UnknownTopic, "Clients asked for topics or partitions that do not exist.",
@@ -73,7 +76,9 @@ func (r Reason) Describe() Description {
 }
 
 // IsFinal reports whether the same records would be refused again, so that no retry helps.
-func (r Reason) IsFinal() bool { return r == InvalidRecord || r == TooLarge || r == Schema }
+func (r Reason) IsFinal() bool {
+	return r == InvalidRecord || r == TooLarge || r == Schema || r == ReadOnlyCopy
+}
 
 // NeedsNoLogin reports whether anybody who can reach a listener can cause such a refusal. The user
 // of such a refusal may be only a claim.
