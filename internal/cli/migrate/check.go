@@ -100,6 +100,7 @@ func (g goal) check(ctx context.Context, n *nodes) (*report, error) {
 		return nil, err
 	}
 	r := g.judge(c, all)
+	g.judgeMirrors(ctx, r, n, c)
 	if err := g.checkTrash(ctx, n, c); err != nil {
 		r.warn("The old brokers cannot leave yet. %v", err)
 	}
