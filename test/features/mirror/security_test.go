@@ -1,0 +1,134 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+)
+
+const (
+	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+	password    = "alices-secret"
+)
+
+// startSecured starts a node with ACLs. It returns the node as its super user reaches it, and as the
+// user alice does, who has no permission yet.
+func startSecured(t *testing.T, settings ...string) (admin, alice *cluster) {
+	open, secured := kit.FreePort(t), kit.FreePort(t)
+	admin = of(t, kit.Start(t, kit.Options{Ours: true, Port: open, Extra: append([]string{
+		strings.Join(quick, "\n"),
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", open, secured),
+		"sasl.enabled.mechanisms=PLAIN",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config=" + plainModule + ` user_alice="` + password + `";`,
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users=User:ANONYMOUS",
+	}, settings...)}))
+	return admin, &cluster{t: t, addr: fmt.Sprint("localhost:", secured), login: []string{"--command-config", loginFile(t, password)}}
+}
+
+func loginFile(t *testing.T, password string) string {
+	path := filepath.Join(t.TempDir(), "alice.properties")
+	text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n" +
+		"sasl.jaas.config=" + plainModule + ` username="alice" password="` + password + "\";\n"
+	kit.Must(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func (c *cluster) grant(what string) {
+	c.t.Helper()
+	c.run("acls --add --allow-principal User:alice " + what)
+}
+
+func TestEachCommandNeedsItsPermissionOnTheTarget(t *testing.T) {
+	t.Parallel()
+	source := start(t)
+	source.run("topics --create --topic orders")
+	admin, alice := startSecured(t)
+	admin.follow(source)
+	alice.fails("mirror status", "needs DescribeConfigs on the cluster")
+	admin.grant("--cluster --operation DescribeConfigs --operation AlterConfigs --operation Create")
+	admin.grant("--topic * --operation All")
+	alice.await("mirror status", "orders")
+	for _, line := range []string{
+		"create two --topics .* --source " + source.addr, "update dr --rate 1MB", "pause dr", "promote dr --execute",
+		"failover dr --execute", "failover dr --topics orders --execute", "reverse dr --source " + source.addr, "delete dr",
+	} {
+		alice.fails("mirror "+line, "needs Alter")
+	}
+
+	t.Log("all permissions on a topic do not open it")
+	client := kadm.NewClient(alice.client(kgo.SASL(plain.Auth{User: "alice", Pass: password}.AsMechanism())))
+	id := kit.MustGet(client.ListTopics(kit.Context(t), "orders"))["orders"].ID
+	stop := metadata.MirrorChange{Step: metadata.StepStop, Mirror: "dr", TopicID: metadata.TextUUID(id)}.String()
+	edits := []kadm.AlterConfig{{Name: config.MirrorKey, Value: &stop}}
+	for _, results := range []kadm.AlterConfigsResponses{
+		kit.MustGet(client.AlterTopicConfigs(kit.Context(t), edits, "orders")),
+		kit.MustGet(client.AlterTopicConfigsState(kit.Context(t), edits, "orders")),
+	} {
+		if !errors.Is(results[0].Err, kerr.ClusterAuthorizationFailed) {
+			t.Errorf("a step with the topic gives %v, want %v", results[0].Err, kerr.ClusterAuthorizationFailed)
+		}
+	}
+	admin.awaitEnd("orders", 0)
+
+	admin.grant("--cluster --operation Alter")
+	alice.await("mirror promote dr --execute", "Opened 1 topic")
+	alice.run("mirror delete dr")
+}
+
+func TestTheLoginForTheSourceStaysSecretAndCanChange(t *testing.T) {
+	t.Parallel()
+	audit := filepath.Join(t.TempDir(), "audit.log")
+	source, asAlice := startSecured(t)
+	target := start(t, "audit.log.file="+audit)
+	source.run("topics --create --topic orders")
+	source.produce("orders", "a")
+	source.grant("--topic orders --operation Read --operation DescribeConfigs")
+	create := "mirror create dr --topics orders --source " + asAlice.addr + " --source-config "
+	target.fails(create+loginFile(t, "wrong"), "password")
+	shown := target.run(create + loginFile(t, password))
+	target.awaitEnd("orders", 1)
+
+	t.Log("a wrong password does not replace one that works")
+	target.fails("mirror update dr --source-config "+loginFile(t, "wrong"), "was not changed")
+	shown += target.run("mirror update dr --rate 1MB --topics order[s]")
+
+	t.Log("the stored login does not go to another address")
+	_, elsewhere := startSecured(t)
+	target.fails("mirror update dr --source "+elsewhere.addr, "--source-config")
+	target.fails("configs --alter --entity-type brokers --entity-default --add-config gregor.mirror.dr.source="+elsewhere.addr,
+		"--source-config")
+
+	target.brokers[0].Kill()
+	shown += target.brokers[0].Log()
+	target.brokers[0].Restart(t)
+	source.produce("orders", "b")
+	target.awaitEnd("orders", 2)
+	shown += target.run("mirror status --json")
+	shown += target.run("configs --describe --all --entity-type brokers --entity-name 1")
+	shown += target.run("configs --describe --entity-type brokers --entity-default")
+	shown += target.run("configs --describe --all --topic orders")
+	shown += target.run("mirror failover dr --execute")
+
+	events := func() string { return string(kit.MustGet(os.ReadFile(audit))) }
+	kit.AwaitText(t, events, "gregor.mirror.dr.state", "ended", "gregor.mirror.dr.rate", `\"open\"`, `"question":"probe"`, elsewhere.addr)
+	shown += events() + target.brokers[0].Log()
+	// The settings have the login as JSON in base64, which begins with these letters.
+	for _, secret := range []string{password, "eyJzYXNs"} {
+		if strings.Contains(shown, secret) {
+			t.Errorf("%s is visible in:\n%s", secret, shown)
+		}
+	}
+}
