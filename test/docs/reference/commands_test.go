@@ -253,6 +253,7 @@ func TestEachEnvironmentVariableIsOnThePage(t *testing.T) {
 	notForUsers := []string{
 		"GREGOR_END_WITH_INPUT", "GREGOR_READY_FD", "GREGOR_DAEMON_FILE", // set by the program for its own children
 		"GREGOR_CGROUP_ROOT", // for tests
+		"AWS_MSK_IAM",        // the name of a login
 		"USER", "HOME", "USERPROFILE",
 	}
 	names := slices.Concat(jvm.Variables(jvm.Broker), jvm.Variables(jvm.ZooKeeperServer), jvm.Variables(jvm.ZooKeeperShell))
