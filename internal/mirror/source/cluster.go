@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/words"
 	"gregor/internal/network/peer"
@@ -62,6 +63,7 @@ type Cluster struct {
 type credentials struct {
 	dial     peer.Dialer
 	clientID string
+	useSASL  bool
 }
 
 // New returns a Cluster that connects when it is first used. The caller must call Close.
@@ -126,6 +128,7 @@ func (c *Cluster) currentLogin() (*credentials, error) {
 	if id := props["client.id"]; id != "" {
 		l.clientID = id
 	}
+	_, l.useSASL, _ = clientconfig.Protocol(props) // Dialer reports the error.
 	l.dial, err = Dialer(props, c.o.Dial, c.o.Logger)
 	if err != nil {
 		return nil, err
@@ -163,9 +166,15 @@ func (c *Cluster) connectTo(ctx context.Context, l *credentials, addr string) (*
 	}
 	began := time.Now()
 	resp, err := conn.Do(ctx, request.NewMetadata())
-	if err == nil {
+	switch {
+	case err == nil:
 		err = c.learn(resp.(*kmsg.MetadataResponse))
-	} else {
+	case errors.Is(err, peer.ErrPeerClosed) && !l.useSASL:
+		// Before a login, a broker answers ApiVersions, and closes the connection at other
+		// requests.
+		err = unreachable(fmt.Errorf("%s closes the connection; if this port needs a login, set security.protocol to SASL_SSL or "+
+			"SASL_PLAINTEXT: %w", addr, err))
+	default:
 		err = unreachable(fmt.Errorf("%s does not answer: %w", addr, err))
 	}
 	if err != nil {

@@ -3,15 +3,18 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -119,8 +122,13 @@ func onlyGroupOf(name string, resp *kmsg.OffsetFetchResponse) kmsg.OffsetFetchRe
 	return g
 }
 
+// permission returns what a user needs to read the offsets of the group.
+func (g *Group) permission() string {
+	return "Describe on group " + words.Printable(g.Name, maxTextBytes)
+}
+
 func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, topicNames map[ident.UUID]string) {
-	needs := "Describe on group " + g.Name
+	needs := g.permission()
 	g.Err = Refusal(answer.ErrorCode, nil, needs)
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
@@ -153,6 +161,9 @@ func FetchShareOffsets(ctx context.Context, coordinator kmsg.Requestor, groups [
 			continue
 		}
 		g.Err = found[at].Err
+		if code, ok := errors.AsType[*kerr.Error](g.Err); ok {
+			g.Err = Refusal(code.Code, nil, g.permission())
+		}
 		for _, p := range found[at].Positions {
 			if p.Offset >= 0 {
 				g.Offsets = append(g.Offsets, Commit{TopicPartition: p.TopicPartition, Offset: p.Offset})
