@@ -3,11 +3,9 @@ package follow
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strings"
 
-	"gregor/internal/auth/acl"
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
@@ -21,37 +19,9 @@ import (
 // name. A copied prefix or wildcard would also open the topics of this cluster. The copies are
 // recognized by their ids (metadata.MirroredACLID), so the ACLs of operators stay.
 
-// entry is an ACL without its id.
-type entry = metadata.AccessControlEntryRecord
-
-// resource is a topic or a group.
-type resource struct {
-	kind kmsg.ACLResourceType
-	name string
-}
-
-// sourceACLs are the ACLs of the source for topics and groups.
-type sourceACLs struct {
-	literal map[resource][]entry
-	// others has the prefixes, and the wildcards as the empty prefix.
-	others []entry
-}
-
-// of returns the ACLs that apply to a resource, as literal ones.
-func (s *sourceACLs) of(r resource) []entry {
-	all := slices.Clone(s.literal[r])
-	for _, e := range s.others {
-		if kmsg.ACLResourceType(e.ResourceType) == r.kind && strings.HasPrefix(r.name, e.ResourceName) {
-			e.ResourceName = r.name
-			all = append(all, e)
-		}
-	}
-	return all
-}
-
 // readACLs returns the ACLs of the source, or nil if it has no authorizer or refuses to list them.
 // ok is false if they could not be read for another reason.
-func (r *round) readACLs(ctx context.Context) (_ *sourceACLs, ok bool) {
+func (r *round) readACLs(ctx context.Context) (_ *aclSet, ok bool) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType = kmsg.ACLResourceTypeAny
 	req.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
@@ -65,117 +35,161 @@ func (r *round) readACLs(ctx context.Context) (_ *sourceACLs, ok bool) {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return nil, true
 	case err != nil && (!request.IsTransient(err) || source.IsUnsupported(err)):
-		r.warn("ACLs are not copied, and none is removed, because %v", err)
+		r.leaveOut("ACLs are not copied, and none is removed, because %v", err)
 		return nil, true
 	case err != nil:
 		r.fail("the ACLs of the source cannot be read: %v", err)
 		return nil, false
 	}
-	found := &sourceACLs{literal: map[resource][]entry{}}
+	found := newACLSet()
 	for _, res := range resp.Resources {
 		if res.ResourceType != kmsg.ACLResourceTypeTopic && res.ResourceType != kmsg.ACLResourceTypeGroup {
 			continue
 		}
 		for _, a := range res.ACLs {
-			e := entry{
-				ResourceType: int8(res.ResourceType), ResourceName: res.ResourceName, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+			found.add(entry{
+				ResourceType: int8(res.ResourceType), ResourceName: res.ResourceName, PatternType: int8(res.ResourcePatternType),
 				Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.PermissionType),
-			}
-			switch {
-			case res.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed:
-				found.others = append(found.others, e)
-			case res.ResourceName == "*":
-				e.ResourceName = ""
-				found.others = append(found.others, e)
-			default:
-				at := resource{res.ResourceType, res.ResourceName}
-				found.literal[at] = append(found.literal[at], e)
-			}
+			})
 		}
 	}
 	return found, true
 }
 
-// copyACLs makes the copied ACLs match the source's. It returns false if denials may be missing.
-func (r *round) copyACLs(ctx context.Context, groups []source.Group) bool {
-	theirs, ok := r.readACLs(ctx)
+// copyTopicACLs copies the ACLs of the topics, also of those that are about to be created. It
+// returns false if denials may be missing.
+func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet) bool {
 	if theirs == nil {
-		return ok
-	}
-	missing, stale := r.compareACLs(theirs, groups)
-	if !r.target.HasACLs {
-		if len(missing) > 0 {
-			r.warn("The source has ACLs, but this cluster has no authorizer, so everybody can read the copies. Set authorizer.class.name")
-		}
 		return true
 	}
-	// In this order, nobody may do anything between two steps that is refused before and after
-	// them.
-	return r.changeACLs(ctx, missing, kmsg.ACLPermissionTypeDeny, r.createACLs) &&
-		r.changeACLs(ctx, missing, kmsg.ACLPermissionTypeAllow, r.createACLs) &&
-		r.changeACLs(ctx, stale, kmsg.ACLPermissionTypeAllow, r.deleteACLs) &&
-		r.changeACLs(ctx, stale, kmsg.ACLPermissionTypeDeny, r.deleteACLs)
+	wanted := map[resource][]entry{}
+	for _, t := range slices.Concat(r.added, r.following) {
+		at := resource{kmsg.ACLResourceTypeTopic, t.Name}
+		wanted[at] = theirs.of(at)
+	}
+	for _, t := range r.added {
+		r.awaited[t.Name] = true
+	}
+	for _, t := range r.following {
+		delete(r.awaited, t.Name)
+	}
+	for _, name := range r.taken {
+		// A client has created the topic here between the copy of its ACLs and its own copy.
+		if r.awaited[name] && r.target.Image().Mirrored(name) == nil {
+			wanted[resource{kmsg.ACLResourceTypeTopic, name}] = nil
+		}
+	}
+	err := r.applyACLs(ctx, compareACLs(r.mirror.Name, r.target.Image().ACLs(), wanted))
+	if err != nil {
+		r.fail("ACLs cannot be changed here, so no topic is created either: %v", err)
+	}
+	return err == nil
 }
 
-// compareACLs returns the ACLs that this cluster lacks, and the copies that the source no longer
-// has.
-func (r *round) compareACLs(theirs *sourceACLs, groups []source.Group) (missing, stale []entry) {
-	resources := map[resource]bool{}
-	for _, t := range slices.Concat(r.added, r.following) {
-		resources[resource{kmsg.ACLResourceTypeTopic, t.Name}] = true
+// copyGroupACLs copies the ACLs of the groups, except for those that clients use here. Otherwise a
+// user who may use any group at the source could choose the name of an application of this cluster,
+// and would get its group.
+func (r *round) copyGroupACLs(ctx context.Context, theirs *aclSet, groups []source.Group) {
+	if theirs == nil {
+		return
 	}
-	for _, g := range groups {
-		resources[resource{kmsg.ACLResourceTypeGroup, g.Name}] = true
+	changes := compareACLs(r.mirror.Name, r.target.Image().ACLs(), r.wantedGroupACLs(theirs, groups))
+	changed := map[string]bool{}
+	for _, e := range slices.Concat(changes.missing, changes.stale) {
+		changed[e.ResourceName] = true
 	}
-	for at := range theirs.literal {
-		if at.kind == kmsg.ACLResourceTypeGroup && r.groups != nil && r.groups.Matches(at.name) {
-			resources[at] = true // The group may have no offsets yet.
+	var err error
+	if r.target.HasACLs && len(changed) > 0 {
+		var used []string
+		used, err = r.usedHere(ctx, changed)
+		isUsed := func(e entry) bool { return slices.Contains(used, e.ResourceName) }
+		changes = aclChanges{slices.DeleteFunc(changes.missing, isUsed), slices.DeleteFunc(changes.stale, isUsed)}
+		if len(used) > 0 {
+			r.leaveOut("The ACLs of %s differ from the source's, and stay as they are, because clients use that name here",
+				words.Printable(words.SomeNamed("group", used, namesShown), 1000))
 		}
 	}
-	// A literal ACL for a group with this name would be a wildcard.
-	delete(resources, resource{kmsg.ACLResourceTypeGroup, "*"})
-	delete(resources, resource{kmsg.ACLResourceTypeGroup, ""})
-	wanted := map[entry]bool{}
-	for at := range resources {
-		for _, e := range theirs.of(at) {
-			wanted[e] = true
-		}
+	if err == nil {
+		err = r.applyACLs(ctx, changes)
 	}
+	if err != nil {
+		r.fail("the ACLs of groups cannot be changed here: %v", err)
+	}
+}
+
+// wantedGroupACLs returns the source's ACLs for each group that the mirror copies or has copied.
+func (r *round) wantedGroupACLs(theirs *aclSet, groups []source.Group) map[resource][]entry {
+	wanted := map[resource][]entry{}
+	// A group that the source no longer lists keeps the copies that are still true, and gets no
+	// more.
 	for own := range r.target.Image().ACLs() {
 		e := *own
 		e.ID = metadata.UUID{}
-		at := resource{kmsg.ACLResourceType(e.ResourceType), e.ResourceName}
-		// The ACLs of a topic that has stopped, or whose source is gone, stay as they are.
-		isFollowed := resources[at] || at.kind == kmsg.ACLResourceTypeGroup
-		if !wanted[e] && isFollowed && own.ID == metadata.MirroredACLID(r.mirror.Name, &e) && !slices.Contains(theirs.of(at), e) {
-			stale = append(stale, e)
+		if at := resourceOf(e); at.kind == kmsg.ACLResourceTypeGroup && own.ID == metadata.MirroredACLID(r.mirror.Name, &e) {
+			kept := wanted[at]
+			if slices.Contains(theirs.of(at), e) {
+				kept = append(kept, e)
+			}
+			wanted[at] = kept
 		}
-		delete(wanted, e)
 	}
-	return slices.SortedFunc(maps.Keys(wanted), func(a, b entry) int { return acl.Compare(&a, &b) }), stale
+	for _, g := range groups {
+		at := resource{kmsg.ACLResourceTypeGroup, g.Name}
+		wanted[at] = theirs.of(at)
+	}
+	for at := range theirs.literal {
+		if at.kind == kmsg.ACLResourceTypeGroup && r.groups != nil && r.groups.Matches(at.name) {
+			wanted[at] = theirs.of(at) // The group may have no offsets yet.
+		}
+	}
+	// A literal ACL for a group with this name would be a wildcard.
+	delete(wanted, resource{kmsg.ACLResourceTypeGroup, "*"})
+	delete(wanted, resource{kmsg.ACLResourceTypeGroup, ""})
+	return wanted
 }
 
-// changeACLs creates or deletes the entries of one permission type, and reports whether it could.
+// applyACLs makes the changes in such an order that nobody may do anything between two steps that
+// is refused before and after them.
+func (r *round) applyACLs(ctx context.Context, changes aclChanges) error {
+	if !r.target.HasACLs {
+		if len(changes.missing) > 0 {
+			r.leaveOut("The source has ACLs, but this cluster has no authorizer, so everybody can read the copies. Set authorizer.class.name")
+		}
+		return nil
+	}
+	for _, kind := range []kmsg.ACLPermissionType{kmsg.ACLPermissionTypeDeny, kmsg.ACLPermissionTypeAllow} {
+		if err := r.changeACLs(ctx, changes.missing, kind, r.createACLs); err != nil {
+			return err
+		}
+	}
+	for _, kind := range []kmsg.ACLPermissionType{kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny} {
+		if err := r.changeACLs(ctx, changes.stale, kind, r.deleteACLs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changeACLs creates or deletes the entries of one permission type.
 func (r *round) changeACLs(
 	ctx context.Context, entries []entry, kind kmsg.ACLPermissionType, change func(context.Context, []entry) ([]error, error),
-) bool {
+) error {
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return kmsg.ACLPermissionType(e.PermissionType) != kind })
 	for some := range slices.Chunk(entries, recordsAtOnce) {
 		results, err := change(ctx, some)
 		for i, refusal := range results[:min(len(results), len(some))] {
 			// A permission that is not valid here only keeps somebody out.
 			if kind == kmsg.ACLPermissionTypeAllow && errors.Is(refusal, kerr.InvalidRequest) {
-				r.warn("An ACL of %.100q for %.100q is not valid here: %v", some[i].Principal, some[i].ResourceName, refusal)
+				r.leaveOut("An ACL of %.100q for %.100q is not valid here: %v", some[i].Principal, some[i].ResourceName, refusal)
 			} else if refusal != nil {
 				err = refusal
 			}
 		}
 		if err != nil {
-			r.fail("ACLs cannot be changed here, so no topic is created either: %v", err)
-			return false
+			return err
 		}
 	}
-	return true
+	return nil
 }
 
 func (r *round) createACLs(ctx context.Context, entries []entry) (results []error, _ error) {

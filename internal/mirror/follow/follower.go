@@ -64,13 +64,17 @@ type Follower struct {
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
 	settingsNotes  map[string]string
 	committed      map[string]copiedGroup
+	awaited        map[string]bool // awaited has the topics that have got their ACLs, but no copy yet.
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
 }
 
 // New returns a Follower. client has the resolved properties of the mirror's client.
 func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[string]string) (*Follower, error) {
-	f := &Follower{target: target, source: from, mirror: m, settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}}
+	f := &Follower{
+		target: target, source: from, mirror: m,
+		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}, awaited: map[string]bool{},
+	}
 	topics, err := pattern.ParseStored(m.Topics)
 	if err != nil {
 		return nil, err
@@ -102,6 +106,9 @@ type round struct {
 	// are sorted by name. taken has the names that the target uses for other topics.
 	added, following []*source.Topic
 	taken            []string
+	// refusing has the groups that have refused the mirror's offsets, because clients use them
+	// here.
+	refusing map[string]bool
 }
 
 // Round copies what has changed at the source. A complete round leaves nothing for later: it
@@ -112,7 +119,8 @@ func (f *Follower) Round(ctx context.Context, isComplete bool) mirror.Round {
 		groups, areListed := r.readGroups(ctx)
 		// The denials come first. Otherwise a new topic could be read here for a moment by a user
 		// whom the source refuses.
-		if r.copyACLs(ctx, groups) {
+		acls, areKnown := r.readACLs(ctx)
+		if areKnown && r.copyTopicACLs(ctx, acls) {
 			r.createTopics(ctx)
 		}
 		r.addPartitions(ctx)
@@ -120,6 +128,7 @@ func (f *Follower) Round(ctx context.Context, isComplete bool) mirror.Round {
 		if r.copyOffsets(ctx, groups) && areListed && f.groups != nil {
 			f.offsetsCopied = time.Now()
 		}
+		r.copyGroupACLs(ctx, acls, groups)
 		r.noteCaughtUp(ctx)
 		r.copySchemas(ctx)
 	}
@@ -160,9 +169,10 @@ func (r *round) survey(ctx context.Context) bool {
 			r.following = append(r.following, t)
 		}
 	}
+	r.TakenTopics = r.taken[:min(len(r.taken), mostMessages)]
 	if len(r.taken) > 0 {
-		r.warn("The mirror skips %s, because this cluster uses the name for a topic of its own. Delete that topic here to get the source's",
-			words.SomeNamed("topic", r.taken, namesShown))
+		r.leaveOut("The mirror skips %s, because this cluster uses the name for a topic of its own. After an interrupted reverse, "+
+			"repeat that command. Otherwise delete the topic here to get the source's", words.SomeNamed("topic", r.taken, namesShown))
 	}
 	return true
 }
@@ -189,7 +199,10 @@ func (r *round) importsSchemas() bool {
 
 func (r *round) fail(format string, args ...any) { r.Errors = withMessage(r.Errors, format, args) }
 
-func (r *round) warn(format string, args ...any) { r.Warnings = withMessage(r.Warnings, format, args) }
+// leaveOut adds a warning, which says what is not copied on purpose, or cannot be.
+func (r *round) leaveOut(format string, args ...any) {
+	r.Warnings = withMessage(r.Warnings, format, args)
+}
 
 func withMessage(list []string, format string, args []any) []string {
 	const more = "and more"

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/turn"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
+	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
@@ -37,30 +38,63 @@ func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListe
 	if r.groups == nil {
 		return nil, true
 	}
+	q := source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
+	groups, errs := groupsOf(ctx, r.atSource, r.view.Brokers, q)
+	for _, err := range errs {
+		r.fail("%v", err)
+	}
+	return groups, len(errs) == 0
+}
+
+// groupsOf asks the brokers of either cluster side by side for their groups. The result is sorted.
+func groupsOf(ctx context.Context, client mirror.Client, brokers []int32, q source.GroupQuery) (groups []source.Group, errs []error) {
 	var mu sync.Mutex // mu guards the results, and the matcher.
-	matches := func(group string) bool {
+	matches := q.Matches
+	q.Matches = func(group string) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return r.groups.Matches(group)
+		return matches(group)
 	}
-	q := source.GroupQuery{Matches: matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
-	areListed = true
 	var asking sync.WaitGroup
-	for _, broker := range r.view.Brokers {
+	for _, broker := range brokers {
 		asking.Go(func() {
-			found, err := source.Groups(ctx, r.atSource, broker, q)
+			found, err := source.Groups(ctx, client, broker, q)
 			mu.Lock()
 			defer mu.Unlock()
 			groups = append(groups, found...)
 			if err != nil {
-				areListed = false
-				r.fail("%v", err)
+				errs = append(errs, err)
 			}
 		})
 	}
 	asking.Wait()
 	slices.SortFunc(groups, func(a, b source.Group) int { return cmp.Compare(a.Name, b.Name) })
-	return groups, areListed
+	return groups, errs
+}
+
+// usedHere returns those of the named groups that clients of this cluster use: they have members,
+// an offset that no mirror can have committed, or have refused the mirror's commit in this round.
+func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []string, _ error) {
+	image := r.target.Image()
+	var brokers []int32
+	for b := range image.Brokers() {
+		if !b.Fenced {
+			brokers = append(brokers, b.ID)
+		}
+	}
+	q := source.GroupQuery{Matches: func(name string) bool { return names[name] }, TopicNames: map[ident.UUID]string{}}
+	for t := range image.MirroredTopics() {
+		q.TopicNames[t.ID] = t.Name
+	}
+	groups, errs := groupsOf(ctx, r.target.to, brokers, q)
+	isOwn := func(c source.Commit) bool { return !image.Mirrored(c.Topic).IsClosed() }
+	for _, g := range groups {
+		errs = append(errs, g.Err)
+		if g.HasMembers || r.refusing[g.Name] || slices.ContainsFunc(g.Offsets, isOwn) {
+			used = append(used, g.Name)
+		}
+	}
+	return used, cmp.Or(errs...)
 }
 
 // copyOffsets commits the offsets of the groups here, and reports whether it has copied all that it
@@ -92,6 +126,7 @@ func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone 
 	committing.Wait()
 	clear(r.committed)
 	var used []string
+	r.refusing = map[string]bool{}
 	isDone = true
 	for i, g := range groups {
 		name := words.Printable(g.Name, 250)
@@ -101,13 +136,14 @@ func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone 
 		}
 		if errors.Is(errs[i], admin.ErrGroupActive) {
 			used = append(used, name)
+			r.refusing[g.Name] = true
 		} else if errs[i] != nil {
 			isDone = false
 			r.fail("the offsets of group %s are not copied: %v", name, errs[i])
 		}
 	}
 	if len(used) > 0 {
-		r.warn("The offsets of %s are not copied, because clients use that name here. To copy them again, stop those clients, "+
+		r.leaveOut("The offsets of %s are not copied, because clients use that name here. To copy them again, stop those clients, "+
 			"and delete the group here", words.SomeNamed("group", used, namesShown))
 	}
 	return isDone

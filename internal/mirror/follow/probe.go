@@ -139,6 +139,10 @@ func (r *round) probeGroups(ctx context.Context) error {
 	groups, _ := r.readGroups(ctx)
 	var visible []string
 	for _, g := range groups {
+		// A user who may describe the cluster sees all groups, but not their offsets.
+		if request.IsDenial(g.Err) {
+			return g.Err
+		}
 		visible = append(visible, g.Name)
 	}
 	for _, name := range unseenNames(r.mirror.Groups, visible) {

@@ -157,7 +157,7 @@ func (r *round) copySettings(ctx context.Context) {
 		}
 	}
 	for _, note := range slices.Sorted(maps.Keys(byNote)) {
-		r.warn("%s: %s", note, words.SomeNamed("topic", byNote[note], namesShown))
+		r.leaveOut("%s: %s", note, words.SomeNamed("topic", byNote[note], namesShown))
 	}
 }
 
