@@ -74,10 +74,13 @@ type Copy struct {
 type partition struct {
 	key  Key
 	copy Copy
-	// cursor, pauses and behindAt belong to the goroutine that has the partition.
-	cursor   cursor
-	pauses   backoff.Backoff
-	behindAt time.Time // behindAt is when the partition was last behind the source.
+	// The next fields belong to the goroutine that has the partition.
+	cursor cursor
+	pauses backoff.Backoff
+	// behindAt is when the partition was last behind the source, and backlogAt when by much.
+	behindAt, backlogAt time.Time
+	// offsetBytes is the size of an offset in the last batches, or 0 before the first.
+	offsetBytes float64
 
 	// Copier.mu guards the rest.
 	shown    Progress

@@ -6,10 +6,10 @@
 //   - It waits at the planner, which asks the source which server has the partition.
 //   - It is in a lane, which reads from one server over one [Stream], and appends.
 //
-// Each server has one lane for the partitions that are up to date, and a few for those that are
-// behind. So a backlog, or a slow read from tiered storage, does not delay new records, and a
-// backlog crosses a long link over several connections. A partition that is new, or has failed,
-// first passes through a lane for arrivals, where it shows how far it is behind.
+// Each server has one lane for the partitions that are up to date, a few for those that are a
+// little behind, and a few for those with a backlog. So a backlog, or a slow read from tiered
+// storage, does not delay new records, and a backlog crosses a long link over several connections.
+// A partition that is new, or has failed, first shows in a lane for arrivals how far it is behind.
 //
 // The position of a partition is always the end of its log, and is stored nowhere else. A new
 // leader fetches its last batch again, and compares it, before it appends anything.

@@ -1,6 +1,7 @@
 package copier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -20,9 +21,14 @@ const (
 	longPoll = 500 * time.Millisecond
 	// shortPoll applies while a partition of the lane waits for its own followers.
 	shortPoll = 10 * time.Millisecond
-	// staysInBacklog is how long a partition must be up to date before it leaves a backlog lane.
-	staysInBacklog = 30 * time.Second
-	// sweepEvery is how often a backlog lane looks for such partitions.
+	// backlogBytes is the estimated lag above which a partition belongs in a backlog lane.
+	backlogBytes = 1 << 20
+	// usualOffsetBytes stands for the size of an offset until a partition has had a batch.
+	usualOffsetBytes = 1000
+	// staysBehind is how long a partition must have been better before it leaves a lane for those
+	// that are behind.
+	staysBehind = 30 * time.Second
+	// sweepEvery is how often a lane looks for such partitions.
 	sweepEvery = 5 * time.Second
 	// idleLane is how long a lane without partitions keeps its connection.
 	idleLane = 2 * longestPause
@@ -74,7 +80,7 @@ func newLane(r *run, key laneKey) *lane {
 		run: r, laneKey: key, woken: make(chan struct{}, 1), readBytes: leastReadBytes,
 		members: map[Key]*partition{}, moved: map[*partition]struct{}{}, starting: map[*partition]struct{}{}, looks: map[*partition]error{},
 	}
-	if key.isBacklog() {
+	if key.kind.isBehind() {
 		l.readBytes = firstBacklogBytes
 	}
 	return l
@@ -207,7 +213,7 @@ func (l *lane) pay(bytes int) time.Duration {
 		return 0
 	}
 	debt := l.limit.charge(bytes, l.Rate, time.Now())
-	if l.isBacklog() {
+	if l.kind.isBehind() {
 		return debt
 	}
 	return debt - headStart
@@ -216,7 +222,7 @@ func (l *lane) pay(bytes int) time.Duration {
 // request returns what has changed since the last request.
 func (l *lane) request() Request {
 	req := Request{Wait: longPoll, MaxBytes: min(l.readBytes, l.budget.share()), PartitionBytes: mostReadBytes}
-	if !l.isBacklog() {
+	if l.kind != backlogLane {
 		req.PartitionBytes = leastReadBytes
 	}
 	if l.Rate > 0 {
@@ -274,11 +280,13 @@ func (l *lane) take(part *Part, checksEpochs bool, now time.Time) error {
 		}
 		appended, err = p.cursor.take(part, checksEpochs, now)
 		l.copied.Add(int64(appended))
+		if appended > 0 && p.cursor.end > asked {
+			p.offsetBytes = float64(appended) / float64(p.cursor.end-asked)
+		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.isSynced = false
-	isBehind := p.cursor.end < p.cursor.SourceEnd
 	switch {
 	case err != nil:
 		l.fail(p, err)
@@ -286,12 +294,10 @@ func (l *lane) take(part *Part, checksEpochs bool, now time.Time) error {
 	case isLook:
 		l.release(p, nil, longestPause)
 		return nil
-	case isBehind && (len(part.Batches) > 0 || l.number == arrivalLane):
-		// A partition that gets nothing may only have been crowded out by another one.
-		p.behindAt = now
 	}
 	p.pauses.Reset()
-	if isBehind && !l.isBacklog() || l.number == arrivalLane && p.cursor.IsVerified {
+	p.noteLag(now)
+	if p.kindOfLane(now) > l.kind || l.kind == arrivalLane && p.cursor.IsVerified {
 		l.release(p, nil, 0)
 		return nil
 	}
@@ -303,6 +309,17 @@ func (l *lane) take(part *Part, checksEpochs bool, now time.Time) error {
 		l.starting[p] = struct{}{}
 	}
 	return nil
+}
+
+// noteLag remembers whether the last answer has left the partition behind, and by how much.
+func (p *partition) noteLag(now time.Time) {
+	offsets := p.cursor.SourceEnd - max(p.cursor.end, p.cursor.SourceStart)
+	if offsets > 0 {
+		p.behindAt = now
+	}
+	if float64(offsets)*cmp.Or(p.offsetBytes, usualOffsetBytes) > backlogBytes {
+		p.backlogAt = now
+	}
 }
 
 // resize adapts the size of the reads after a full one.
@@ -329,12 +346,12 @@ func (l *lane) tidy(now time.Time, isDrained bool) {
 	if isDrained {
 		l.drainedAt = now
 	}
-	if !l.isBacklog() || now.Sub(l.sweptAt) < sweepEvery {
+	if !l.kind.isBehind() || now.Sub(l.sweptAt) < sweepEvery {
 		return
 	}
 	l.sweptAt = now
 	for _, p := range l.members {
-		if now.Sub(p.behindAt) >= staysInBacklog {
+		if p.kindOfLane(now) < l.kind {
 			l.release(p, nil, 0)
 		}
 	}

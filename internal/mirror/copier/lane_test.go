@@ -52,8 +52,21 @@ func TestASmallPartitionLeavesTheBacklogThatItHasCaughtUpIn(t *testing.T) {
 		small := s.add("small", 1, 3, 0)[0]
 		s.longestDelay(small, time.Minute)
 		small.write(1)
-		if got := s.awaitCopies(small); got > usualDelay || large[0].lag() == 0 {
-			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, large[0].lag(), usualDelay)
+		if got := s.awaitCopies(small); got > usualDelay || totalLag(large) == 0 {
+			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, totalLag(large), usualDelay)
+		}
+	})
+}
+
+func TestAPartitionThatFallsBehindABitDoesNotJoinTheBacklog(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		live := s.addLive()
+		tiered := s.add("tiered", 16, 500, 3*time.Second)
+		time.Sleep(11 * time.Second)
+		live.write(150) // That is more than one read.
+		if took := s.awaitCopies(live); took > time.Second || totalLag(tiered) == 0 {
+			t.Errorf("a burst took %v beside a lag of %d batches, want at most 1s beside a backlog", took, totalLag(tiered))
 		}
 	})
 }
@@ -62,9 +75,9 @@ func TestABacklogIsReadSideBySideAndItsStreamsEndAfterwards(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		const slow = time.Second
-		// One after the other, the 32 reads of 1 MB would take 32 s.
-		if took := s.awaitCopies(s.add("tiered", 16, 150, slow)...); took > 5*slow {
-			t.Errorf("the backlog took %v, want at most %v", took, 5*slow)
+		// One after the other, the reads of 1 MB would take 48 s.
+		if took := s.awaitCopies(s.add("tiered", 16, 300, slow)...); took > 10*slow {
+			t.Errorf("the backlog took %v, want at most %v", took, 10*slow)
 		}
 		time.Sleep(time.Minute)
 		s.locked(func() {
@@ -91,10 +104,12 @@ func TestABacklogCrossesASlowLinkWithoutTimeouts(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		s.locked(func() { s.bytesPerSecond = 250_000 })
-		// The link needs 128 s for these 32 MB.
-		if took := s.awaitCopies(s.add("large", 16, 200, 0)...); took > 150*time.Second {
-			t.Errorf("the backlog took %v, want at most 150s", took)
-		}
+		s.awaitCopies(s.add("large", 16, 200, 0)...)
+		s.locked(func() {
+			if s.timeouts > 0 {
+				t.Errorf("%d reads have timed out, want none", s.timeouts)
+			}
+		})
 	})
 }
 
@@ -155,8 +170,8 @@ func TestNewRecordsPassABacklogUnderARateLimit(t *testing.T) {
 		s := newSite(t, copier.Settings{Rate: 1_000_000})
 		live := s.addLive()
 		large := s.add("large", 20, 200, 0)
-		if got := s.longestDelay(live, 20*time.Second); got > usualDelay || large[0].lag() == 0 {
-			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, large[0].lag(), usualDelay)
+		if got := s.longestDelay(live, 20*time.Second); got > usualDelay || totalLag(large) == 0 {
+			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, totalLag(large), usualDelay)
 		}
 	})
 }

@@ -17,10 +17,23 @@ const (
 	// relocateEvery is how often all partitions are located again. A leader of the source that is
 	// cut off from its controller goes on answering that there is nothing new.
 	relocateEvery = 30 * time.Second
-	// backlogLanes is the number of lanes to one server for the partitions that are behind. Apache
-	// Kafka by default sends only 100 KB in a round trip on each connection.
-	backlogLanes = 16
 )
+
+// laneKind says how far the partitions of a lane are behind.
+type laneKind int8
+
+const (
+	arrivalLane  laneKind = iota // That is unknown.
+	currentLane                  // They are up to date.
+	overflowLane                 // They are a little behind: one connection was not enough.
+	backlogLane                  // They are more than backlogBytes behind.
+)
+
+// lanesPerServer limits the lanes of each kind. Apache Kafka by default sends only 100 KB in a
+// round trip on each connection.
+var lanesPerServer = [...]int{arrivalLane: 1, currentLane: 1, overflowLane: 8, backlogLane: 16}
+
+func (k laneKind) isBehind() bool { return k >= overflowLane }
 
 // run is the work of a Copier under one set of settings.
 type run struct {
@@ -33,23 +46,16 @@ type run struct {
 	lanes map[laneKey]*lane // Copier.mu guards lanes.
 }
 
-// The numbers of the lanes to one server. The backlog lanes count from 1.
-const (
-	arrivalLane = -1 // for the partitions of which it is unknown how far they are behind
-	currentLane = 0  // for the partitions that are up to date
-)
-
 // laneKey identifies a lane.
 type laneKey struct {
 	server int32
+	kind   laneKind
 	number int
 }
 
 func newRun(c *Copier, s Settings) *run {
 	return &run{Copier: c, Settings: s, ended: make(chan struct{}), lanes: map[laneKey]*lane{}}
 }
-
-func (k laneKey) isBacklog() bool { return k.number > currentLane }
 
 // plan gives the waiting partitions to lanes, until ctx ends. When it returns, all partitions wait.
 func (r *run) plan(ctx context.Context) {
@@ -149,13 +155,7 @@ func (r *run) locate(ctx context.Context, partitions []*partition) {
 
 // assign moves a partition from the planner to a lane. mu is held.
 func (r *run) assign(ctx context.Context, p *partition, now time.Time) {
-	key := laneKey{p.server, arrivalLane}
-	switch {
-	case now.Sub(p.behindAt) < staysInBacklog:
-		key = r.leastBusy(p.server)
-	case p.isSynced:
-		key.number = currentLane
-	}
+	key := r.leastBusy(p.server, p.kindOfLane(now))
 	l := r.lanes[key]
 	if l == nil {
 		l = newLane(r, key)
@@ -170,11 +170,24 @@ func (r *run) assign(ctx context.Context, p *partition, now time.Time) {
 	l.wakeUp()
 }
 
-// leastBusy returns the backlog lane of a server that has the fewest partitions. mu is held.
-func (r *run) leastBusy(server int32) (best laneKey) {
+// kindOfLane returns where a partition belongs. Copier.mu is held.
+func (p *partition) kindOfLane(now time.Time) laneKind {
+	switch {
+	case now.Sub(p.backlogAt) < staysBehind:
+		return backlogLane
+	case now.Sub(p.behindAt) < staysBehind:
+		return overflowLane
+	case p.isSynced:
+		return currentLane
+	}
+	return arrivalLane
+}
+
+// leastBusy returns the lane of a kind that has the fewest partitions. mu is held.
+func (r *run) leastBusy(server int32, kind laneKind) (best laneKey) {
 	fewest := -1
-	for number := 1; number <= backlogLanes; number++ {
-		key := laneKey{server, number}
+	for number := range lanesPerServer[kind] {
+		key := laneKey{server, kind, number}
 		l := r.lanes[key]
 		if l == nil {
 			return key

@@ -35,8 +35,8 @@ type site struct {
 	pause   time.Duration // pause is what the next response asks for.
 	// bytesPerSecond is the rate of the link, which the streams share equally. It is 0 for no limit.
 	bytesPerSecond int
-	// The counters are of open streams, of reads, and of the positions in them.
-	streams, reads, positions int
+	// The counters are of open streams, of reads, of the positions in them, and of failed reads.
+	streams, reads, positions, timeouts int
 }
 
 // siteLog is a partition of the source, and its copy. Each batch has one record. site.mu guards it.
@@ -105,6 +105,13 @@ func (l *siteLog) write(batches int) {
 // lag returns how many batches are not copied.
 func (l *siteLog) lag() (n int) {
 	l.site.locked(func() { n = len(l.batches) - len(l.copied) })
+	return n
+}
+
+func totalLag(logs []*siteLog) (n int) {
+	for _, l := range logs {
+		n += l.lag()
+	}
 	return n
 }
 
@@ -239,6 +246,7 @@ func (st *siteStream) Read(ctx context.Context, req copier.Request) (copier.Resp
 	s.mu.Unlock()
 	if slow > peer.DefaultTimeout {
 		clock.Sleep(ctx, peer.DefaultTimeout)
+		s.locked(func() { s.timeouts++ })
 		return copier.Response{}, peer.ErrTimeout
 	}
 	// ListOffsets takes one round trip for the starts, and one for the ends.
