@@ -40,6 +40,20 @@ bench-distant-small: build build/bench ## fails if gregor is far from the goals 
 	build/bench distant -gregor build/gregor -servers gregor -small -seconds 1 -partitions 200 -catch-up-mb 200 -tolerance 1.3 -touch 0 -quiet $(BENCHFLAGS)
 	build/bench settings -gregor build/gregor -servers gregor -small -seconds 0.3 -rounds 1 -discard 0 -touch 0 -quiet $(BENCHFLAGS)
 
+# A mirror beside MirrorMaker 2. It fails if gregor misses a goal. CASES and SERVERS choose, and `build/bench mirror -list` names the cases.
+# Needs the same as bench-distant.
+MIRROR = -gregor build/gregor -cases '$(CASES)' -servers '$(SERVERS)'
+bench-mirror: build build/bench ## measures a mirror beside MirrorMaker 2
+	build/bench mirror $(MIRROR) $(BENCHFLAGS)
+
+bench-mirror-document: build build/bench ## the same, and writes the table into docs/performance.md
+	build/bench mirror $(MIRROR) -json docs/performance/figures.json -merge -document docs/performance.md $(BENCHFLAGS)
+
+# Part of the soak: gregor alone, with smaller sizes and shorter rounds, so a figure may miss its goal by 30 %.
+bench-mirror-small: build build/bench ## fails if a mirror is far from its goals
+	build/bench mirror -gregor build/gregor -servers gregor -cases 'mirror-(cpu|catch-up-.*|delay|beside-limited|failover|idle|rate)' \
+		-small -discard 0 -tolerance 1.3 -touch 500 -quiet $(BENCHFLAGS)
+
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server ## measures everything for docs/performance.md; takes hours
 	build/bench -gregor build/gregor -guarded -nats build/nats-server -rabbitmq '$(wildcard $(RABBITMQ))' -cases '$(CASES)' -servers '$(SERVERS)' \

@@ -45,8 +45,7 @@ func (r *run) newBacklog(partitions int, batch []byte, t tuning) (*backlog, erro
 	if err := b.write(1); err != nil {
 		return nil, err
 	}
-	_, err = b.watch(time.Minute)
-	return b, err
+	return b, r.awaitRecords(b.copies, int(record.Batch(batch).NumRecords()))
 }
 
 // create creates topics at the source, and returns their partitions.

@@ -67,8 +67,8 @@ func fetchMirrorMaker(ctx context.Context) (*reference.Kafka, error) {
 	return reference.Fetch(ctx, reference.VersionConnect, "connect-runtime", "connect-mirror", "connect-file")
 }
 
-// mirrorMakerSettings let MirrorMaker 2 copy only records, in large reads and batches. Its sessions
-// outlast a pause.
+// mirrorMakerSettings let MirrorMaker 2 copy in large reads and batches, and note few offsets. Its
+// sessions outlast a pause.
 const mirrorMakerSettings = `clusters=source,target
 source.bootstrap.servers=%s
 target.bootstrap.servers=%s
@@ -93,8 +93,11 @@ status.storage.replication.factor=1
 offset.storage.partitions=1
 status.storage.partitions=1
 emit.heartbeats.enabled=false
-emit.checkpoints.enabled=false
-emit.offset-syncs.enabled=false
+heartbeats.topic.replication.factor=1
+checkpoints.topic.replication.factor=1
+offset-syncs.topic.replication.factor=1
+offset-syncs.topic.location=target
+offset.lag.max=100000
 sync.topic.acls.enabled=false
 `
 
@@ -143,8 +146,9 @@ func (r *run) startMirrorMaker(topics string, t tuning) (copier, error) {
 	r.stop = append(r.stop, func() {
 		r.Instance = target
 		p.Kill()
-		if log := p.Log(); strings.Contains(log, "ERROR") {
-			r.Note("MirrorMaker 2 has logged errors: " + log[:min(len(log), 2000)])
+		if _, rest, found := strings.Cut(p.Log(), "ERROR "); found {
+			first, _, _ := strings.Cut(rest, "\n")
+			r.Note("MirrorMaker 2 has logged an error: " + first)
 		}
 	})
 	return mirrorMaker{p}, nil

@@ -100,14 +100,18 @@ func delay(r *run) error {
 	return r.WarmRounds(func() (harness.Figures, error) { return l.measure(time.Duration(r.Size(10, 3)) * time.Second) })
 }
 
-// besideBacklog measures the delay while a large topic joins the same mirror, and catches up.
-func besideBacklog(r *run) error {
+// besideBacklog measures the delay while a large topic joins the same mirror, and catches up. rate
+// is the mirror's limit.
+func besideBacklog(r *run, rate string) error {
 	topics := load.Topics{Name: "live", Count: 1, Partitions: livePartitions, Replicas: 1}
 	if _, err := r.create(topics); err != nil {
 		return err
 	}
 	c, _, err := r.follow(topics, tuning{})
 	if err != nil {
+		return err
+	}
+	if err := c.(gregorMirror).command("update", "--rate", rate); err != nil {
 		return err
 	}
 	l, err := r.newLive(topics.Names()[0])
@@ -124,7 +128,7 @@ func besideBacklog(r *run) error {
 		if b.target, err = load.Open(r.ctx, load.DialTCP, r.targetAddr()); err != nil {
 			return nil, err
 		}
-		if err := errors.Join(b.write(r.Size(120, 40)), r.Sync(r.ctx), r.TouchMemory(r.ctx, r.Options.Touch)); err != nil {
+		if err := errors.Join(b.write(r.Size(40, 15)), r.Sync(r.ctx), r.TouchMemory(r.ctx, r.Options.Touch)); err != nil {
 			return nil, err
 		}
 		if err := c.(gregorMirror).command("update", "--topics", "live-.*|"+large.Name+"-.*"); err != nil {

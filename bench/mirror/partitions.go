@@ -97,7 +97,7 @@ func idle(r *run) error {
 		return err
 	}
 	stop := source.Measured()
-	if err := load.Sleep(r.ctx, window/3); err != nil {
+	if err := load.Sleep(r.ctx, window); err != nil {
 		return err
 	}
 	unmirrored := stop()

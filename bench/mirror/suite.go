@@ -53,9 +53,8 @@ var benchmarks = []benchmark{
 	{name: "delay", source: distantGregor, isCompared: true, measure: delay, show: []string{h.Deliver50}, rows: []h.Row{
 		bounded("delay of a record at 2,000 records/s, p99", h.Deliver99, "ms", h.Ms(delayGoal)),
 	}},
-	{name: "beside-backlog", source: distantGregor, measure: besideBacklog, show: []string{h.Deliver50, h.MBps}, rows: []h.Row{
-		row("the same while another topic catches up", h.Deliver99, "ms"),
-	}},
+	besideCase("beside-backlog", "none", "the same while a new topic of 32 partitions fills the link"),
+	besideCase("beside-limited", "30MB", "the same with `--rate 30MB`"),
 	{name: "failover", source: distantGregor, brokers: 3, measure: failover, show: []string{commandSeconds}, rows: []h.Row{
 		bounded("failover of 1,000 partitions, until each has taken a record", seconds, "s", 5),
 	}},
@@ -78,6 +77,13 @@ func catchUpCase(name string, partitions int, from source, text string, share fl
 	return benchmark{
 		name: name, source: from, isCompared: !from.isApache, measure: catchUp(partitions),
 		rows: []h.Row{row(text, h.MBps, h.MBps), ofTCP}, show: []string{tcpMBps},
+	}
+}
+
+func besideCase(name, rate, text string) benchmark {
+	return benchmark{
+		name: name, source: distantGregor, measure: func(r *run) error { return besideBacklog(r, rate) },
+		rows: []h.Row{row(text, h.Deliver99, "ms")}, show: []string{h.Deliver50, h.MBps},
 	}
 }
 
