@@ -48,11 +48,17 @@ func TestScale(t *testing.T) {
 	c := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	kit.Produce(t, c, records...)
 	kit.Eventually(t, func() error { return kadm.NewClient(c).CommitAllOffsets(kit.Context(t), "readers", offsets) })
+	measure(t, base, "/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers")
+
+	target := kit.Start(t, kit.Options{Ours: true, Extra: withConsole()})
+	kit.MustTool(t, "mirror", "create", "dr", "--bootstrap-server", target.Addr, "--source", s.Addr, "--topics", ".*")
+	measure(t, consoleURL(t, target), "/mirrors", "/mirror?name=dr", "/mirror/topic?name=dr&topic=big&sort-partitions=-Lag")
+}
+
+func measure(t *testing.T, base string, paths ...string) {
 	// Load pages at a human pace, so that the console's rate limits add no delay.
 	pace := time.Tick(200 * time.Millisecond)
-	for _, path := range []string{
-		"/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers",
-	} {
+	for _, path := range paths {
 		var times []time.Duration
 		var size int
 		for range 9 {
