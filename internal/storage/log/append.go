@@ -66,6 +66,8 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 	// flush.messages than the append that precedes it in the log.
 	cfg = l.config.Load()
 	info := AppendInfo{FirstOffset: l.next, LogAppendTimeMs: -1}
+	// A truncation may have brought the producers of a mirror's source back.
+	l.producers.EnterEpoch(leaderEpoch, l.OpenEpoch())
 	if dup, found := l.findDuplicate(records, origin); found {
 		l.mu.Unlock()
 		return l.answerDuplicate(info, dup, cfg)

@@ -62,6 +62,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	p.epochMu.Lock()
 	defer p.epochMu.Unlock()
 	l := p.log.Load()
+	isRetry := p.lacksSpaceToLead()
 	// End the old role before reading the log end offset, at which the new leader epoch starts.
 	// Otherwise a fetcher or a producer could still append, and followers would later truncate at a
 	// wrong offset. The temporary role set here accepts no appends.
@@ -77,10 +78,15 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	setAside := end - max(start, l.EndOffset())
 	doubts, err := p.beginEpoch(l, mp, mirrored)
 	if err != nil {
-		m.logger.Error("cannot begin a leader epoch; the partition is offline",
-			"topic", p.topic, "partition", p.index, "error", err.Error())
+		if !isRetry {
+			m.logger.Error("cannot begin a leader epoch; the partition is offline",
+				"topic", p.topic, "partition", p.index, "error", err.Error())
+		}
 		p.noteOffline(err)
 		p.swapRole(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
+		if p.lacksSpaceToLead() {
+			m.repairs.closed.add(p)
+		}
 		if sameLeadership {
 			p.announceEnd(m, previous)
 		}

@@ -66,9 +66,12 @@ func (ld *leader) checkNotMirrored() error {
 // A consumer that moves here without a restart asks where the epoch of its last record ends. By the
 // usual rule that is where the log starts, and the consumer would read everything again. The answer
 // is instead the cut: the offset up to which this log is a copy of the source.
+//
+// The epoch just below the first one is not the source's, whose epochs are far lower. A new
+// follower of a tiered log asks for it, to learn the epoch of the last remote record.
 func (ld *leader) epochEnd(asked int32) (epoch int32, end int64) {
 	m := ld.mirrored
-	if m == nil || asked <= m.Own || asked >= m.First {
+	if m == nil || asked <= m.Own || asked >= m.First-1 {
 		return ld.log.Load().EndOffsetForEpoch(asked)
 	}
 	return asked, ld.cut()
@@ -144,11 +147,11 @@ func (p *Partition) abortThoseOfSource(l *log.Log, m *metadata.Mirrored, open []
 			own = append(own, t)
 			continue
 		}
-		p.manager.logger.Warn("aborting a transaction that was open at the source of a mirror; other partitions may have its commit",
-			"topic", p.topic, "partition", p.index, "producer_id", t.ProducerID, "first_offset", t.CurrentTxnStartOffset)
 		if _, err := l.AppendMarker(abortMarker(t.State), leaderEpoch); err != nil {
 			return nil, err
 		}
+		p.manager.logger.Warn("aborting a transaction that was open at the source of a mirror; other partitions may have its commit",
+			"topic", p.topic, "partition", p.index, "producer_id", t.ProducerID, "first_offset", t.CurrentTxnStartOffset)
 	}
 	return own, nil
 }
