@@ -132,6 +132,9 @@ func createPartitionsOf(d *datadriven.TestData) kmsg.Request {
 	req := kmsg.NewPtrCreatePartitionsRequest()
 	req.Version = 3
 	req.ValidateOnly = flagged(d, "validate-only")
+	if mirror := text(d, "mirror", ""); mirror != "" {
+		metadata.SetMirror(&req.UnknownTags, mirror)
+	}
 	topic := kmsg.NewCreatePartitionsRequestTopic()
 	topic.Topic, topic.Count = text(d, "name", ""), int32(number(d, "count", 0))
 	for line := range strings.Lines(d.Input) {
