@@ -110,9 +110,10 @@ func (w *mirrorWorld) checkPositions() {
 	image := w.target.image()
 	offsets, _ := w.target.positions()
 	for _, name := range w.partitions() {
-		// A reverse moves the site's own offsets back before it finishes, but only to the cut.
+		// A reverse moves the site's own offsets back before it finishes. It moves them only to the
+		// end of the shared records, even if the partition is copied anew.
 		m := image.Mirrored(name.topic)
-		if !m.IsClosed() || m.Cuts != nil && !m.Aligned || offsets[name] <= w.reversedAt[name] {
+		if !m.IsClosed() || int(name.index) < len(m.Cuts) && (!m.Aligned || m.Cuts[name.index] == 0) {
 			continue
 		}
 		// A leader that is cut off knows too low an end, so the files decide.

@@ -173,6 +173,15 @@ func (w *mirrorWorld) create() {
 	w.live()
 }
 
+// createAndDeleteEmpty creates a mirror that matches no topic, and deletes it. Its name must then
+// be free again.
+func (w *mirrorWorld) createAndDeleteEmpty() {
+	m := w.definition()
+	m.Topics = "none"
+	w.run(mirrorCommand{name: "create", execute: func(ctx context.Context, o *operate.Operator) error { return o.Create(ctx, m) }})
+	w.run(deleteCommand)
+}
+
 func (w *mirrorWorld) pauseMirror() {
 	w.run(mirrorCommand{name: "pause", execute: func(ctx context.Context, o *operate.Operator) error { return o.Pause(ctx, mirrorName) }})
 }

@@ -92,7 +92,12 @@ func (w *mirrorWorld) takeAway(s *site, machines ...*machine) {
 	}
 	end(machines...)
 	for _, m := range machines {
-		w.beginFault(m.name, func() { s.start(m) })
+		w.beginFault(m.name, func() {
+			if m.diskFault.Load() != nil {
+				w.endFault(diskSubject) // A node cannot start without room for its metadata.
+			}
+			s.start(m)
+		})
 	}
 }
 
@@ -119,6 +124,9 @@ func (w *mirrorWorld) takeStoreDown(s *site) {
 func (w *mirrorWorld) fillTarget() {
 	w.endFault(diskSubject)
 	m := pick(w.world, w.target.brokers())
+	if !m.hasStarted() {
+		return
+	}
 	w.beginFault(diskSubject, w.target.impairDisk(place{m, pick(w.world, m.logDirs())}, &diskFault{full: true}))
 	w.pause(w.upTo(4 * time.Second))
 }

@@ -195,7 +195,6 @@ var (
 // reverse lets the former source follow. It must set aside the records that only it has.
 func (w *mirrorWorld) reverse() {
 	w.source, w.target = w.target, w.source
-	w.reversedAt = w.cuts
 	s := w.target
 	if w.oneIn(3) {
 		s.openTransaction(w.topics)

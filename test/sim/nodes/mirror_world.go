@@ -30,9 +30,8 @@ type mirrorWorld struct {
 	source, target *site
 	topics         []*topic // the topics of the source
 	isTiered       bool
-	// cuts has the offsets up to which the last takeover had copied, and reversedAt those of the
-	// takeover before the last reverse.
-	cuts, reversedAt map[partitionName]int64
+	// cuts has the offsets up to which the last takeover had copied.
+	cuts map[partitionName]int64
 	// usedIDs has the source's producer ids that a producer of the target has used too.
 	usedIDs map[int64]bool
 	// trimmedTo has the offsets before which the operator has deleted records, at either site.
@@ -94,6 +93,9 @@ func (w *world) playMirror(seed uint64, result *Result) {
 	m.createTopics()
 	m.source.startWorkload(m.topics)
 	w.pause(w.upTo(4 * time.Second))
+	if w.options.Interruption != nil {
+		m.createAndDeleteEmpty()
+	}
 	m.create()
 	if w.options.Interruption != nil {
 		m.playAllCommands()
