@@ -28,6 +28,13 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if err := n.checkAPIVersions(req); err != nil {
 		resp.ErrorCode = err.Code
+		if err == kerr.RebootstrapRequired && req.ClientSoftwareName == "apache-kafka-java" {
+			// Java's client 4.4 then closes its connections to the brokers of its metadata, but
+			// not the one to its coordinator. If this is that one, a member of a group would wait
+			// for it in silence until the connection counts as idle. Kafka leaves it open.
+			r.ReplyAndClose(resp)
+			return
+		}
 		r.Reply(resp)
 		return
 	}

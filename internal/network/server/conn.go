@@ -76,6 +76,7 @@ type Conn struct {
 	// Only the reader goroutine uses it.
 	loginBytes int
 	refused    bool // a login has failed; used only by the reader
+	dismissed  bool // the last response has been given; used only by the reader
 
 	fromNode atomic.Bool // the peer is another node
 	// mutedUntil is the end of the throttle time, in nanoseconds since Server.began, or 0 if the
@@ -287,13 +288,15 @@ func (c *Conn) flush() (full bool) {
 	return full
 }
 
+var errDismissed = errors.New("the client was told to connect elsewhere")
+
 // closeAfter closes the connection after an error of the reader. It logs the error, unless the
 // client just disconnected.
 func (c *Conn) closeAfter(err error) {
 	switch {
 	case isDisconnect(err), errors.Is(err, errConnClosing):
 		c.close("peer closed")
-	case errors.Is(err, errLoginFailed), errors.Is(err, errExpired): // a failed login was already logged
+	case errors.Is(err, errLoginFailed), errors.Is(err, errExpired), errors.Is(err, errDismissed): // a failed login was already logged
 		c.close(err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.Refuse(errors.New("timed out reading a request (after connections.max.idle.ms, or earlier if queued.max.request.bytes is set)"))
@@ -416,6 +419,9 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	// could pipeline many password guesses on one connection.
 	if c.refused {
 		return errLoginFailed
+	}
+	if c.dismissed {
+		return errDismissed
 	}
 	return nil
 }

@@ -64,6 +64,13 @@ func (r *Request) Reply(resp kmsg.Response) {
 	}
 }
 
+// ReplyAndClose is like Reply, but then closes the connection. It must be called on the handler's
+// goroutine.
+func (r *Request) ReplyAndClose(resp kmsg.Response) {
+	r.Conn.dismissed = true
+	r.Reply(resp)
+}
+
 func (r *Request) observe(resp kmsg.Response) (wait func()) {
 	observe := r.Observe
 	if observe == nil {
