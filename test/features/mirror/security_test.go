@@ -132,3 +132,21 @@ func TestTheLoginForTheSourceStaysSecretAndCanChange(t *testing.T) {
 		}
 	}
 }
+
+func TestThePasswordCanStayInAFileOfTheBrokers(t *testing.T) {
+	t.Parallel()
+	secrets := filepath.Join(t.TempDir(), "secrets")
+	kit.Must(t, os.WriteFile(secrets, []byte("source="+password+"\n"), 0o600))
+	source, asAlice := startSecured(t)
+	source.run("topics --create --topic orders")
+	source.produce("orders", "a")
+	source.grant("--topic orders --operation Read --operation DescribeConfigs")
+	target := start(t, "config.providers=file", "config.providers.file.param.allowed.paths="+secrets,
+		"config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
+	create := "mirror create dr --topics orders --source " + asAlice.addr + " --source-config "
+	elsewhere := filepath.Join(t.TempDir(), "secrets")
+	kit.Must(t, os.WriteFile(elsewhere, []byte("source="+password+"\n"), 0o600))
+	target.fails(create+loginFile(t, "${file:"+elsewhere+":source}"), "cannot resolve")
+	target.run(create + loginFile(t, "${file:"+secrets+":source}"))
+	target.awaitEnd("orders", 1)
+}

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"errors"
+	"net"
 	"os"
 	"testing"
 
@@ -125,8 +126,33 @@ func TestAClientDoesNotCreateATopicThatAMirrorExpects(t *testing.T) {
 	kit.Produce(t, client, newRecord("own", "a"))
 	source.run("topics --create --topic orders")
 	target.awaitEnd("orders", 0)
-	target.fails("migrate check --to apache", "would accept writes to topic orders")
+	_, err := target.try(2, "migrate check --to apache", "would accept writes to topic orders")
+	kit.Must(t, err)
 
 	target.run("mirror failover dr --execute")
 	kit.Produce(t, client, newRecord("orders-new", "a"))
+}
+
+func TestAProtectedCopyKeepsWhatTheSourceDeletes(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a b")
+	target.run("configs --alter --topic orders --add-config deletion.protection=true")
+	var start kadm.Offsets
+	start.Add(kadm.Offset{Topic: "orders", At: 2})
+	kit.Must(t, kit.MustGet(source.admin().DeleteRecords(kit.Context(t), start)).Error())
+	source.run("configs --alter --topic orders --add-config retention.ms=3600000")
+	source.produce("orders", "c")
+	target.await("mirror status", "Warning", "deletion.protection")
+	target.run("mirror promote dr --execute")
+	target.run("topics --describe --topic orders", "retention.ms=604800000", "deletion.protection=true")
+	target.wantRecords("orders", "0:a 1:b 2:c")
+}
+
+func TestASourceThatNeverAnswersFailsTheCreation(t *testing.T) {
+	t.Parallel()
+	silent := kit.MustGet(net.Listen("tcp", "localhost:0"))
+	defer silent.Close()
+	target := start(t)
+	target.fails("mirror create dr --topics .* --source "+silent.Addr().String(), "was not created", "cannot be reached")
+	target.run("mirror status", "no mirrors")
 }
