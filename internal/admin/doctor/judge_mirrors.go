@@ -29,7 +29,8 @@ func judgeMirrors(f *facts) (found findings) {
 			}
 		}
 	}
-	found.addAbout(behind, StatusWarning, "Mirrored partitions are more than five minutes behind their source, and a failover would lose that.",
+	found.addAbout(behind, StatusWarning,
+		"Mirrored partitions are more than five minutes behind their source, and a failover would lose that.",
 		"After a create or a resume, wait while the lag in gregor mirror status falls. Otherwise raise the limit with "+
 			"gregor mirror update --rate, and check the link to the source and the quota of the mirror's user there.")
 	return found

@@ -26,7 +26,8 @@ func TestOnlyALongLagWithoutAKnownCauseIsAFindingOfMirrors(t *testing.T) {
 		want      []string
 	}{
 		{"a short lag", metadata.MirrorFollowing, mirror.Partition{Lag: 7, LagSeconds: 299}, nil},
-		{"a long lag", metadata.MirrorFollowing, mirror.Partition{Lag: 7, LagSeconds: 600}, []string{"t-0 (mirror dr, 10 minutes, 7 offsets)"}},
+		{"a long lag", metadata.MirrorFollowing, mirror.Partition{Lag: 7, LagSeconds: 600},
+			[]string{"t-0 (mirror dr, 10 minutes, 7 offsets)"}},
 		{"an error", metadata.MirrorFollowing, mirror.Partition{Lag: 7, LagSeconds: 600, Error: "refused"}, nil},
 		{"a pause", metadata.MirrorPaused, mirror.Partition{Lag: 7, LagSeconds: 600}, nil},
 	} {
