@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -208,23 +207,7 @@ func wordCount(t *testing.T, protocol string) {
 	_ = s.stdin.Close()
 	s.Wait(t)
 
-	got := map[string][]int{}
-	readCommitted(t, c.Addrs()[0], "counts", func(r *kgo.Record) {
-		n, _ := strconv.Atoi(string(r.Value))
-		got[string(r.Key)] = append(got[string(r.Key)], n)
-	})
-	for _, word := range slices.Sorted(maps.Keys(want)) {
-		counts := got[word]
-		for i, n := range counts {
-			if n != i+1 {
-				t.Errorf("%q: count %d comes as number %d of %d", word, n, i+1, len(counts))
-				break
-			}
-		}
-		if len(counts) != want[word] {
-			t.Errorf("%q was written %d times and counted %d times", word, want[word], len(counts))
-		}
-	}
+	checkWordCounts(t, c.Addrs()[0], "counts", want)
 }
 
 // isSpread reports whether each of the four threads of WordCount has one or two active tasks, and

@@ -23,10 +23,15 @@ import (
 // first use, next to Apache Kafka's jars.
 const kazooVersion = "2.11.0"
 
+// installingPython keeps parallel tests from installing into one directory.
+var installingPython sync.Mutex
+
 // pythonWith installs a Python package into a virtual environment, and returns the path of its
 // interpreter. Any additional arguments are passed to pip.
 func pythonWith(t *testing.T, name, version string, more ...string) string {
 	t.Helper()
+	installingPython.Lock()
+	defer installingPython.Unlock()
 	home, err := reference.Home()
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Properties;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
@@ -10,16 +11,19 @@ import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.processor.StateRestoreListener;
 import org.apache.kafka.streams.state.Stores;
 
 /**
  * Kafka Streams' word count with exactly_once_v2: WordCount BROKERS IN OUT STATE_DIR PROTOCOL. Every count of a word goes to OUT, since
- * nothing is cached. Prints "running" when it works, and ends with standard input.
+ * nothing is cached. Prints "running" when it works, and ends with standard input. With an application id as a sixth argument, it keeps
+ * the counts in RocksDB, so that the state directory outlasts the process.
  */
 public final class WordCount {
     public static void main(String[] args) throws Exception {
+        boolean isPersistent = args.length > 5;
         Properties p = new Properties();
-        p.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
+        p.put(StreamsConfig.APPLICATION_ID_CONFIG, isPersistent ? args[5] : "word-count");
         p.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, args[0]);
         p.put(StreamsConfig.STATE_DIR_CONFIG, args[3]);
         p.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
@@ -35,11 +39,12 @@ public final class WordCount {
         p.put("consumer.auto.offset.reset", "earliest");
         p.put("producer.transaction.timeout.ms", 10000);
         p.put("topology.optimization", "all");
+        var store = isPersistent ? Stores.persistentKeyValueStore("counts") : Stores.inMemoryKeyValueStore("counts");
         StreamsBuilder builder = new StreamsBuilder();
         builder.stream(args[1], Consumed.with(Serdes.String(), Serdes.String()))
             .flatMapValues(line -> Arrays.asList(line.toLowerCase(Locale.ROOT).split("\\W+")))
             .groupBy((key, word) -> word, Grouped.with(Serdes.String(), Serdes.String()))
-            .count(Materialized.<String, Long>as(Stores.inMemoryKeyValueStore("counts")).withKeySerde(Serdes.String()).withValueSerde(Serdes.Long()))
+            .count(Materialized.<String, Long>as(store).withKeySerde(Serdes.String()).withValueSerde(Serdes.Long()))
             .toStream()
             .mapValues(n -> Long.toString(n))
             .to(args[2], Produced.with(Serdes.String(), Serdes.String()));
@@ -49,6 +54,15 @@ public final class WordCount {
             return org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
         });
         streams.setStateListener((now, before) -> System.out.println(now.toString().toLowerCase(Locale.ROOT)));
+        streams.setGlobalStateRestoreListener(new StateRestoreListener() {
+            public void onRestoreStart(TopicPartition partition, String name, long from, long to) {}
+
+            public void onBatchRestored(TopicPartition partition, String name, long offset, long records) {}
+
+            public void onRestoreEnd(TopicPartition partition, String name, long records) {
+                System.out.println("restored " + records);
+            }
+        });
         streams.start();
         while (System.in.read() >= 0) {
             // until it is closed
