@@ -153,7 +153,8 @@ func (r *round) wantedGroupACLs(theirs *aclSet, groups []source.Group) map[resou
 func (r *round) applyACLs(ctx context.Context, changes aclChanges) error {
 	if !r.target.HasACLs {
 		if len(changes.missing) > 0 {
-			r.leaveOut("The source has ACLs, but this cluster has no authorizer, so everybody can read the copies. Set authorizer.class.name")
+			r.leaveOut("The source has ACLs, but this cluster has no authorizer, so everybody can read the copies. " +
+				"Set authorizer.class.name")
 		}
 		return nil
 	}

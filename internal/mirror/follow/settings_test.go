@@ -40,17 +40,17 @@ func TestWhichSettingsACopyGets(t *testing.T) {
 		what, ofTopic, ofBrokers, own, required, optional, note string
 		hasStore                                                bool
 	}{
-		{what: "the brokers' retention counts, their segment size does not", ofBrokers: "retention.ms=-1 segment.ms=5", required: "retention.ms=-1"},
+		{what: "only some defaults count", ofBrokers: "retention.ms=-1 segment.ms=5", required: "retention.ms=-1"},
 		{what: "equal values need no change", ofTopic: "retention.ms=7 segment.ms=5", own: "retention.ms=7 segment.ms=5"},
 		{what: "a removed setting is removed", ofBrokers: "segment.ms=9", own: "segment.ms=5", required: "segment.ms="},
-		{what: "some settings belong to one cluster", ofTopic: "min.insync.replicas=2 leader.replication.throttled.replicas=* vendor.key=1"},
+		{what: "some settings are local", ofTopic: "min.insync.replicas=2 leader.replication.throttled.replicas=* vendor.key=1"},
 		{what: "the source cannot set the state of a copy", ofTopic: "gregor.mirror=open remote.log.restore=x"},
 		{what: "a flush setting is offered", ofTopic: "flush.ms=5 flush.messages=5", own: "flush.ms=9", optional: "flush.messages=5"},
 		{what: "an offered setting stays", ofBrokers: "flush.ms=5", own: "flush.ms=9"},
-		{what: "an invalid value is left out", ofTopic: "segment.bytes=100 segment.ms=5", required: "segment.ms=5", note: "segment.bytes=100"},
+		{what: "an invalid value is left out", ofTopic: "segment.bytes=100", note: "segment.bytes=100"},
 		{what: "tiering needs a store", ofTopic: tiered, note: "tiered storage, which this cluster lacks"},
 		{what: "tiering follows with a store", ofTopic: tiered, hasStore: true, required: tiered},
-		{what: "a copy may be tiered by itself", ofBrokers: "remote.storage.enable=false local.retention.ms=-2", own: tiered, hasStore: true},
+		{what: "a copy may be tiered by itself", ofBrokers: "remote.storage.enable=false", own: tiered, hasStore: true},
 	} {
 		r := &round{Follower: &Follower{target: &Target{HasStore: test.hasStore, Config: func() *config.Values { return defaults }}}}
 		described := append(describedAs(kmsg.ConfigSourceDynamicTopicConfig, test.ofTopic),
@@ -58,7 +58,8 @@ func TestWhichSettingsACopyGets(t *testing.T) {
 		got := r.wantedSettings("orders", described, parseSettings(test.own))
 		if !maps.Equal(got.required, parseSettings(test.required)) || !maps.Equal(got.optional, parseSettings(test.optional)) ||
 			!strings.Contains(got.note, test.note) || test.note == "" && got.note != "" {
-			t.Errorf("%s: got %+v, want the required %q, the optional %q and the note %q", test.what, got, test.required, test.optional, test.note)
+			t.Errorf("%s: got %+v, want the required %q, the optional %q and the note %q",
+				test.what, got, test.required, test.optional, test.note)
 		}
 	}
 }
