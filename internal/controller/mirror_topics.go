@@ -3,6 +3,7 @@ package controller
 import (
 	"math"
 	"slices"
+	"strconv"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -75,6 +76,9 @@ func (m *machine) applyMirrorChange(
 		// A request that replaces all settings keeps this one, which its sender cannot see.
 		if was, had := old[config.MirrorKey]; had {
 			next[config.MirrorKey] = was
+			if mirrored := metadata.MirroredOf(old); noteTombstoneRetention(e, mirrored, old, next) {
+				next[config.MirrorKey] = mirrored.String()
+			}
 		}
 		return nil, nil
 	}
@@ -90,6 +94,7 @@ func (m *machine) applyMirrorChange(
 	if refusal != nil {
 		return nil, refusal
 	}
+	noteTombstoneRetention(e, after, old, next)
 	next[config.MirrorKey] = after.String()
 	if len(next[config.MirrorKey]) > maxMirroredBytes {
 		return nil, refuse(kerr.InvalidConfig,
@@ -107,6 +112,22 @@ func (m *machine) applyMirrorChange(
 		records = append(records, p.WithLeaderEpoch(epoch).RecordWithHistory(topic.ID, int32(i)))
 	}
 	return records, nil
+}
+
+// noteTombstoneRetention keeps the old delete.retention.ms of a following topic in mirrored, if a
+// change of the settings may raise it. It reports whether it has changed mirrored.
+func noteTombstoneRetention(e env, mirrored *metadata.Mirrored, old, next map[string]string) bool {
+	const key = "delete.retention.ms"
+	before, err := strconv.ParseInt(old[key], 10, 64)
+	if err != nil || !mirrored.Follows() {
+		return false
+	}
+	if after, err := strconv.ParseInt(next[key], 10, 64); err == nil && after <= before {
+		return false
+	}
+	mirrored.KeptMs = mirrored.ShortestKeptMs(before, 0)
+	mirrored.KeptUntilMs = e.wallMs()
+	return true
 }
 
 // nextMirrored returns the state of a topic after a step. before is nil for a topic that was never
@@ -131,6 +152,9 @@ func (m *machine) nextMirrored(
 	switch (move{before.State, change.Step}) {
 	case move{metadata.MirrorFollowing, metadata.StepCopy}:
 		after.CaughtUpMs = max(after.CaughtUpMs, change.CaughtUpMs)
+		if after.CaughtUpMs > after.KeptUntilMs {
+			after.KeptMs, after.KeptUntilMs = 0, 0
+		}
 	case move{metadata.MirrorFollowing, metadata.StepAlign}:
 		after.Aligned = true
 	case move{metadata.MirrorFollowing, metadata.StepStop}:

@@ -34,6 +34,11 @@ type Mirrored struct {
 	// CaughtUpMs is a time at which the topic had all records of the source. It is kept only for a
 	// compacted topic, and may be an hour too early.
 	CaughtUpMs int64 `json:",omitempty"`
+	// KeptMs is the lowest delete.retention.ms that the topic has had until the time KeptUntilMs. A
+	// higher value does not bring back the tombstones that the source has removed by then. Both are
+	// 0 if the topic has caught up since.
+	KeptMs      int64 `json:",omitempty"`
+	KeptUntilMs int64 `json:",omitempty"`
 	// Forced is set after a failover: the source may have records that the topic lacks.
 	Forced bool `json:",omitempty"`
 	// Cuts has, for each partition of a reversed topic, the offset from which its own records are
@@ -61,6 +66,15 @@ func (m *Mirrored) LastCaughtUpMs() int64 {
 		return 0
 	}
 	return max(m.SinceMs, m.CaughtUpMs)
+}
+
+// ShortestKeptMs returns the lowest delete.retention.ms since a time, given the present value. m
+// may be nil.
+func (m *Mirrored) ShortestKeptMs(presentMs, sinceMs int64) int64 {
+	if m == nil || m.KeptUntilMs == 0 || sinceMs > m.KeptUntilMs {
+		return presentMs
+	}
+	return min(presentMs, m.KeptMs)
 }
 
 // Epoch returns the leader epoch with which the topic's state began. m may be nil.

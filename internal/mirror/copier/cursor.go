@@ -46,9 +46,6 @@ type Progress struct {
 	// suspicion says why the source seems to have other records than the copy. Only a batch that
 	// both have ends it. A lack of evidence does not, because retention removes the evidence.
 	suspicion error
-	// absence says that tombstones may have been missed. A longer delete.retention.ms does not
-	// bring them back, so nothing ends it.
-	absence error
 }
 
 // cursor decides what to fetch for one partition, and what to do with the answer.
@@ -78,8 +75,6 @@ func (c *cursor) position() (offset int64, lastEpoch int32, _ error) {
 	}
 	c.end = at.End
 	switch {
-	case c.absence != nil:
-		return 0, 0, c.absence
 	case !c.IsVerified && at.End > max(at.Start, c.SourceStart):
 		c.asked = at.End - 1
 		return c.asked, -1, nil
@@ -239,15 +234,15 @@ func differentRecords(offset int64) error {
 // gone already. The copy would then keep a deleted key for ever. A tombstone stays for
 // delete.retention.ms, and all that were written before CaughtUpAt are copied.
 func (c *cursor) checkAbsence(at *replica.MirrorPosition, now time.Time) error {
-	kept := time.Duration(min(at.Config.DeleteRetentionMs, int64(1<<62/time.Millisecond))) * time.Millisecond
+	keptMs := at.TombstonesKeptMs(c.CaughtUpAt.UnixMilli())
+	kept := time.Duration(min(keptMs, int64(1<<62/time.Millisecond))) * time.Millisecond
 	if !at.Config.CleanupCompact || at.End == at.Start || now.Sub(c.CaughtUpAt) <= max(kept, shortestAbsence) {
 		return nil
 	}
-	c.absence = errors.New("the mirror has been behind for longer than delete.retention.ms, and the source has compacted records " +
+	return errors.New("the mirror has been behind for longer than delete.retention.ms, and the source has compacted records " +
 		"that are not copied yet. Tombstones may be gone, so deleted keys would stay. The copy is kept as it is. " +
 		"Open it with gregor mirror failover. Or raise delete.retention.ms at the source above the time that a whole copy takes, " +
 		"and then delete the topic here, and it is copied anew")
-	return c.absence
 }
 
 // append appends the batches that follow the position.

@@ -172,8 +172,6 @@ func TestACompactedCopyStopsAfterALongAbsence(t *testing.T) {
 	source := logOf("a", "b", "", "d")
 	c := newCursor(target)
 	expectCopy(t, target, c.follow(source, cursorTime.Add(2*time.Hour)), 2, "Tombstones may be gone")
-	target.config.DeleteRetentionMs *= 24
-	expectCopy(t, target, c.follow(source, cursorTime.Add(2*time.Hour)), 2, "Tombstones may be gone")
 	expectCopy(t, target, newCursor(target).follow(source, cursorTime.Add(time.Minute)), 4, "")
 }
 

@@ -30,6 +30,17 @@ type MirrorPosition struct {
 	// UncommittedBytes estimates how far the followers are behind.
 	UncommittedBytes int64
 	Config           *log.Config
+
+	partition *Partition // partition is nil for another kind of target.
+}
+
+// TombstonesKeptMs returns the lowest delete.retention.ms that the topic has had since a time.
+func (at *MirrorPosition) TombstonesKeptMs(sinceMs int64) int64 {
+	var m *metadata.Mirrored
+	if p := at.partition; p != nil {
+		m = p.manager.mirroredOf(p.id) // The leader's copy is as old as its epoch.
+	}
+	return m.ShortestKeptMs(at.Config.DeleteRetentionMs, sinceMs)
 }
 
 // Position returns the offsets of the log, or why the log takes no records now.
@@ -41,6 +52,7 @@ func (t MirrorTarget) Position() (MirrorPosition, error) {
 		l := t.ld.log.Load()
 		at := MirrorPosition{
 			Start: l.StartOffset(), Stable: l.LastStableOffset(), HighWatermark: l.HighWatermark(), End: l.WrittenEnd(), Config: l.Config(),
+			partition: t.ld.p,
 		}
 		if at.HighWatermark < at.End {
 			at.UncommittedBytes = l.BytesFrom(at.HighWatermark, l.EndOffset())

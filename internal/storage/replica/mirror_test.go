@@ -186,3 +186,20 @@ func TestATopicThatStopsOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 		}
 	})
 }
+
+func TestARaisedTombstoneRetentionCountsOnlyAfterTheCopyHasCaughtUp(t *testing.T) {
+	m := newReversedTopic(t)
+	target, _ := m.enter(100).AsMirrorTarget(100)
+	m.state.KeptMs = 5
+	m.state.KeptUntilMs = 1000
+	m.publish(setting("t", config.MirrorKey, m.state.String()))
+	at, err := target.Position()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for caughtUpMs, want := range map[int64]int64{999: 5, 1001: at.Config.DeleteRetentionMs} {
+		if got := at.TombstonesKeptMs(caughtUpMs); got != want {
+			t.Errorf("since the time %d tombstones were kept for %d ms, want %d", caughtUpMs, got, want)
+		}
+	}
+}
