@@ -92,7 +92,8 @@ func countRecords(c *load.Conn, partitions []load.Partition) (sum int64, err err
 	for _, topic := range load.ByTopic(partitions) {
 		wanted := kmsg.ListOffsetsRequestTopic{Topic: topic[0].Topic}
 		for _, p := range topic {
-			wanted.Partitions = append(wanted.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.Index, Timestamp: request.Latest})
+			end := kmsg.ListOffsetsRequestTopicPartition{Partition: p.Index, Timestamp: request.Latest}
+			wanted.Partitions = append(wanted.Partitions, end)
 		}
 		req.Topics = append(req.Topics, wanted)
 	}

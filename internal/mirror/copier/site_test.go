@@ -33,7 +33,7 @@ type site struct {
 	logs    map[copier.Key]*siteLog
 	changed chan struct{} // changed is closed and replaced after each write.
 	pause   time.Duration // pause is what the next response asks for.
-	// bytesPerSecond is the rate of the link, which the streams share equally. It is 0 for no limit.
+	// bytesPerSecond is the rate of the link, which the streams share equally, or 0.
 	bytesPerSecond int
 	// The counters are of open streams, of reads, of the positions in them, and of failed reads.
 	streams, reads, positions, timeouts int

@@ -149,7 +149,8 @@ func aboutPartition(change func(*kmsg.FetchResponseTopicPartition)) func(*kmsg.F
 		p := kmsg.NewFetchResponseTopicPartition()
 		p.LogStartOffset, p.LastStableOffset, p.HighWatermark = 2, 8, 9
 		change(&p)
-		resp.Topics = []kmsg.FetchResponseTopic{{Topic: "orders", TopicID: scriptedTopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+		resp.Topics = []kmsg.FetchResponseTopic{{Topic: "orders", TopicID: scriptedTopicID}}
+		resp.Topics[0].Partitions = append(resp.Topics[0].Partitions, p)
 	}
 }
 
@@ -216,7 +217,8 @@ func TestAStreamReadsWithEachVersionOfFetch(t *testing.T) {
 			}
 			hasEpoch := b.fetch.Topics[0].Partitions[0].LastFetchedEpoch == 3
 			if resp.ChecksEpochs != hasEpoch || hasEpoch != (version >= 12) {
-				t.Errorf("version %d: the epoch is sent: %v, and said to be checked: %v; want both from 12 on", version, hasEpoch, resp.ChecksEpochs)
+				t.Errorf("version %d: the epoch is sent: %v, and said to be checked: %v; want both from 12 on",
+					version, hasEpoch, resp.ChecksEpochs)
 			}
 		})
 	}
