@@ -176,7 +176,8 @@ func (p *promotion) checkTaken(round mirror.Round) error {
 		return nil
 	}
 	return fmt.Errorf("the mirror skips %s, because this cluster uses the name for a topic of its own. "+
-		"Delete that topic here, or leave it out with gregor mirror update --topics", words.SomeNamed("topic", round.TakenTopics, namesShown))
+		"Delete that topic here, or leave it out with gregor mirror update --topics",
+		words.SomeNamed("topic", round.TakenTopics, namesShown))
 }
 
 // ends asks the source where the logs of the topics end.
