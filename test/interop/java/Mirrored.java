@@ -20,7 +20,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
  */
 public final class Mirrored {
     public static void main(String[] args) throws Exception {
-        Map<String, Object> settings = Map.of("bootstrap.servers", args[0]);
+        // With the check, the client 4.4 throws IllegalStateException if two connections find another cluster in the same poll.
+        Map<String, Object> settings = Map.of("bootstrap.servers", args[0], "metadata.cluster.check.enable", false);
         for (String kind : List.of(args).subList(2, args.length)) {
             new Thread(() -> consume(new HashMap<>(settings), args[1], kind)).start();
         }
@@ -49,8 +50,6 @@ public final class Mirrored {
         }
         if (kind.equals("classic")) {
             settings.put("heartbeat.interval.ms", 200);
-            // Without a pause, the connection to the coordinator is often the first to reach another cluster.
-            settings.put("reconnect.backoff.ms", 0);
         }
         try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             if (kind.equals("assigned")) {
