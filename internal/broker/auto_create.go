@@ -41,7 +41,8 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 		}
 		if isExpected[name] {
 			failed[name] = kerr.UnknownTopicOrPartition.Code
-			b.warnNotCreated(name, "A mirror expects a topic of this name from its source. Create the topic there, or create it here by hand.")
+			b.warnNotCreated(name,
+				"A mirror expects a topic of this name from its source. Create the topic there, or create it here by hand.")
 			continue
 		}
 		req.Topics = append(req.Topics, b.onDemandTopic(name))

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"gregor/internal/base/lists"
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -179,6 +181,25 @@ func Partitions(topics []Topic) iter.Seq2[*Topic, *Partition] {
 			}
 		}
 	}
+}
+
+// PartitionErrors returns each error of the partitions once, as "partition t-0: text". It names up
+// to named partitions for an error.
+func PartitionErrors(topics []Topic, named int) (texts []string) {
+	affected := map[string][]ident.TopicPartition{}
+	for t, p := range Partitions(topics) {
+		if p.Error == "" {
+			continue
+		}
+		if affected[p.Error] == nil {
+			texts = append(texts, p.Error)
+		}
+		affected[p.Error] = append(affected[p.Error], ident.TopicPartition{Topic: t.Name, Partition: p.Partition})
+	}
+	for i, text := range texts {
+		texts[i] = words.SomeNamed("partition", affected[text], named) + ": " + text
+	}
+	return texts
 }
 
 // Client returns the connection to a broker. A negative id stands for any broker.

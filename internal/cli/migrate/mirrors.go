@@ -33,8 +33,8 @@ func (g goal) judgeMirrors(ctx context.Context, r *report, n *nodes, c *cluster)
 				}
 			}
 			if len(closed) > 0 {
-				r.problem("Apache Kafka would accept writes to %s of mirror %s. Open the copies first, with gregor mirror promote or failover.",
-					words.SomeNamed("topic", closed, 5), one.Name)
+				r.problem("Apache Kafka would accept writes to %s of mirror %s. "+
+					"Open the copies first, with gregor mirror promote or failover.", words.SomeNamed("topic", closed, 5), one.Name)
 			}
 		}
 		return

@@ -9,11 +9,9 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/report"
-	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/operate"
-	"gregor/internal/protocol/ident"
 )
 
 // namedPartitions is how many partitions are named for one error.
@@ -65,7 +63,7 @@ func printMirror(w io.Writer, m *mirror.Mirror) {
 	if len(m.Topics) > 0 {
 		tool.PrintTable(w, rows)
 	}
-	for _, text := range slices.Concat(m.Errors, partitionErrors(m.Topics)) {
+	for _, text := range slices.Concat(m.Errors, mirror.PartitionErrors(m.Topics, namedPartitions)) {
 		fmt.Fprintf(w, "Error: %s.\n", text)
 	}
 	for _, text := range m.Warnings {
@@ -86,22 +84,4 @@ func lagOf(t *mirror.Topic) (lag, behind string) {
 		return fmt.Sprint(records, " or more"), behind
 	}
 	return fmt.Sprint(records), behind
-}
-
-// partitionErrors returns each error once, with the partitions that have it.
-func partitionErrors(topics []mirror.Topic) (texts []string) {
-	affected := map[string][]ident.TopicPartition{}
-	for t, p := range mirror.Partitions(topics) {
-		if p.Error == "" {
-			continue
-		}
-		if affected[p.Error] == nil {
-			texts = append(texts, p.Error)
-		}
-		affected[p.Error] = append(affected[p.Error], ident.TopicPartition{Topic: t.Name, Partition: p.Partition})
-	}
-	for i, text := range texts {
-		texts[i] = words.SomeNamed("partition", affected[text], namedPartitions) + ": " + text
-	}
-	return texts
 }

@@ -107,23 +107,15 @@ func (o *Operator) Failover(ctx context.Context, t Takeover) error {
 // line.
 func (o *Operator) sayErrors(v *view, topics []mirror.Topic) {
 	const errorsShown = 20
-	var texts []string
-	byText := map[string][]ident.TopicPartition{}
 	var missed []ident.TopicPartition
 	for t, p := range mirror.Partitions(topics) {
 		if p.Missed > 0 {
 			missed = append(missed, nameOf(t, p))
 		}
-		if p.Error == "" {
-			continue
-		}
-		if byText[p.Error] == nil {
-			texts = append(texts, p.Error)
-		}
-		byText[p.Error] = append(byText[p.Error], nameOf(t, p))
 	}
+	texts := mirror.PartitionErrors(topics, namesShown)
 	for _, text := range texts[:min(len(texts), errorsShown)] {
-		o.say("Warning: The copy of %s has stalled: %s.", words.SomeNamed("partition", byText[text], namesShown), text)
+		o.say("Warning: The copy has stalled in %s.", text)
 	}
 	if len(texts) > errorsShown {
 		o.say("Warning: The partitions have %s.", words.Count(len(texts)-errorsShown, "other error"))
