@@ -144,7 +144,11 @@ func (r *round) survey(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var err error
-	r.view, err = r.source.Describe(ctx)
+	if r.isComplete {
+		r.view, err = r.source.DescribeAll(ctx)
+	} else {
+		r.view, err = r.source.Describe(ctx)
+	}
 	if err != nil {
 		r.fail("%v", err)
 		return false

@@ -35,11 +35,64 @@ type Topic struct {
 
 // Describe returns the named topics, or without names all that the user may describe.
 func (c *Cluster) Describe(ctx context.Context, names ...string) (*View, error) {
+	return c.describeAt(ctx, mirror.AnyBroker, names)
+}
+
+// DescribeAll returns all topics and partitions that any broker of the source knows. One broker may
+// be cut off from the controller, and lack a partition to which clients write through the others.
+func (c *Cluster) DescribeAll(ctx context.Context) (*View, error) {
+	all, err := c.Describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// The answers may add brokers to the list.
+	for asked := 0; asked < len(all.Brokers); {
+		brokers := all.Brokers[asked:]
+		views := make([]*View, len(brokers))
+		errs := make([]error, len(brokers))
+		var asking sync.WaitGroup
+		for i, id := range brokers {
+			asking.Go(func() { views[i], errs[i] = c.describeAt(ctx, id, nil) })
+		}
+		asking.Wait()
+		asked += len(brokers)
+		for i, view := range views {
+			if errs[i] != nil {
+				return nil, fmt.Errorf("broker %d of the source: %w", brokers[i], errs[i])
+			}
+			if err := all.add(view); err != nil {
+				return nil, err
+			}
+		}
+	}
+	slices.Sort(all.Brokers)
+	return all, nil
+}
+
+// add adds the brokers, topics and partitions that only the other view has.
+func (v *View) add(other *View) error {
+	for _, id := range other.Brokers {
+		if !slices.Contains(v.Brokers, id) {
+			v.Brokers = append(v.Brokers, id)
+		}
+	}
+	for name, t := range other.Topics {
+		switch known := v.Topics[name]; {
+		case known != nil && known.ID != t.ID && !known.ID.IsZero() && !t.ID.IsZero():
+			return fmt.Errorf("the brokers of the source have different ids for topic %s; try again when they agree", name)
+		case known == nil || known.Partitions < t.Partitions:
+			v.Topics[name] = t
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) describeAt(ctx context.Context, broker int32, names []string) (*View, error) {
 	req := request.NewMetadata(names...)
 	if len(names) == 0 {
 		req.Topics = nil
 	}
-	resp, err := req.RequestWith(ctx, c.To(mirror.AnyBroker))
+	resp, err := req.RequestWith(ctx, c.To(broker))
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,8 @@ func of(t *testing.T, brokers ...*kit.Server) *cluster {
 	return c
 }
 
-// following returns a source with the topic orders, and a target that follows all of it as mirror dr.
+// following returns a source with the topic orders, and a target that follows all of it as mirror
+// dr.
 func following(t *testing.T, records string, ofTarget ...string) (source, target *cluster) {
 	source, target = start(t), start(t, ofTarget...)
 	source.run("topics --create --topic orders")
@@ -64,8 +65,8 @@ func (c *cluster) client(options ...kgo.Opt) *kgo.Client {
 
 func (c *cluster) admin() *kadm.Client { return kadm.NewClient(c.client()) }
 
-// try runs a tool. It returns the output, and an error unless the tool ends with the code and prints
-// each text of want.
+// try runs a tool. It returns the output, and an error unless the tool ends with the code and
+// prints each text of want.
 func (c *cluster) try(code int, line string, want ...string) (string, error) {
 	args := slices.Concat(strings.Fields(line), []string{"--bootstrap-server", c.addr}, c.login)
 	result := kit.Tool(kit.Context(c.t), c.t, "", args[0], args[1:]...)
@@ -166,7 +167,8 @@ func newRecord(topic, value string) *kgo.Record {
 	return &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}
 }
 
-// wantRecords checks what a read_committed consumer sees in partition 0, given as "OFFSET:VALUE ...".
+// wantRecords checks what a read_committed consumer sees in partition 0, given as "OFFSET:VALUE
+// ...".
 func (c *cluster) wantRecords(topic, want string) {
 	c.t.Helper()
 	kit.Eventually(c.t, func() error {

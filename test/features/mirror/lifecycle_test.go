@@ -268,6 +268,7 @@ func TestSlipsAreRefusedWithTheirCause(t *testing.T) {
 		"mirror failover rd --execute":                                                   "no mirror rd",
 		"mirror failover dr --topics= --execute":                                         "",
 		"mirror failover dr --execute --dry-run":                                         "dry-run",
+		"mirror failover dr --topics ordres --execute":                                   "no topic that matches",
 		"mirror pause rd":                                                                "no mirror rd",
 		"mirror status rd":                                                               "no mirror rd",
 		"mirror reverse dr --execute" + from:                                             "Send the command to the former source",

@@ -23,8 +23,8 @@ const (
 	password    = "alices-secret"
 )
 
-// startSecured starts a node with ACLs. It returns the node as its super user reaches it, and as the
-// user alice does, who has no permission yet.
+// startSecured starts a node with ACLs. It returns the node as its super user reaches it, and as
+// the user alice does, who has no permission yet.
 func startSecured(t *testing.T, settings ...string) (admin, alice *cluster) {
 	open, secured := kit.FreePort(t), kit.FreePort(t)
 	admin = of(t, kit.Start(t, kit.Options{Ours: true, Port: open, Extra: append([]string{

@@ -55,7 +55,7 @@ func TestASourceThatHasLostRecordsStopsTheCopy(t *testing.T) {
 			target.brokers[0].Restart(t)
 			target.awaitError("orders", "has lost")
 			target.fails("mirror promote dr --execute", "orders-0")
-			target.run("mirror failover dr --execute")
+			target.run("mirror failover dr --execute", "The copy has stalled in partition orders-0: the source")
 			target.wantRecords("orders", "0:a 1:b 2:c")
 		})
 	}
@@ -109,6 +109,7 @@ func TestATopicOfTheTargetKeepsItsName(t *testing.T) {
 	target.run("mirror create dr --topics .* --groups .* --source "+source.addr, "skips topic orders")
 	target.produce("orders", "too")
 	target.wantRecords("orders", "0:ours 1:too")
+	target.fails("mirror promote dr --execute", "was not promoted", "skips topic orders")
 	if offsets := kit.MustGet(target.admin().ListGroups(kit.Context(t))); len(offsets) > 0 {
 		t.Errorf("the target has the groups %v, whose offsets belong to another topic", offsets.Groups())
 	}
