@@ -86,7 +86,7 @@ func checkSecurity(props map[string]string) error {
 		return err
 	}
 	if useSASL && usesAmazonIAM(props) {
-		return errors.New("Amazon's IAM login (AWS_MSK_IAM) is not supported; " +
+		return errors.New("the IAM login of Amazon (AWS_MSK_IAM) is not supported; " +
 			"enable SASL/SCRAM or TLS client certificates at the source, and log in with those")
 	}
 	if err := clientconfig.CheckProtection(props); err != nil {
