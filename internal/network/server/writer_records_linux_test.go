@@ -6,7 +6,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"os"
 	"slices"
 	"syscall"
 	"testing"
@@ -163,10 +162,18 @@ func TestReadingExtendsTheDeadlineOfABlockedWrite(t *testing.T) {
 		renewals++
 		return kit.Patience
 	})
-	_ = socket.SetWriteDeadline(time.Now().Add(200 * time.Millisecond))
-	if _, err := socket.Write(make([]byte, 64<<20)); !errors.Is(err, os.ErrDeadlineExceeded) {
+	// Write until the kernel refuses. A write with a deadline may time out before it has begun.
+	var err error
+	chunk := make([]byte, 1<<20)
+	_ = w.raw.Control(func(fd uintptr) {
+		for err == nil || errors.Is(err, unix.EINTR) {
+			_, err = unix.Write(int(fd), chunk)
+		}
+	})
+	if !errors.Is(err, unix.EAGAIN) {
 		t.Fatalf("the buffers are not full: %v", err)
 	}
+	_ = client.SetReadDeadline(time.Now().Add(kit.Patience))
 	isRenewed := func() bool {
 		before := renewals
 		w.renewIfRead()
