@@ -46,10 +46,7 @@ type benchmark struct {
 // Rows returns the rows of the suite's table.
 func (s Suite) Rows() (rows []harness.Row) {
 	for _, b := range s.cases {
-		for _, row := range b.rows {
-			row.Case = b.name
-			rows = append(rows, row)
-		}
+		rows = append(rows, harness.RowsOf(b.name, b.rows)...)
 	}
 	return rows
 }
@@ -57,12 +54,7 @@ func (s Suite) Rows() (rows []harness.Row) {
 // Cases describes the suite's cases. Only Run can measure them.
 func (s Suite) Cases() (cases []harness.Case) {
 	for _, b := range s.cases {
-		c := harness.Case{Name: b.name, Title: b.rows[0].Text, Main: b.rows[0].Figure}
-		for _, row := range b.rows[1:] {
-			c.Show = append(c.Show, row.Figure)
-		}
-		c.Show = append(c.Show, b.show...)
-		cases = append(cases, c)
+		cases = append(cases, harness.CaseOf(b.name, b.rows, b.show))
 	}
 	return cases
 }
@@ -103,23 +95,4 @@ func (s Suite) Run(ctx context.Context, o harness.Options, servers []harness.Ser
 		shared.Cases[i].Series = l.series(b)
 	}
 	return shared.Run(ctx, o, servers)
-}
-
-// row returns a row without a goal.
-func row(text, figure, unit string) harness.Row {
-	return harness.Row{Line: harness.Line{Text: text, Figure: figure, Unit: unit}}
-}
-
-// bounded returns a row whose figure must not be worse than a bound.
-func bounded(text, figure, unit string, bound float64) harness.Row {
-	r := row(text, figure, unit)
-	r.Bound = &bound
-	return r
-}
-
-// compared returns a row whose figure must be ratio times as good as Apache Kafka's.
-func compared(text, figure, unit string, ratio float64) harness.Row {
-	r := row(text, figure, unit)
-	r.Ratio = ratio
-	return r
 }

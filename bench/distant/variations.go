@@ -106,9 +106,9 @@ func Variations(s Settings) Suite {
 	}
 	// The client shares the processors and may limit a rate, so the brokers' time has a row too.
 	cpu := func(text string) h.Row {
-		return compared(text+": processor time for a record", recordCPU, "µs", level)
+		return h.Compared(text+": processor time for a record", recordCPU, "µs", level)
 	}
-	rate := func(text string) []h.Row { return []h.Row{compared(text, h.Records, h.Records, level), cpu(text)} }
+	rate := func(text string) []h.Row { return []h.Row{h.Compared(text, h.Records, h.Records, level), cpu(text)} }
 	for _, v := range producing {
 		add("produce-", v, produce, rate("produce, "+v.text)...)
 	}
@@ -119,14 +119,14 @@ func Variations(s Settings) Suite {
 	add("fetch-", committed, consumeCommitted, rate("consume, `read_committed`, a third of the transactions aborted")...)
 	for _, v := range following {
 		text := "producer to consumer, " + v.text
-		add("tail-", v, followTail, compared(text, h.Deliver50, "ms", level), cpu(text))
+		add("tail-", v, followTail, h.Compared(text, h.Deliver50, "ms", level), cpu(text))
 	}
-	add("", variation{name: "compaction"}, compact, compared("compact 50 small partitions, slow syncs", seconds, seconds, level))
+	add("", variation{name: "compaction"}, compact, h.Compared("compact 50 small partitions, slow syncs", seconds, seconds, level))
 	add("", variation{name: "new-topic", farBrokers: true}, newTopics,
-		compared("a new topic to its first record, distant brokers, slow syncs", h.Millis, "ms", level))
+		h.Compared("a new topic to its first record, distant brokers, slow syncs", h.Millis, "ms", level))
 	for _, balancer := range []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()} {
 		v := variation{name: balancer.ProtocolName(), options: options(kgo.Balancers(balancer)), partitions: 120, farClient: true}
-		add("join-", v, joinGroup, compared("a distant member joins a group, "+v.name+", slow syncs", h.Millis, "ms", level))
+		add("join-", v, joinGroup, h.Compared("a distant member joins a group, "+v.name+", slow syncs", h.Millis, "ms", level))
 	}
 	return suite
 }

@@ -7,13 +7,6 @@ import (
 	"strings"
 )
 
-// Row is a line of a table that also has goals. A row has at most one goal.
-type Row struct {
-	Line
-	Bound *float64 // the worst value that the figure may have
-	Ratio float64  // how many times better than Apache Kafka the figure must be; 0: no such goal
-}
-
 // Judge formats a Markdown table with the medians of a server and of its peers, the ratios and the
 // goals. A ratio above 1 means that the server is better. Judge also returns a sentence for each
 // goal that the server misses by more than the factor tolerance.

@@ -43,67 +43,54 @@ type benchmark struct {
 
 var benchmarks = []benchmark{
 	{name: "cpu", isCompared: true, measure: processorTime, show: []string{h.MBps}, rows: []h.Row{
-		{Line: h.Line{Text: "processor time for 1 GB of lz4 batches, with the target", Figure: h.CPUperGB, Unit: "s"}, Ratio: 5},
+		h.Compared("processor time for 1 GB of lz4 batches, with the target", h.CPUperGB, "s", 5),
 	}},
 	catchUpCase("catch-up-1", 1, distantGregor, "one partition catches up", 0.8),
 	catchUpCase("catch-up-32", 32, distantGregor, "32 partitions catch up", 0.8),
 	catchUpCase("apache-1", 1, distantApache, "one partition of Apache Kafka", 0),
-	catchUpCase("apache-32", 32, distantApache, "32 partitions of Apache Kafka", 0),
+	catchUpCase("apache-32", 32, distantApache, "32 partitions of Apache Kafka", 0.8),
 	catchUpCase("apache-tuned-1", 1, tunedApache, "one partition of Apache Kafka with `socket.send.buffer.bytes=-1`", 0.8),
 	{name: "delay", source: distantGregor, isCompared: true, measure: delay, show: []string{h.Deliver50}, rows: []h.Row{
-		bounded("delay of a record at 2,000 records/s, p99", h.Deliver99, "ms", h.Ms(delayGoal)),
+		h.Bounded("delay of a record at 2,000 records/s, p99", h.Deliver99, "ms", h.Ms(delayGoal)),
 	}},
 	besideCase("beside-backlog", "none", "the same while a new topic of 32 partitions fills the link"),
 	besideCase("beside-limited", "30MB", "the same with `--rate 30MB`"),
 	{name: "failover", source: distantGregor, brokers: 3, measure: failover, show: []string{commandSeconds}, rows: []h.Row{
-		bounded("failover of 1,000 partitions, until each has taken a record", seconds, "s", 5),
+		h.Bounded("failover of 1,000 partitions, until each has taken a record", seconds, "s", 5),
 	}},
 	{name: "idle", measure: idle, show: []string{h.Cores, h.RSS, statusSeconds}, rows: []h.Row{
-		bounded("10,000 idle partitions: more processor time than without a mirror", moreCPU, "% of a core", 2),
-		bounded("more memory", moreMemory, "MB", 100),
-		row("more processor time at the source", moreSourceCPU, "% of a core"),
+		h.Bounded("10,000 idle partitions: more processor time than without a mirror", moreCPU, "% of a core", 2),
+		h.Bounded("more memory", moreMemory, "MB", 100),
+		h.Plain("more processor time at the source", moreSourceCPU, "% of a core"),
 	}},
 	{name: "rate", source: distantGregor, measure: rateLimit, rows: []h.Row{
-		bounded("the rate differs from its limit, which changes from 20 to 5 to 10 MB/s, by at most", rateError, "%", 10),
+		h.Bounded("the rate differs from its limit, which changes from 20 to 5 to 10 MB/s, by at most", rateError, "%", 10),
 	}},
 }
 
 // catchUpCase returns a case that must reach a share of a TCP copy, unless share is 0.
 func catchUpCase(name string, partitions int, from source, text string, share float64) benchmark {
-	ofTCP := row("the same, as a share of a plain TCP copy", h.OfTCP, "")
+	ofTCP := h.Plain("the same, as a share of a plain TCP copy", h.OfTCP, "")
 	if share > 0 {
 		ofTCP.Bound = &share
 	}
 	return benchmark{
 		name: name, source: from, isCompared: !from.isApache, measure: catchUp(partitions),
-		rows: []h.Row{row(text, h.MBps, h.MBps), ofTCP}, show: []string{tcpMBps},
+		rows: []h.Row{h.Plain(text, h.MBps, h.MBps), ofTCP}, show: []string{tcpMBps},
 	}
 }
 
 func besideCase(name, rate, text string) benchmark {
 	return benchmark{
 		name: name, source: distantGregor, measure: func(r *run) error { return besideBacklog(r, rate) },
-		rows: []h.Row{row(text, h.Deliver99, "ms")}, show: []string{h.Deliver50, h.MBps},
+		rows: []h.Row{h.Plain(text, h.Deliver99, "ms")}, show: []string{h.Deliver50, h.MBps},
 	}
-}
-
-func row(text, figure, unit string) h.Row {
-	return h.Row{Line: h.Line{Text: text, Figure: figure, Unit: unit}}
-}
-
-func bounded(text, figure, unit string, bound float64) h.Row {
-	r := row(text, figure, unit)
-	r.Bound = &bound
-	return r
 }
 
 // Rows returns the rows of the suite's table.
 func (Suite) Rows() (rows []h.Row) {
 	for _, b := range benchmarks {
-		for _, r := range b.rows {
-			r.Case = Prefix + b.name
-			rows = append(rows, r)
-		}
+		rows = append(rows, h.RowsOf(Prefix+b.name, b.rows)...)
 	}
 	return rows
 }
@@ -111,11 +98,8 @@ func (Suite) Rows() (rows []h.Row) {
 // Cases describes the suite's cases. Only Run can measure them.
 func (Suite) Cases() (cases []h.Case) {
 	for _, b := range benchmarks {
-		c := h.Case{Name: Prefix + b.name, Title: b.rows[0].Text, Main: b.rows[0].Figure, Production: true}
-		for _, r := range b.rows[1:] {
-			c.Show = append(c.Show, r.Figure)
-		}
-		c.Show = append(c.Show, b.show...)
+		c := h.CaseOf(Prefix+b.name, b.rows, b.show)
+		c.Production = true
 		cases = append(cases, c)
 	}
 	return cases
