@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
 	"gregor/internal/protocol/logreport"
@@ -234,6 +235,18 @@ func TestADeletionIsRefusedWhileABrokerHasNoTrash(t *testing.T) {
 	w.write(&metadata.FenceBrokerRecord{ID: 4})
 	w.restore(nil)
 	w.delete("t", nil)
+}
+
+func TestAReadOnlyCopyStaysInTheTrashWhileABrokerWouldAcceptWrites(t *testing.T) {
+	w := newTrashWorld(t)
+	mirrored := (&metadata.Mirrored{Mirror: "dr", State: metadata.MirrorFollowing}).String()
+	w.write(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: config.MirrorKey, Value: &mirrored})
+	w.delete("t", nil)
+	for id := range int32(3) {
+		w.restore(kerr.InvalidConfig)
+		w.register(id+1, false, metadata.MirrorFeature)
+	}
+	w.restore(nil)
 }
 
 func TestADeletionIsRefusedWhileAnAbsentOlderBrokerCouldRemoveALastCopy(t *testing.T) {

@@ -1,18 +1,25 @@
 package mirror
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/mirror/operate"
+	"gregor/internal/protocol/request"
 	"gregor/test/kit"
 	"gregor/test/kit/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestAClusterFollowsTakesOverAndHandsBack(t *testing.T) {
@@ -284,4 +291,28 @@ func TestSlipsAreRefusedWithTheirCause(t *testing.T) {
 	}
 	target.awaitEnd("orders", 1)
 	source.produce("orders", "b")
+}
+
+func TestAMirrorThatGetsATopicDuringItsDeletionGoesOn(t *testing.T) {
+	t.Parallel()
+	source, target := start(t), start(t)
+	target.follow(source)
+	brokers := connect.Through(target.client())
+	copyFirstTopic := sync.OnceFunc(func() {
+		source.run("topics --create --topic orders")
+		target.awaitEnd("orders", 0)
+	})
+	operator := operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
+		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			if _, isChange := req.(*kmsg.IncrementalAlterConfigsRequest); isChange {
+				copyFirstTopic()
+			}
+			return brokers(broker).Request(ctx, req)
+		})
+	}}
+	if err := operator.Delete(kit.Context(t), "dr"); !errors.Is(err, kerr.PolicyViolation) {
+		t.Errorf("the deletion gives %v, want POLICY_VIOLATION", err)
+	}
+	source.run("topics --create --topic payments")
+	target.awaitEnd("payments", 0)
 }

@@ -150,3 +150,23 @@ func TestThePasswordCanStayInAFileOfTheBrokers(t *testing.T) {
 	target.run(create + loginFile(t, "${file:"+secrets+":source}"))
 	target.awaitEnd("orders", 1)
 }
+
+func TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	// With too few brokers for a copy, the ACLs are here long before their topic.
+	target, _ := startSecured(t, "default.replication.factor=2")
+	target.follow(source)
+	target.run("acls --add --allow-principal User:bob --topic orders --operation Write")
+	source.grant("--topic ord --resource-pattern-type prefixed --operation Read")
+	source.run("topics --create --topic orders")
+	target.await("acls --list --topic orders", "User:alice")
+
+	target.run("topics --create --topic orders --replication-factor 1")
+	kit.Eventually(t, func() error {
+		if listed := target.run("acls --list --topic orders", "User:bob"); strings.Contains(listed, "User:alice") {
+			return fmt.Errorf("the source's reader may read a topic of the target:\n%s", listed)
+		}
+		return nil
+	})
+}

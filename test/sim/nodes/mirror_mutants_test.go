@@ -11,8 +11,12 @@ var mirrorMutations = []tieredMutation{
 		change("storage/replica/mirror.go", "case m.IsClosed():", "case false:")},
 	{"a reverse keeps the second history", "", []string{"a reverse has lost records", "no prefix"},
 		change("storage/replica/mirror.go", "if l.EndOffset() <= cut ||", "if true ||")},
-	{"a repeated promotion copies no offsets", "", []string{"a promotion has lost offsets"},
-		change("mirror/operate/promote.go", "MirrorEnded || len(selected(v)) > 0 {", "MirrorEnded {")},
 	{"a new leader does not compare its last batch", "restored-source", []string{"a source that has lost records is followed"},
 		change("mirror/copier/cursor.go", "case !c.IsVerified && at.End > max(at.Start, c.SourceStart):", "case false:")},
+}
+
+// interruptedMutations show only if a command is interrupted at one certain step.
+var interruptedMutations = []tieredMutation{
+	{"a repeated promotion copies no offsets", "", []string{"a promotion has lost offsets"},
+		change("mirror/operate/promote.go", "MirrorEnded || len(selected(v)) > 0 {", "MirrorEnded {")},
 }

@@ -45,6 +45,9 @@ func allMutants() (all []mutants.Mutant, searches map[string]search) {
 	for _, m := range mirrorMutations {
 		add(m.name, m.changes, m.findings, "-test.run=TestMirrors$", "-nodes.mistakes="+m.troubles)
 	}
+	for _, m := range interruptedMutations {
+		add(m.name, m.changes, m.findings, "-test.run=TestInterruptedMirrorCommands$")
+	}
 	return all, searches
 }
 
