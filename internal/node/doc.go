@@ -53,7 +53,7 @@
 //     that leads partitions of __remote_log_metadata, and one for each running copy, deletion and
 //     download.
 //   - For each mirror, one that plans the copying, and one for each connection on which it reads
-//     from the source: up to 17 for each broker of the source. The broker with the lowest id has
+//     from the source: up to 42 for each broker of the source. The broker with the lowest id has
 //     one more, which copies topics, settings and offsets. A question of gregor mirror, and the
 //     second after an election, take one each. A cluster without mirrors has none of these.
 //   - One for the store of the schemas from its first use, and one for each connection to the

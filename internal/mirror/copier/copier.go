@@ -81,6 +81,8 @@ type partition struct {
 	behindAt, backlogAt time.Time
 	// offsetBytes is the size of an offset in the last batches, or 0 before the first.
 	offsetBytes float64
+	// starved is the time that reads have taken in vain since the last batch.
+	starved time.Duration
 
 	// Copier.mu guards the rest.
 	shown    Progress
@@ -218,6 +220,9 @@ func (c *Copier) show(p *partition, err error, now time.Time) {
 	}
 	if errors.Is(err, replica.ErrNotLeader) || errors.Is(err, replica.ErrFencedEpoch) {
 		err = request.Transient(err)
+	}
+	if err == nil && p.starved > longestStarvation {
+		err = errStarved
 	}
 	at := &p.cursor
 	switch {

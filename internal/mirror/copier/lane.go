@@ -6,11 +6,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/clock"
-	"gregor/internal/base/memory"
 	"gregor/internal/base/wake"
 	"gregor/internal/storage/replica"
 )
@@ -32,24 +30,13 @@ const (
 	sweepEvery = 5 * time.Second
 	// idleLane is how long a lane without partitions keeps its connection.
 	idleLane = 2 * longestPause
-
-	// The size of a read grows until the round trip is a small part of its time, and shrinks if it
-	// takes long. Small reads stay in the processor's cache, and do not time out on a slow link.
-	leastReadBytes     = 1 << 20
-	mostReadBytes      = 48 << 20
-	roundTripsPerRead  = 16
-	longestRead        = 4 * time.Second
-	allReadsUsualBytes = 256 << 20
-	// firstBacklogBytes lets the first reads of all backlog lanes cross a link of 2 Mbit/s in time.
-	firstBacklogBytes = 256 << 10
+	// longestStarvation is how long the source may hold back the batches of a partition, before
+	// that is shown as an error.
+	longestStarvation = time.Minute
 )
 
-// Budget shares the memory for reads among the lanes of all mirrors. The zero value is ready.
-type Budget struct{ lanes atomic.Int64 }
-
-func (b *Budget) share() int {
-	return memory.Fit(allReadsUsualBytes) / int(max(b.lanes.Load(), 1))
-}
+var errStarved = errors.New("the source has more records, but has sent none of them for a minute. If they are in tiered storage, " +
+	"check the source's store, and raise remote.fetch.max.wait.ms on its brokers")
 
 // lane reads some partitions from one server, and appends their batches.
 type lane struct {
@@ -69,19 +56,19 @@ type lane struct {
 	// moved has the members that need a new position, and starting those whose log start must rise.
 	moved, starting map[*partition]struct{}
 	// looks has the members that are not read, each with the reason, which is nil in a pause.
-	looks     map[*partition]error
-	dropped   []Key
-	readBytes int
-	sweptAt   time.Time
+	looks   map[*partition]error
+	dropped []Key
+	reads   readSize
+	sweptAt time.Time
 }
 
 func newLane(r *run, key laneKey) *lane {
 	l := &lane{
-		run: r, laneKey: key, woken: make(chan struct{}, 1), readBytes: leastReadBytes,
+		run: r, laneKey: key, woken: make(chan struct{}, 1), reads: readSize{bytes: usualReadBytes},
 		members: map[Key]*partition{}, moved: map[*partition]struct{}{}, starting: map[*partition]struct{}{}, looks: map[*partition]error{},
 	}
 	if key.kind.isBehind() {
-		l.readBytes = firstBacklogBytes
+		l.reads.bytes = firstBacklogBytes
 	}
 	return l
 }
@@ -179,7 +166,7 @@ func (l *lane) fail(p *partition, err error) {
 
 // read sends one request, and handles its response.
 func (l *lane) read(ctx context.Context, stream Stream) error {
-	req := l.request()
+	req := l.request(stream.RoundTrip())
 	began := time.Now()
 	resp, err := stream.Read(ctx, req)
 	if err != nil || ctx.Err() != nil {
@@ -197,8 +184,11 @@ func (l *lane) read(ctx context.Context, stream Stream) error {
 		resp.Release()
 	}
 	isFull := received > req.MaxBytes/2
-	if isFull {
-		l.resize(now.Sub(began), stream.RoundTrip())
+	switch {
+	case isFull:
+		l.reads.noteFull(now.Sub(began), stream.RoundTrip(), now)
+	case received == 0 && resp.Pause == 0 && l.kind.isBehind():
+		l.starve(now.Sub(began), now)
 	}
 	l.tidy(now, !isFull && resp.Pause == 0)
 	if pause := max(resp.Pause, l.pay(received)); pause > 0 {
@@ -213,23 +203,25 @@ func (l *lane) pay(bytes int) time.Duration {
 		return 0
 	}
 	debt := l.limit.charge(bytes, l.Rate, time.Now())
-	if l.kind.isBehind() {
+	if l.kind == backlogLane {
 		return debt
 	}
 	return debt - headStart
 }
 
 // request returns what has changed since the last request.
-func (l *lane) request() Request {
-	req := Request{Wait: longPoll, MaxBytes: min(l.readBytes, l.budget.share()), PartitionBytes: mostReadBytes}
-	if l.kind != backlogLane {
-		req.PartitionBytes = leastReadBytes
+func (l *lane) request(roundTrip time.Duration) Request {
+	req := Request{Wait: longPoll, MaxBytes: min(l.reads.bytes, l.budget.share()), PartitionBytes: mostReadBytes}
+	sharing := lanesPerServer[l.kind]
+	if l.kind == backlogLane {
+		l.mu.Lock()
+		sharing = len(l.lanes)
+		l.mu.Unlock()
+	} else {
+		req.PartitionBytes = usualReadBytes
 	}
 	if l.Rate > 0 {
-		// One read of each lane together takes a second's worth of bytes.
-		l.mu.Lock()
-		share := l.Rate / int64(len(l.lanes))
-		l.mu.Unlock()
+		share := burstBytes(l.Rate, roundTrip) / int64(sharing)
 		req.MaxBytes = int(min(int64(req.MaxBytes), max(share, 1)))
 	}
 	for p := range l.moved {
@@ -287,6 +279,9 @@ func (l *lane) take(part *Part, checksEpochs bool, now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.isSynced = false
+	if isLook || len(part.Batches) > 0 || p.cursor.end >= p.cursor.SourceEnd {
+		p.starved = 0
+	}
 	switch {
 	case err != nil:
 		l.fail(p, err)
@@ -322,13 +317,20 @@ func (p *partition) noteLag(now time.Time) {
 	}
 }
 
-// resize adapts the size of the reads after a full one.
-func (l *lane) resize(took, roundTrip time.Duration) {
-	switch {
-	case took > longestRead:
-		l.readBytes = max(l.readBytes/2, leastReadBytes/16)
-	case took < min(roundTripsPerRead*roundTrip, longestRead/4), l.readBytes < leastReadBytes:
-		l.readBytes = min(l.readBytes*4, mostReadBytes)
+// starve handles a read without any batch. A member that is behind should have got one.
+func (l *lane) starve(took time.Duration, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isGivenUp := false
+	for _, p := range l.members {
+		if _, isMoved := l.moved[p]; !isMoved && max(p.cursor.asked, p.cursor.end) < p.cursor.SourceEnd {
+			isGivenUp = true
+			p.starved += took
+			l.show(p, nil, now)
+		}
+	}
+	if isGivenUp {
+		l.reads.noteGivenUp(now)
 	}
 }
 

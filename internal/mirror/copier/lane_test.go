@@ -2,7 +2,9 @@ package copier_test
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,11 +102,42 @@ func TestTheReadsOfABacklogGrowOnALongLink(t *testing.T) {
 	})
 }
 
+func TestReadsShrinkIfATieredSourceGivesThemUp(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		tiered := s.add("tiered", 1, 5000, 0)[0]
+		s.locked(func() { tiered.storeBytes = 5 << 20 })
+		if took := s.awaitCopies(tiered); took > 3*time.Second {
+			t.Errorf("50 MB took %v, want at most 3s", took)
+		}
+	})
+}
+
+func TestASourceThatHoldsBackItsBatchesIsAnError(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{})
+		live := s.addLive()
+		tiered := s.add("tiered", 1, 500, 0)[0]
+		s.locked(func() { tiered.storeBytes = 1 })
+		time.Sleep(70 * time.Second)
+		for range 1000 {
+			if err := tiered.progress().Err; !strings.Contains(fmt.Sprint(err), "remote.fetch.max.wait.ms") || live.progress().Err != nil {
+				t.Fatalf("got the errors %v and %v, want only one about tiered storage", err, live.progress().Err)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		s.locked(func() { tiered.storeBytes = 0 })
+		s.awaitCopies(tiered)
+		time.Sleep(time.Second)
+		kit.Must(t, tiered.progress().Err)
+	})
+}
+
 func TestABacklogCrossesASlowLinkWithoutTimeouts(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		s.locked(func() { s.bytesPerSecond = 250_000 })
-		s.awaitCopies(s.add("large", 16, 200, 0)...)
+		s.awaitCopies(s.add("large", 32, 100, 0)...)
 		s.locked(func() {
 			if s.timeouts > 0 {
 				t.Errorf("%d reads have timed out, want none", s.timeouts)
@@ -171,6 +204,21 @@ func TestNewRecordsPassABacklogUnderARateLimit(t *testing.T) {
 		live := s.addLive()
 		large := s.add("large", 20, 200, 0)
 		if got := s.longestDelay(live, 20*time.Second); got > usualDelay || totalLag(large) == 0 {
+			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, totalLag(large), usualDelay)
+		}
+	})
+}
+
+func TestNewRecordsPassABacklogUnderARateLimitAfterABurst(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newSite(t, copier.Settings{Rate: 2_000_000})
+		live := s.addLive()
+		large := s.add("large", 32, 200, 0)
+		time.Sleep(2 * time.Second)
+		live.write(60) // That is more than one read, but no backlog.
+		s.awaitCopies(live)
+		time.Sleep(time.Second)
+		if got := s.longestDelay(live, 10*time.Second); got > usualDelay || totalLag(large) == 0 {
 			t.Errorf("a record took %v beside a lag of %d batches, want at most %v beside a backlog", got, totalLag(large), usualDelay)
 		}
 	})

@@ -5,9 +5,17 @@ import (
 	"time"
 )
 
-// headStart is how far the lanes of up-to-date partitions may run ahead of the rate limit. The
-// backlog lanes together keep about a second's worth of bytes unpaid, so new records pass them.
+// headStart is how far the lanes without a backlog may run ahead of the rate limit. The
+// backlog lanes together keep at most a second's worth of bytes unpaid, so new records pass them.
 const headStart = 2 * time.Second
+
+// burstBytes returns what one read of each lane of a kind may take together. New records wait
+// behind these bytes in the link's queue, so they are few. But they must last for some round trips,
+// or the lanes would not reach the rate.
+func burstBytes(bytesPerSecond int64, roundTrip time.Duration) int64 {
+	lasts := min(max(4*roundTrip, 100*time.Millisecond), time.Second)
+	return int64(float64(bytesPerSecond) * lasts.Seconds())
+}
 
 // rateLimit is shared by the lanes of a mirror. A lane pays for a read afterwards, because only
 // then is its size known.

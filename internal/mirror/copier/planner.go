@@ -31,7 +31,7 @@ const (
 
 // lanesPerServer limits the lanes of each kind. Apache Kafka by default sends only 100 KB in a
 // round trip on each connection.
-var lanesPerServer = [...]int{arrivalLane: 1, currentLane: 1, overflowLane: 8, backlogLane: 16}
+var lanesPerServer = [...]int{arrivalLane: 1, currentLane: 1, overflowLane: 8, backlogLane: 32}
 
 func (k laneKind) isBehind() bool { return k >= overflowLane }
 

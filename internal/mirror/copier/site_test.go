@@ -47,6 +47,9 @@ type siteLog struct {
 	batches []record.Batch
 	slow    time.Duration // slow delays each response that has batches of the partition.
 	err     error         // err is the source's answer for the partition.
+	// storeBytes is the most that a tiered source can read in time, or 0 for no limit. It gives up
+	// a larger read without an error.
+	storeBytes int
 
 	copied      []record.Batch
 	uncommitted int64
@@ -279,7 +282,11 @@ func (st *siteStream) answer(req copier.Request) (resp copier.Response, slow tim
 			part.Err = request.Transient(errors.New("not the leader"))
 		}
 		for _, b := range p.batches[p.offset:] {
-			if part.Err != nil || sent > 0 && (sent+len(b) > req.MaxBytes || len(part.Batches)+len(b) > p.maxBytes) {
+			isGivenUp := p.storeBytes > 0 && min(req.MaxBytes, p.maxBytes) > p.storeBytes
+			if isGivenUp {
+				slow = max(slow, req.Wait)
+			}
+			if part.Err != nil || isGivenUp || sent > 0 && (sent+len(b) > req.MaxBytes || len(part.Batches)+len(b) > p.maxBytes) {
 				break
 			}
 			part.Batches = append(part.Batches, b...)
