@@ -103,11 +103,11 @@ func (r *round) probeReads(ctx context.Context, topics []*source.Topic) error {
 	for _, t := range topics {
 		isAsked := false
 		for partition, leader := range t.Leaders {
-			if leader >= 0 && (!isAsked || byLeader[leader] == nil) {
+			if leader.ID >= 0 && (!isAsked || byLeader[leader.ID] == nil) {
 				key := copier.Key{Topic: t.Name, TopicID: ident.UUID(t.ID), Partition: int32(partition)}
 				// The offset is out of range, so the source checks the permission and sends no
 				// record.
-				byLeader[leader] = append(byLeader[leader], copier.Position{Key: key, Offset: 1 << 62, LastEpoch: -1})
+				byLeader[leader.ID] = append(byLeader[leader.ID], copier.Position{Key: key, Offset: 1 << 62, LastEpoch: -1})
 				isAsked = true
 			}
 		}

@@ -57,6 +57,9 @@ type Cluster struct {
 	addrs map[int32]string
 	// usual is the address that has last answered for any broker.
 	usual string
+	// These fields belong to askWitnesses.
+	witnessesAsked   int
+	witnessesAskedAt time.Time
 }
 
 // credentials are what the client's properties come to.
@@ -208,9 +211,13 @@ func (c *Cluster) learn(resp *kmsg.MetadataResponse) error {
 		clear(c.addrs)
 	}
 	for _, b := range resp.Brokers {
-		c.addrs[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		c.addrs[b.NodeID] = addressOf(b)
 	}
 	return nil
+}
+
+func addressOf(b kmsg.MetadataResponseBroker) string {
+	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 }
 
 func clusterIDOf(resp *kmsg.MetadataResponse) string {

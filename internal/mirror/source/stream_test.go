@@ -43,7 +43,7 @@ func openScripted(t *testing.T, fetchVersion int16) (*scriptedBroker, error) {
 		Properties: func() (map[string]string, error) { return nil, nil },
 		Dial: func(context.Context, string) (net.Conn, error) {
 			near, far := net.Pipe()
-			go b.serve(far)
+			go serve(t, far, b.respond)
 			return near, nil
 		},
 	})
@@ -56,7 +56,7 @@ func openScripted(t *testing.T, fetchVersion int16) (*scriptedBroker, error) {
 	return b, err
 }
 
-func (b *scriptedBroker) serve(conn net.Conn) {
+func serve(t *testing.T, conn net.Conn, respond func(kmsg.Request) kmsg.Response) {
 	defer conn.Close()
 	for {
 		var size int32
@@ -66,14 +66,14 @@ func (b *scriptedBroker) serve(conn net.Conn) {
 		frame := make([]byte, size)
 		kit.MustGet(io.ReadFull(conn, frame))
 		h, body, err := wire.ReadRequestHeader(frame)
-		kit.Must(b.t, err)
+		kit.Must(t, err)
 		req := kmsg.RequestForKey(h.Key)
 		req.SetVersion(h.Version)
 		if req.IsFlexible() {
 			body = kit.MustGet(wire.SkipTags(body))
 		}
-		kit.Must(b.t, req.ReadFrom(body))
-		if _, err := conn.Write(wire.AppendResponse(nil, h.CorrelationID, b.respond(req))); err != nil {
+		kit.Must(t, req.ReadFrom(body))
+		if _, err := conn.Write(wire.AppendResponse(nil, h.CorrelationID, respond(req))); err != nil {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/copier"
+	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -27,19 +28,25 @@ type View struct {
 // Topic is a topic of the source.
 type Topic struct {
 	mirror.SourceTopic
-	// Leaders has the leader of each partition, or -1.
-	Leaders    []int32
+	Leaders    []Leader // Leaders has an entry for each partition.
 	IsInternal bool
 	Err        error
 }
 
+// Leader is the broker that leads a partition, or -1, with its leader epoch.
+type Leader struct{ ID, Epoch int32 }
+
 // Describe returns the named topics, or without names all that the user may describe.
 func (c *Cluster) Describe(ctx context.Context, names ...string) (*View, error) {
-	return c.describeAt(ctx, mirror.AnyBroker, names)
+	view, err := c.describeAt(ctx, mirror.AnyBroker, names)
+	if err == nil {
+		c.askWitnesses(view.Brokers)
+	}
+	return view, err
 }
 
-// DescribeAll returns all topics and partitions that any broker of the source knows. One broker may
-// be cut off from the controller, and lack a partition to which clients write through the others.
+// DescribeAll returns all topics and partitions that any broker of the source knows, with their
+// newest leaders. One broker may be cut off from the controller, and not know where clients write.
 func (c *Cluster) DescribeAll(ctx context.Context) (*View, error) {
 	all, err := c.Describe(ctx)
 	if err != nil {
@@ -69,7 +76,7 @@ func (c *Cluster) DescribeAll(ctx context.Context) (*View, error) {
 	return all, nil
 }
 
-// add adds the brokers, topics and partitions that only the other view has.
+// add adds the brokers, topics, partitions and leaders that only the other view has.
 func (v *View) add(other *View) error {
 	for _, id := range other.Brokers {
 		if !slices.Contains(v.Brokers, id) {
@@ -80,11 +87,27 @@ func (v *View) add(other *View) error {
 		switch known := v.Topics[name]; {
 		case known != nil && known.ID != t.ID && !known.ID.IsZero() && !t.ID.IsZero():
 			return fmt.Errorf("the brokers of the source have different ids for topic %s; try again when they agree", name)
-		case known == nil || known.Partitions < t.Partitions:
+		case known == nil:
 			v.Topics[name] = t
+		case known.Partitions < t.Partitions:
+			t.takeNewerLeaders(known)
+			v.Topics[name] = t
+		default:
+			known.takeNewerLeaders(t)
 		}
 	}
 	return nil
+}
+
+// takeNewerLeaders takes the leaders with a higher epoch from a description with no more
+// partitions.
+func (t *Topic) takeNewerLeaders(other *Topic) {
+	for i, leader := range other.Leaders {
+		if leader.Epoch > t.Leaders[i].Epoch {
+			t.Leaders[i] = leader
+		}
+	}
+	t.Epoch = max(t.Epoch, other.Epoch)
 }
 
 func (c *Cluster) describeAt(ctx context.Context, broker int32, names []string) (*View, error) {
@@ -93,6 +116,9 @@ func (c *Cluster) describeAt(ctx context.Context, broker int32, names []string) 
 		req.Topics = nil
 	}
 	resp, err := req.RequestWith(ctx, c.To(broker))
+	if errors.Is(err, peer.ErrClosed) || errors.Is(err, peer.ErrPeerClosed) {
+		err = request.Transient(err) // The next request opens another connection.
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -119,10 +145,10 @@ func topicOf(answer *kmsg.MetadataResponseTopic) *Topic {
 	if t.Err == nil && t.Partitions == 0 {
 		t.Err = Refusal(kerr.LeaderNotAvailable.Code, nil, "")
 	}
-	t.Leaders = slices.Repeat([]int32{-1}, len(answer.Partitions))
+	t.Leaders = slices.Repeat([]Leader{{ID: -1, Epoch: -1}}, len(answer.Partitions))
 	for _, p := range answer.Partitions {
 		if p.Partition >= 0 && p.Partition < t.Partitions {
-			t.Leaders[p.Partition] = p.Leader
+			t.Leaders[p.Partition] = Leader{p.Leader, p.LeaderEpoch}
 			t.Epoch = max(t.Epoch, p.LeaderEpoch)
 		}
 	}
@@ -153,10 +179,10 @@ func (v *View) Locate(key copier.Key) copier.Location {
 			t.ID, key.TopicID, kept)
 	case key.Partition >= t.Partitions:
 		err = request.Transient(fmt.Errorf("the source's topic has only %d partitions", t.Partitions))
-	case t.Leaders[key.Partition] < 0:
+	case t.Leaders[key.Partition].ID < 0:
 		err = request.Transient(errors.New("the partition has no leader at the source"))
 	default:
-		return copier.Location{Server: t.Leaders[key.Partition]}
+		return copier.Location{Server: t.Leaders[key.Partition].ID}
 	}
 	return copier.Location{Server: -1, Err: err}
 }
@@ -219,9 +245,10 @@ func ListOffsets(
 	return all
 }
 
-// Ends returns where the logs of the source end.
+// Ends returns where the logs of the source end. A promotion relies on the result, so a leader that
+// does not know of its successor must not be asked.
 func (c *Cluster) Ends(ctx context.Context, keys []copier.Key) ([]mirror.End, error) {
-	view, err := c.Describe(ctx)
+	view, err := c.DescribeAll(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,91 @@
+package source_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/mirror/copier"
+	"gregor/internal/mirror/source"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// splitSource has five brokers. The stale ones list all five, and name broker 1 as the leader of
+// orders-0. The others list only each other, and name broker 5. Each broker's log ends at its id.
+type splitSource struct{ stale []int32 }
+
+func (s splitSource) respond(broker int32, req kmsg.Request) kmsg.Response {
+	response := req.ResponseKind()
+	switch resp := response.(type) {
+	case *kmsg.ApiVersionsResponse:
+		resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{
+			{ApiKey: int16(kmsg.Metadata), MaxVersion: 7}, {ApiKey: int16(kmsg.ListOffsets), MaxVersion: 2},
+		}
+	case *kmsg.MetadataResponse:
+		isStale := slices.Contains(s.stale, broker)
+		for id := int32(1); id <= 5; id++ {
+			if isStale || !slices.Contains(s.stale, id) {
+				resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: "source", Port: id})
+			}
+		}
+		leader := int32(5)
+		if isStale {
+			leader = 1
+		}
+		partitions := []kmsg.MetadataResponseTopicPartition{{Leader: leader, LeaderEpoch: leader}}
+		resp.Topics = []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: partitions}}
+	case *kmsg.ListOffsetsResponse:
+		partitions := []kmsg.ListOffsetsResponseTopicPartition{{Offset: int64(broker)}}
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: partitions}}
+	}
+	return response
+}
+
+// connect returns a client that begins at broker 1.
+func (s splitSource) connect(t *testing.T) *source.Cluster {
+	cluster := source.New(source.Options{
+		Bootstrap:  "source:1",
+		Properties: func() (map[string]string, error) { return nil, nil },
+		Dial: func(_ context.Context, addr string) (net.Conn, error) {
+			broker := int32(kit.MustGet(strconv.Atoi(strings.TrimPrefix(addr, "source:"))))
+			near, far := net.Pipe()
+			go serve(t, far, func(req kmsg.Request) kmsg.Response { return s.respond(broker, req) })
+			return near, nil
+		},
+	})
+	t.Cleanup(cluster.Close)
+	return cluster
+}
+
+func TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong(t *testing.T) {
+	for _, stale := range [][]int32{{1}, {1, 2, 3}} {
+		t.Run(fmt.Sprint(stale), func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
+				cluster := splitSource{stale}.connect(t)
+				for i := range 10 {
+					got := cluster.Locate(t.Context(), []copier.Key{{Topic: "orders"}})[0]
+					if got.Err != nil || i > 1 && got.Server != 5 {
+						t.Fatalf("question %d gives %+v, want broker 5", i+1, got)
+					}
+					time.Sleep(30 * time.Second)
+				}
+			})
+		})
+	}
+}
+
+func TestTheEndOfALogComesFromItsNewestLeader(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		ends := kit.MustGet(splitSource{[]int32{1}}.connect(t).Ends(t.Context(), []copier.Key{{Topic: "orders"}}))
+		if ends[0].Offset != 5 || ends[0].Error != "" {
+			t.Errorf("got %+v, want the end at broker 5", ends[0])
+		}
+	})
+}
