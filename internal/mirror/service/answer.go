@@ -132,7 +132,7 @@ func (s *Service) work(ctx context.Context, q mirror.Question) (a mirror.Answer,
 	case m.definition == nil:
 		err = errNotResponsible
 	case q.Kind == mirror.AskEnds:
-		// The mirror's own connections are closed when its state changes.
+		// The mirror's own connections may be busy with a round, or be closed by an update.
 		from := s.connect(m.definition)
 		defer from.Close()
 		a.Ends, err = s.ends(ctx, q.Mirror, from)

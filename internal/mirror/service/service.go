@@ -130,16 +130,30 @@ func (s *Service) define(name string, next *metadata.Mirror) {
 		m = s.add(name)
 	}
 	s.reviewRounds(m, false)
-	if m.source != nil {
-		s.working.Go(m.source.Close)
-	}
-	if m.definition == nil || m.definition.State != next.State {
+	before, settings := m.definition, m.copierSettings()
+	if before == nil || before.State != next.State {
 		m.stateSince = time.Now()
 	}
+	if before == nil || before.Source != next.Source || before.SourceID != next.SourceID || !maps.Equal(before.Client, next.Client) {
+		if m.source != nil {
+			s.working.Go(m.source.Close)
+		}
+		m.source = s.connect(next)
+	}
 	m.definition = next
-	m.source = s.connect(next)
-	m.copier.Configure(copier.Settings{Source: m.source, IsPaused: next.State == metadata.MirrorPaused, Rate: next.Rate})
+	// New settings delay all records, because the copier opens its connections again.
+	if m.copierSettings() != settings {
+		m.copier.Configure(m.copierSettings())
+	}
 	s.o.Logger.Info("mirror configured", "mirror", name, "state", string(next.State), "source", next.Source, "rate", next.Rate)
+}
+
+// copierSettings returns the settings that the definition asks for. Service.mu is held.
+func (m *running) copierSettings() copier.Settings {
+	if m.definition == nil {
+		return copier.Settings{}
+	}
+	return copier.Settings{Source: m.source, IsPaused: m.definition.State == metadata.MirrorPaused, Rate: m.definition.Rate}
 }
 
 // add adds a mirror without a definition. mu is held.
