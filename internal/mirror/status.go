@@ -100,9 +100,12 @@ type PartitionDetail struct {
 	// Start, Stable and LogEnd are the log start offset, the last stable offset, and the end of the
 	// log with its uncommitted records.
 	Start, Stable, LogEnd int64 `json:",omitempty"`
-	// Cut is where the mirrored records end. IsCutExact is set only for AskLogs.
-	Cut        int64 `json:",omitempty"`
-	IsCutExact bool  `json:",omitempty"`
+	// Cut is where the mirrored records end.
+	Cut int64 `json:",omitempty"`
+	// Fork is the cut, or the start of a transaction that a failover has aborted there. Both fields
+	// are set only for AskLogs.
+	Fork        int64 `json:",omitempty"`
+	IsForkExact bool  `json:",omitempty"`
 	// CompactedTo and TieredTo are the offsets below which the log is compacted, and is in the
 	// remote store.
 	CompactedTo, TieredTo int64 `json:",omitempty"`

@@ -151,8 +151,8 @@ func (o *Operator) findForks(ctx context.Context, former *mirror.Mirror) (forks 
 // findCuts decides how much of each partition stays.
 func (f *fork) findCuts() error {
 	for i, p := range f.ours.Partitions {
-		cut := f.theirs.Partitions[i].Detail.Cut
-		if !f.theirs.Partitions[i].Detail.IsCutExact || p.Detail.CompactedTo > cut {
+		cut := f.theirs.Partitions[i].Detail.Fork
+		if !f.theirs.Partitions[i].Detail.IsForkExact || p.Detail.CompactedTo > cut {
 			cut = 0
 		}
 		switch {
@@ -175,11 +175,16 @@ func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.To
 	total := int64(0)
 	for _, f := range forks {
 		for i, p := range f.ours.Partitions {
-			name, shared := nameOf(&f.ours, &p), f.theirs.Partitions[i].Detail.Cut
+			name, theirs := nameOf(&f.ours, &p), &f.theirs.Partitions[i].Detail
+			shared := theirs.Fork
 			only := max(p.Detail.LogEnd-max(shared, p.Detail.Start), 0)
 			total += only
 			if only > 0 {
 				o.say("  %s: %s from offset %d on", name, words.Count(only, "record"), max(shared, p.Detail.Start))
+			}
+			if only > 0 && shared < theirs.Cut {
+				o.say("  %s: the failover has aborted the transactions that were open at offset %d. "+
+					"The other cluster has all other records below that offset", name, theirs.Cut)
 			}
 			if f.cuts[i] < shared && p.Detail.LogEnd > p.Detail.Start {
 				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed offset %d", name, shared)

@@ -33,7 +33,7 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 	for t, p := range mirror.Partitions(theirs) {
 		if id, isReversed := ids[t.Name]; isReversed {
 			partition := tiered.Partition{Topic: t.Name, TopicID: id, Index: p.Partition}
-			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Cut}
+			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Fork}
 		}
 	}
 	for _, broker := range v.brokers {

@@ -123,7 +123,7 @@ func (s *Service) start(work func()) bool {
 func (s *Service) work(ctx context.Context, q mirror.Question) (a mirror.Answer, err error) {
 	switch q.Kind {
 	case mirror.AskLogs:
-		return s.logs(q.Topics), nil
+		return s.logs(ctx, q.Topics), nil
 	case mirror.AskProbe, mirror.AskFormer:
 		return s.askSource(ctx, q)
 	}

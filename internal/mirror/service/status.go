@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"iter"
 	"maps"
@@ -207,7 +208,7 @@ func errorOf(progress *copier.Progress, state *replica.MirrorState) string {
 }
 
 // logs describes the named topics for a reverse, as the topics of a mirror without a name.
-func (s *Service) logs(names []string) mirror.Answer {
+func (s *Service) logs(ctx context.Context, names []string) mirror.Answer {
 	image := s.o.Target.Image()
 	var all mirror.Mirror
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
@@ -222,7 +223,7 @@ func (s *Service) logs(names []string) mirror.Answer {
 			at.Error = ""
 			p, err := s.o.Replicas.PartitionByID(t.ID, at.Partition)
 			if err == nil && mirrored != nil && !mirrored.IsClosed() {
-				at.Detail.IsCutExact, err = p.IsCutExact()
+				at.Detail.Fork, at.Detail.IsForkExact, err = p.Fork(ctx)
 			}
 			if err != nil {
 				at.Error = err.Error()

@@ -200,22 +200,3 @@ func (p *Partition) MirrorState() (MirrorState, error) {
 	}
 	return s, nil
 }
-
-// IsCutExact reports whether the log of an opened topic proves its cut, as a reverse needs it. The
-// leader epochs show too late a cut if the records around it were deleted or compacted away.
-func (p *Partition) IsCutExact() (bool, error) {
-	s, err := p.MirrorState()
-	l := p.log.Load()
-	switch {
-	case err != nil, l == nil:
-		return false, err
-	case s.Cut == 0:
-		return true, nil
-	case s.Cut <= s.Start, s.CompactedTo > s.Cut:
-		return false, nil
-	case isRemote(l, s.Cut-1):
-		return true, nil // Tiered logs are not compacted.
-	}
-	last, err := OnDisk(p, func() (record.Batch, error) { return l.BatchAt(s.Cut - 1) })
-	return last != nil, err
-}

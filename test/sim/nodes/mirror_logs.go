@@ -77,6 +77,24 @@ func (l committedLog) below(offset int64) committedLog {
 	return committedLog{slices.Clip(l.batches[:i]), offset}
 }
 
+// stableAt returns the last stable offset that the log had when it ended at the given offset.
+func (l committedLog) stableAt(end int64) int64 {
+	open := map[int64]int64{}
+	for _, b := range l.below(end).batches {
+		_, isOpen := open[b.ProducerID()]
+		switch {
+		case b.IsControl():
+			delete(open, b.ProducerID())
+		case b.IsTransactional() && !isOpen:
+			open[b.ProducerID()] = b.BaseOffset()
+		}
+	}
+	for _, first := range open {
+		end = min(end, first)
+	}
+	return end
+}
+
 // batchesOf yields the batches up to the first one that is not whole.
 func batchesOf(batches []byte) iter.Seq[record.Batch] {
 	return func(yield func(record.Batch) bool) {

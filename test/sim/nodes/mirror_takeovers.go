@@ -235,7 +235,7 @@ func (w *mirrorWorld) reverse() {
 			continue
 		}
 		for _, name := range t.partitions() {
-			from := w.cuts[name]
+			from := ownLogs[name].stableAt(w.cuts[name])
 			if strings.Contains(output, name.String()+" is set aside as a whole") {
 				from = 0
 			}
