@@ -42,7 +42,8 @@ type Stream interface {
 
 // Request changes what a Stream reads, and asks for batches.
 type Request struct {
-	// Drop removes partitions. After that, Set adds partitions, or moves their positions.
+	// Drop removes partitions. After that, Set adds partitions, or moves their positions. The
+	// response has each partition that was added, even if it has no batch.
 	Drop []Key
 	Set  []Position
 	// Look asks once for the offsets of partitions that are not read.

@@ -262,9 +262,14 @@ func (p *promotion) awaitRecords(ctx context.Context, topics []mirror.Topic, end
 			err = errors.New("somebody has changed the mirror meanwhile")
 		}
 		left := missingRecords(now, ends)
+		unheard := notCompared(now)
 		switch {
-		case err == nil && left == 0 && isHeard(now):
+		case err == nil && left == 0 && len(unheard) == 0:
 			return nil
+		case err == nil && left == 0:
+			if time.Since(wasFine) > patience {
+				return &waitError{"no leader has compared " + words.SomeNamed("partition", unheard, namesShown) + " with the source"}
+			}
 		case err == nil:
 			wasFine = time.Now()
 		case time.Since(wasFine) > lastingError:
@@ -280,14 +285,15 @@ func (p *promotion) awaitRecords(ctx context.Context, topics []mirror.Topic, end
 	}
 }
 
-// isHeard reports whether every leader has compared its log with the source's.
-func isHeard(topics []mirror.Topic) bool {
+// notCompared returns the partitions whose leaders have not yet compared their logs with the
+// source's.
+func notCompared(topics []mirror.Topic) (partitions []ident.TopicPartition) {
 	for t, p := range mirror.Partitions(topics) {
 		if t.Follows() && !p.Detail.IsVerified {
-			return false
+			partitions = append(partitions, nameOf(t, p))
 		}
 	}
-	return true
+	return partitions
 }
 
 func missingRecords(topics []mirror.Topic, ends sourceEnds) (missing int64) {

@@ -128,7 +128,6 @@ func (s *stream) nextFetch(req *copier.Request) *kmsg.FetchRequest {
 	fetch.MaxWaitMillis = int32(req.Wait.Milliseconds())
 	fetch.MinBytes = 1
 	fetch.MaxBytes = int32(req.MaxBytes)
-	fetch.SessionID, fetch.SessionEpoch = s.sessionID, s.sessionEpoch
 	forgotten := map[copier.Key]bool{}
 	for _, key := range req.Drop {
 		at := s.keyOf(key.Topic, key.TopicID, key.Partition)
@@ -141,8 +140,13 @@ func (s *stream) nextFetch(req *copier.Request) *kmsg.FetchRequest {
 	for i, p := range req.Set {
 		changed[i] = wanted{p, int32(req.PartitionBytes)}
 		s.partitions[s.keyOf(p.Topic, p.TopicID, p.Partition)] = changed[i]
-		delete(forgotten, p.Key)
+		if forgotten[p.Key] {
+			// The broker would take this for a partition that it has already reported on, and
+			// would say nothing until there are new records.
+			s.sessionEpoch = 0
+		}
 	}
+	fetch.SessionID, fetch.SessionEpoch = s.sessionID, s.sessionEpoch
 	if s.sessionEpoch == 0 {
 		// Without a session the order changes with each request, so that every partition gets its
 		// turn.

@@ -163,11 +163,20 @@ func TestAStreamSendsOnlyChangesInItsSession(t *testing.T) {
 				b.fetch.IsolationLevel, b.fetch.ReplicaState.ID)
 		}
 		b.read(copier.Request{}, "7/1", inSession(7))
-		b.read(copier.Request{Drop: []copier.Key{ordersKey(1)}, Set: []copier.Position{ordersAt(1, 8)}}, "7/2 1@8", inSession(7))
+		b.read(setting(ordersAt(1, 8)), "7/2 1@8", inSession(7))
 		b.read(copier.Request{Drop: []copier.Key{ordersKey(1), ordersKey(2)}}, "7/3 -1", inSession(7))
 		// The broker does not hear that the last partition is dropped, so its session is replaced.
 		b.read(copier.Request{Drop: []copier.Key{ordersKey(0)}}, "none", nil)
 		b.read(setting(ordersAt(1, 9)), "7/0 1@9", inSession(8))
+		b.read(copier.Request{}, "8/1", inSession(8))
+	})
+}
+
+func TestAPartitionThatIsDroppedAndAddedAtOnceBeginsASession(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		b := kit.MustGet(openScripted(t, 17))
+		b.read(setting(ordersAt(0, 5), ordersAt(1, 6)), "0/0 0@5 1@6", inSession(7))
+		b.read(copier.Request{Drop: []copier.Key{ordersKey(1)}, Set: []copier.Position{ordersAt(1, 6)}}, "7/0 0@5 1@6", inSession(8))
 		b.read(copier.Request{}, "8/1", inSession(8))
 	})
 }
