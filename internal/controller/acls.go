@@ -12,7 +12,9 @@ import (
 
 var errNoAuthorizer = refuse(kerr.SecurityDisabled, "No Authorizer is configured.")
 
-// createACLs handles CreateAcls (KIP-140, KIP-290). An ACL that exists is not written again.
+// createACLs handles CreateAcls (KIP-140, KIP-290). An ACL that exists is not written again, unless
+// an operator takes over a mirror's copy. It then gets another id, so that the mirror leaves it
+// alone.
 func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 	if !e.hasAuthorizer {
 		return decision{reply: failAll(req, errNoAuthorizer)}
@@ -20,6 +22,7 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.CreateACLsResponse)
 	var records []metadata.Record
 	made := map[metadata.AccessControlEntryRecord]bool{}
+	mirror := metadata.MirrorIn(&req.UnknownTags)
 	for _, c := range req.Creations {
 		result := kmsg.NewCreateACLsResponseResult()
 		err := m.checkACL(&c)
@@ -33,12 +36,16 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 			PatternType: int8(patternOf(req.Version, c.ResourcePatternType)),
 			Principal:   c.Principal, Host: c.Host, Operation: int8(c.Operation), PermissionType: int8(c.PermissionType),
 		}
-		if made[r] || m.hasACL(&r) {
+		old := m.sameACL(&r)
+		if made[r] || old != nil && (mirror != "" || !m.isMirroredACL(old)) {
 			continue
 		}
 		made[r] = true
+		if old != nil {
+			records = append(records, &metadata.RemoveAccessControlEntryRecord{ID: old.ID})
+		}
 		r.ID = e.newUUID()
-		if mirror := metadata.MirrorIn(&req.UnknownTags); mirror != "" {
+		if mirror != "" {
 			r.ID = metadata.MirroredACLID(mirror, &r)
 		}
 		records = append(records, &r)
@@ -49,15 +56,18 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 	return decision{records: records, reply: resp}
 }
 
-// hasACL reports whether an ACL exists that equals r except for its id. r must be valid.
-func (m *machine) hasACL(r *metadata.AccessControlEntryRecord) bool {
+// sameACL returns the ACL that equals r except for its id, or nil. r must be valid.
+func (m *machine) sameACL(r *metadata.AccessControlEntryRecord) *metadata.AccessControlEntryRecord {
 	same := acl.Filter{
 		ResourceType: kmsg.ACLResourceType(r.ResourceType), ResourceName: &r.ResourceName,
 		PatternType: kmsg.ACLResourcePatternType(r.PatternType),
 		Principal:   &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation),
 		PermissionType: kmsg.ACLPermissionType(r.PermissionType),
 	}
-	return len(m.hard.acls.Select(&same)) > 0
+	if found := m.hard.acls.Select(&same); len(found) > 0 {
+		return found[0]
+	}
+	return nil
 }
 
 // patternOf returns the pattern type of an ACL request. Version 0 of these requests supports only

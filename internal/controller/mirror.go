@@ -119,6 +119,12 @@ func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError
 	return nil
 }
 
+// isMirroredACL reports whether one of the mirrors has created an ACL.
+func (m *machine) isMirroredACL(r *metadata.AccessControlEntryRecord) bool {
+	names := metadata.MirrorNames(m.hard.image.Config(metadata.BrokerConfig, ""))
+	return slices.ContainsFunc(names, func(name string) bool { return r.ID == metadata.MirroredACLID(name, r) })
+}
+
 // leaveProducerIDs moves the cluster's producer ids far away from those of any source, once in a
 // request. A producer that moves here without a restart keeps the id that the source has given it.
 // If a producer of this cluster had the same id, the batch of one could be dropped as a retry of
