@@ -64,7 +64,6 @@ type Follower struct {
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
 	settingsNotes  map[string]string
 	committed      map[string]copiedGroup
-	awaited        map[string]bool // awaited has the topics that have got their ACLs, but no copy yet.
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
 }
@@ -73,7 +72,7 @@ type Follower struct {
 func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[string]string) (*Follower, error) {
 	f := &Follower{
 		target: target, source: from, mirror: m,
-		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}, awaited: map[string]bool{},
+		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{},
 	}
 	topics, err := pattern.ParseStored(m.Topics)
 	if err != nil {
@@ -156,17 +155,20 @@ func (r *round) survey(ctx context.Context) bool {
 	image := r.target.Image()
 	for _, name := range slices.Sorted(maps.Keys(r.view.Topics)) {
 		t := r.view.Topics[name]
-		if t.IsInternal || !r.topics.Matches(name) {
-			continue
-		}
-		switch own := image.Mirrored(name); {
+		own := image.Mirrored(name)
+		isOurs := own != nil && own.Mirror == r.mirror.Name
+		switch {
+		case t.IsInternal:
+		case !isOurs && !r.topics.Matches(name):
+			// A copy whose name no longer matches is not skipped. It still gets the source's
+			// records, so it needs the partitions, the settings and the offsets too.
 		case image.Topic(name) == nil && t.Err == nil:
 			r.added = append(r.added, t)
 		case image.Topic(name) == nil:
 			r.fail("topic %s is not copied yet: %v", name, t.Err)
 		case r.reversed[name]:
 			r.following = append(r.following, t)
-		case own == nil || own.Mirror != r.mirror.Name:
+		case !isOurs:
 			r.taken = append(r.taken, name)
 		case own.Follows() && t.Err == nil && (own.SourceID == t.ID || own.SourceID.IsZero()):
 			// With another id, the partitions report that the topic was created again.

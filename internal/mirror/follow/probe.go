@@ -32,7 +32,8 @@ func (f *Follower) Probe(ctx context.Context, reversed []string) (*mirror.Probe,
 		return nil, errors.New("the source is this cluster itself; correct --source or --bootstrap-server")
 	}
 	r.Errors = nil // A topic that is just being created is no reason to fail.
-	topics := slices.Concat(r.added, r.following)
+	// A topic that the user may no longer read must not keep an update from leaving that topic out.
+	topics := slices.DeleteFunc(slices.Concat(r.added, r.following), func(t *source.Topic) bool { return !r.topics.Matches(t.Name) })
 	probe := &mirror.Probe{ClusterID: r.view.ClusterID}
 	for _, t := range topics {
 		probe.Topics = append(probe.Topics, t.SourceTopic)

@@ -316,3 +316,47 @@ func TestAMirrorThatGetsATopicDuringItsDeletionGoesOn(t *testing.T) {
 	source.run("topics --create --topic payments")
 	target.awaitEnd("payments", 0)
 }
+
+func TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	producer := source.client(kgo.TransactionalID("payments"))
+	kit.Must(t, producer.BeginTransaction())
+	kit.Produce(t, producer, newRecord("orders", "paid"))
+	source.produce("orders", "b")
+	target.awaitEnd("orders", 3)
+	target.run("mirror failover dr --execute")
+	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	source.wantRecords("orders", "0:a 1:paid 2:b")
+
+	source.run("mirror reverse dr --execute --source "+target.addr,
+		"orders-0: 3 records from offset 1 on", "that were open at offset 3", "Set 3 records aside")
+	target.produce("orders", "c")
+	source.wantRecords("orders", "0:a 2:b 4:c")
+}
+
+func TestACopyThatNoLongerMatchesIsPromotedWhole(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.run("mirror update dr --topics payments")
+	source.run("topics --alter --topic orders --partitions 2")
+	source.commit("billing", "orders", 1)
+	target.run("mirror promote dr --execute", "Opened 1 topic with 2 partitions")
+	target.awaitOffset("billing", "orders", 1)
+}
+
+func TestAnEmptyPartitionIsPromotedAfterANewLeaderEpoch(t *testing.T) {
+	t.Parallel()
+	source := start(t)
+	source.run("topics --create --topic orders")
+	target := of(t, kit.StartCluster(t, kit.ClusterOptions{Extra: append(slices.Clone(quick), "default.replication.factor=3")}).Nodes...)
+	target.follow(source)
+	admin := target.admin()
+	leader := kit.MustGet(admin.ListTopics(kit.Context(t), "orders"))["orders"].Partitions[0].Leader
+	for _, replicas := range [][]int32{{leader, leader%3 + 1}, {leader}} {
+		target.awaitEnd("orders", 0)
+		moves := kadm.AlterPartitionAssignmentsReq{"orders": {0: replicas}}
+		kit.Must(t, kit.MustGet(admin.AlterPartitionAssignments(kit.Context(t), moves)).Error())
+	}
+	target.run("mirror promote dr --execute", "Opened 1 topic")
+}

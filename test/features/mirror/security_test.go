@@ -170,3 +170,25 @@ func TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs(t *testing.T) {
 		return nil
 	})
 }
+
+func TestCopiedACLsGoWithTheirTopicUnlessAnOperatorHasAddedThem(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, _ := startSecured(t)
+	source.run("topics --create --topic orders")
+	source.grant("--topic * --operation Read --operation Write")
+	target.follow(source)
+	target.await("acls --list --topic orders", "READ", "WRITE")
+	// The tool would not send an ACL that exists.
+	own := kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("orders").Operations(kadm.OpWrite)
+	kit.Must(t, kit.MustGet(target.admin().CreateACLs(kit.Context(t), own.ResourcePatternType(kadm.ACLPatternLiteral)))[0].Err)
+
+	source.run("topics --delete --topic orders")
+	target.run("topics --delete --topic orders")
+	kit.Eventually(t, func() error {
+		if listed := target.run("acls --list --topic orders", "WRITE"); strings.Contains(listed, "READ") {
+			return fmt.Errorf("the copied ACL has outlived its topic:\n%s", listed)
+		}
+		return nil
+	})
+}
