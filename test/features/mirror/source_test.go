@@ -23,6 +23,7 @@ func TestADeletedOrRecreatedSourceTopicLeavesTheCopyAlone(t *testing.T) {
 	target.awaitError("orders", "created again")
 	target.fails("mirror promote dr --execute", "orders-0")
 	target.run("mirror status", "Error: partition orders-0")
+	target.follow(source) // That waits for a round which compares all settings.
 	target.run("topics --describe --topic orders", "retention.ms=604800000")
 	target.wantRecords("orders", "0:a 1:b")
 
