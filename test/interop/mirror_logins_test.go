@@ -88,7 +88,7 @@ func startSecuredSource(t *testing.T, realm *realm) (*kit.Server, []sourceLogin)
 		"listener.name.sasl_ssl.plain." + modules + `plain.PlainLoginModule required user_alice="alice-secret";`,
 		"listener.name.sasl_ssl.scram-sha-256." + modules + "scram.ScramLoginModule required;",
 		"listener.name.sasl_ssl.scram-sha-512." + modules + "scram.ScramLoginModule required;",
-		"listener.name.sasl_ssl.gssapi." + realm.login("kafka/localhost"), realm.config(),
+		"listener.name.sasl_ssl.gssapi." + realm.login("kafka/localhost"), realm.config(), "sasl.kerberos.service.name=kafka",
 		"listener.name.sasl_ssl.oauthbearer." + oauthLogin + ";",
 		"listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class=" + javaOAuth + "OAuthBearerValidatorCallbackHandler",
 		"sasl.oauthbearer.jwks.endpoint.url=" + provider + "/keys", "sasl.oauthbearer.expected.audience=kafka",
@@ -96,7 +96,7 @@ func startSecuredSource(t *testing.T, realm *realm) (*kit.Server, []sourceLogin)
 	})
 	source := kit.Start(t, kit.Options{
 		Apache: kit.Soak(), Port: port, Extra: settings,
-		Env: []string{"JAVA_TOOL_OPTIONS=-D" + realm.config() + " -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + provider + "/keys"},
+		JavaOptions: []string{"-D" + realm.config(), "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + provider + "/keys"},
 	})
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} {
 		kit.MustTool(t, "configs", "--bootstrap-server", source.Addr, "--alter", "--user", "alice",

@@ -28,7 +28,9 @@ type Options struct {
 	Fast   bool        // run Apache Kafka with its scripts' JVM options, for benchmarks
 	TLS    *tls.Config // how to connect to Port; nil: without TLS
 	Binary string      // the gregor program to run; defaults to [Binary]
-	Env    []string    // added to the environment
+	Env    []string    // added to the environment of gregor
+	// JavaOptions are passed to the JVM of Apache Kafka.
+	JavaOptions []string
 }
 
 // Server is a running broker.
@@ -84,7 +86,7 @@ func (s *Server) startApache(t testing.TB) error {
 		return err
 	}
 	s.apache, err = k.StartNode(ctx, reference.NodeOptions{
-		Dir: s.Dir + ".apache", DataDir: s.Dir, Port: s.Port, NodeID: 1, Fast: s.options.Fast,
+		Dir: s.Dir + ".apache", DataDir: s.Dir, Port: s.Port, NodeID: 1, Fast: s.options.Fast, JavaOptions: s.options.JavaOptions,
 		Extra: append([]string{"group.initial.rebalance.delay.ms=0"}, s.options.Extra...),
 	})
 	if err != nil {

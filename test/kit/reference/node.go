@@ -38,6 +38,7 @@ type NodeOptions struct {
 	Fast bool
 	// Main replaces the main class kafka.Kafka, and Classes is the directory that has that class.
 	Main, Classes string
+	JavaOptions   []string // such as -Dname=value
 }
 
 // StartNode starts a KRaft node and returns when its port answers.
@@ -82,6 +83,7 @@ func (k *Kafka) StartNode(ctx context.Context, o NodeOptions) (*Node, error) {
 	if o.Fast {
 		command = slices.Concat([]string{"-Xmx1G", "-Xms1G"}, fast, command)
 	}
+	command = slices.Concat(o.JavaOptions, command)
 	return k.startNode(ctx, o.Dir, o.Port, command[0], command[1:]...)
 }
 
