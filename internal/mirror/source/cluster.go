@@ -16,6 +16,7 @@ import (
 	"gregor/internal/auth/clientconfig"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/words"
+	"gregor/internal/mirror"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/request"
 
@@ -49,17 +50,15 @@ type Options struct {
 
 // Cluster is the source of one mirror. It is safe for concurrent use.
 type Cluster struct {
-	o     Options
-	links *peer.Links
+	o         Options
+	links     *peer.Links
+	informant informant
 
 	mu    sync.Mutex
 	login *credentials // login is nil until the first connection, and after a failed one.
 	addrs map[int32]string
 	// usual is the address that has last answered for any broker.
 	usual string
-	// These fields belong to askWitnesses.
-	witnessesAsked   int
-	witnessesAskedAt time.Time
 }
 
 // credentials are what the client's properties come to.
@@ -71,7 +70,7 @@ type credentials struct {
 
 // New returns a Cluster that connects when it is first used. The caller must call Close.
 func New(o Options) *Cluster {
-	c := &Cluster{o: o, addrs: map[int32]string{}}
+	c := &Cluster{o: o, addrs: map[int32]string{}, informant: informant{id: mirror.AnyBroker}}
 	c.links = peer.NewLinks(func(ctx context.Context, broker int32) (*peer.Conn, error) {
 		conn, _, err := c.connect(ctx, broker)
 		return conn, err
@@ -83,7 +82,12 @@ func New(o Options) *Cluster {
 func (c *Cluster) Close() { c.links.Close() }
 
 // To returns the connection to a broker, or to any broker if the id is negative.
-func (c *Cluster) To(broker int32) kmsg.Requestor { return c.links.To(broker) }
+func (c *Cluster) To(broker int32) kmsg.Requestor {
+	if broker < 0 {
+		return request.Func(c.askInformant)
+	}
+	return c.links.To(broker)
+}
 
 // connect opens a connection, and measures its round trip.
 func (c *Cluster) connect(ctx context.Context, broker int32) (*peer.Conn, time.Duration, error) {
@@ -211,13 +215,9 @@ func (c *Cluster) learn(resp *kmsg.MetadataResponse) error {
 		clear(c.addrs)
 	}
 	for _, b := range resp.Brokers {
-		c.addrs[b.NodeID] = addressOf(b)
+		c.addrs[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 	}
 	return nil
-}
-
-func addressOf(b kmsg.MetadataResponseBroker) string {
-	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 }
 
 func clusterIDOf(resp *kmsg.MetadataResponse) string {

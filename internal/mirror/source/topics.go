@@ -10,7 +10,6 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/copier"
-	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
@@ -116,26 +115,28 @@ func (c *Cluster) describeAt(ctx context.Context, broker int32, names []string) 
 		req.Topics = nil
 	}
 	resp, err := req.RequestWith(ctx, c.To(broker))
-	if errors.Is(err, peer.ErrClosed) || errors.Is(err, peer.ErrPeerClosed) {
-		err = request.Transient(err) // The next request opens another connection.
-	}
 	if err != nil {
 		return nil, err
 	}
 	if err := c.learn(resp); err != nil {
 		return nil, err
 	}
-	v := &View{ClusterID: clusterIDOf(resp), Topics: map[string]*Topic{}}
-	for _, b := range resp.Brokers {
-		v.Brokers = append(v.Brokers, b.NodeID)
-	}
-	slices.Sort(v.Brokers)
+	v := &View{ClusterID: clusterIDOf(resp), Brokers: brokersOf(resp), Topics: map[string]*Topic{}}
 	for i := range resp.Topics {
 		if name := resp.Topics[i].Topic; name != nil && metadata.ValidateTopicName(*name) == nil {
 			v.Topics[*name] = topicOf(&resp.Topics[i])
 		}
 	}
 	return v, nil
+}
+
+// brokersOf returns the sorted ids of the brokers in a response.
+func brokersOf(resp *kmsg.MetadataResponse) (ids []int32) {
+	for _, b := range resp.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 func topicOf(answer *kmsg.MetadataResponseTopic) *Topic {

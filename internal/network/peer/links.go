@@ -107,20 +107,6 @@ func (l *Links) dial(broker int32, k *link) {
 	}
 }
 
-// Hangup closes the connection to a broker, so that the next request opens another one. It does not
-// block.
-func (l *Links) Hangup(broker int32) {
-	l.mu.Lock()
-	var conn *Conn
-	if k := l.byID[broker]; k != nil {
-		conn = k.conn
-	}
-	l.mu.Unlock()
-	if conn != nil {
-		conn.Abort()
-	}
-}
-
 // Context returns a context that ends when Close is called.
 func (l *Links) Context() context.Context { return l.ctx }
 

@@ -19,7 +19,12 @@ import (
 
 // splitSource has five brokers. The stale ones list all five, and name broker 1 as the leader of
 // orders-0. The others list only each other, and name broker 5. Each broker's log ends at its id.
-type splitSource struct{ stale []int32 }
+type splitSource struct {
+	stale []int32
+	// isGregor makes the stale brokers leave themselves out too.
+	isGregor bool
+	gone     int32 // gone is a broker that refuses connections, or 0.
+}
 
 func (s splitSource) respond(broker int32, req kmsg.Request) kmsg.Response {
 	response := req.ResponseKind()
@@ -31,7 +36,7 @@ func (s splitSource) respond(broker int32, req kmsg.Request) kmsg.Response {
 	case *kmsg.MetadataResponse:
 		isStale := slices.Contains(s.stale, broker)
 		for id := int32(1); id <= 5; id++ {
-			if isStale || !slices.Contains(s.stale, id) {
+			if isStale && !s.isGregor || !slices.Contains(s.stale, id) {
 				resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: "source", Port: id})
 			}
 		}
@@ -55,6 +60,9 @@ func (s splitSource) connect(t *testing.T) *source.Cluster {
 		Properties: func() (map[string]string, error) { return nil, nil },
 		Dial: func(_ context.Context, addr string) (net.Conn, error) {
 			broker := int32(kit.MustGet(strconv.Atoi(strings.TrimPrefix(addr, "source:"))))
+			if broker == s.gone {
+				return nil, net.ErrClosed
+			}
 			near, far := net.Pipe()
 			go serve(t, far, func(req kmsg.Request) kmsg.Response { return s.respond(broker, req) })
 			return near, nil
@@ -65,10 +73,12 @@ func (s splitSource) connect(t *testing.T) *source.Cluster {
 }
 
 func TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong(t *testing.T) {
-	for _, stale := range [][]int32{{1}, {1, 2, 3}} {
-		t.Run(fmt.Sprint(stale), func(t *testing.T) {
+	for _, s := range []splitSource{
+		{stale: []int32{1}}, {stale: []int32{1, 2, 3}}, {stale: []int32{1}, gone: 3}, {stale: []int32{1, 2, 3, 4}, isGregor: true},
+	} {
+		t.Run(fmt.Sprint(s), func(t *testing.T) {
 			kit.Bubble(t, func(t *testing.T) {
-				cluster := splitSource{stale}.connect(t)
+				cluster := s.connect(t)
 				for i := range 10 {
 					got := cluster.Locate(t.Context(), []copier.Key{{Topic: "orders"}})[0]
 					if got.Err != nil || i > 1 && got.Server != 5 {
@@ -83,7 +93,7 @@ func TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong(t *testing.T) 
 
 func TestTheEndOfALogComesFromItsNewestLeader(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		ends := kit.MustGet(splitSource{[]int32{1}}.connect(t).Ends(t.Context(), []copier.Key{{Topic: "orders"}}))
+		ends := kit.MustGet(splitSource{stale: []int32{1}}.connect(t).Ends(t.Context(), []copier.Key{{Topic: "orders"}}))
 		if ends[0].Offset != 5 || ends[0].Error != "" {
 			t.Errorf("got %+v, want the end at broker 5", ends[0])
 		}
