@@ -186,6 +186,10 @@ func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.To
 				o.say("  %s: the failover has aborted the transactions that were open at offset %d. "+
 					"The other cluster has all other records below that offset", name, theirs.Cut)
 			}
+			if only > 0 && !theirs.IsForkExact {
+				o.say("  %s: the other cluster may also lack earlier records, above all those of transactions that were open at offset %d",
+					name, shared)
+			}
 			if f.cuts[i] < shared && p.Detail.LogEnd > p.Detail.Start {
 				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed offset %d", name, shared)
 			}

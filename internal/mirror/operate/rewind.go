@@ -32,8 +32,11 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 	cuts := sharedEnds{}
 	for t, p := range mirror.Partitions(theirs) {
 		if id, isReversed := ids[t.Name]; isReversed {
+			if p.Error != "" {
+				return fmt.Errorf("the other cluster does not tell the cut of %s; repeat the command: %s", nameOf(t, p), p.Error)
+			}
 			partition := tiered.Partition{Topic: t.Name, TopicID: id, Index: p.Partition}
-			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Fork}
+			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Cut}
 		}
 	}
 	for _, broker := range v.brokers {

@@ -113,6 +113,9 @@ type RemoteRead struct {
 	MaxBytes   int
 	AtLeastOne bool // a first batch larger than MaxBytes is returned whole
 	Committed  bool // read_committed: also return the aborted transactions
+	// Spanning also returns the aborted transactions that have no record in the returned batches,
+	// but began before them and end in or after them.
+	Spanning bool
 }
 
 // RemoteRecords is the answer to a RemoteRead.

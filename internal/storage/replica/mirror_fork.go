@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Fork returns the offset from which the log of an opened topic and that of its former source may
@@ -23,7 +24,7 @@ func (p *Partition) Fork(ctx context.Context) (offset int64, isExact bool, _ err
 	if err != nil || l == nil {
 		return 0, false, err
 	}
-	offset, err = p.firstAbortedAtCut(ctx, &s)
+	offset, err = p.firstAbortedAtCut(ctx, l, &s)
 	switch {
 	case err != nil:
 		return 0, false, err
@@ -40,37 +41,45 @@ func (p *Partition) Fork(ctx context.Context) (offset int64, isExact bool, _ err
 
 // firstAbortedAtCut returns where the oldest transaction begins that was open at the cut, or the
 // cut.
-func (p *Partition) firstAbortedAtCut(ctx context.Context, s *MirrorState) (int64, error) {
+func (p *Partition) firstAbortedAtCut(ctx context.Context, l *log.Log, s *MirrorState) (int64, error) {
 	switch m := p.manager.mirroredOf(p.id); {
 	case m == nil || !m.Forced:
 		return s.Cut, nil // A promotion aborts nothing.
 	case s.Stable < s.Cut:
 		return 0, errors.New("the markers of the failover are not committed yet; repeat the command")
 	}
-	read := ReadOptions{
-		Offset: s.Cut, MaxBytes: 1, AtLeastOne: true, Committed: true, LeaderEpoch: s.LeaderEpoch, LastFetchedEpoch: NoEpoch,
+	aborted, err := p.abortedAt(ctx, l, s.Cut)
+	first := s.Cut
+	for _, txn := range aborted {
+		if txn.LastOffset >= s.Cut {
+			first = min(first, txn.FirstOffset)
+		}
 	}
+	return first, err
+}
+
+// abortedAt returns the aborted transactions that span an offset. An ordinary read would not do,
+// because it names only those that a consumer of its batches must skip.
+func (p *Partition) abortedAt(ctx context.Context, l *log.Log, offset int64) ([]logfile.AbortedTxn, error) {
+	if !isRemote(l, offset) {
+		aborted, err := l.LocalAborted(offset, offset+1)
+		if err != nil || !isRemote(l, offset) { // Local retention may have come first.
+			return aborted, err
+		}
+	}
+	tier, err := p.tier()
+	if err != nil {
+		return nil, err
+	}
+	read := log.RemoteRead{Offset: offset, Limit: l.LastStableOffset(), MaxBytes: 1, AtLeastOne: true, Committed: true, Spanning: true}
 	for {
-		res, err := OnDisk(p, func() (ReadResult, error) {
-			res, err := p.Read(read)
-			res.Slice.Close()
-			return res, err
-		})
-		if err == nil && res.Pending != nil {
-			err = log.Await(ctx, res.Pending)
+		got, err := tier.Read(l, read)
+		got.Slice.Close()
+		if err != nil || got.Pending == nil {
+			return got.Aborted, err
 		}
-		if err != nil {
-			return 0, err
+		if err := log.Await(ctx, got.Pending); err != nil {
+			return nil, err
 		}
-		if res.Pending != nil {
-			continue
-		}
-		first := s.Cut
-		for _, txn := range res.Aborted {
-			if txn.LastOffset >= s.Cut {
-				first = min(first, txn.FirstOffset)
-			}
-		}
-		return first, nil
 	}
 }

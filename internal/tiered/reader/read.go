@@ -239,9 +239,9 @@ func (s *selection) add(w *walk, header record.Batch, committed bool) {
 // positioned just after the last of them.
 func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.RemoteRecords, error) {
 	var result log.RemoteRecords
-	if selected.transactional {
+	if selected.transactional || rd.Spanning {
 		var err error
-		result.Aborted, result.Pending, err = r.abortedIn(rd, w.contents, w.next, len(selected.undecided) > 0)
+		result.Aborted, result.Pending, err = r.abortedIn(rd, w.contents, w.next, len(selected.undecided) > 0 || rd.Spanning)
 		if err != nil || result.Pending != nil {
 			return result, err
 		}

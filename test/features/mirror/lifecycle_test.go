@@ -317,24 +317,6 @@ func TestAMirrorThatGetsATopicDuringItsDeletionGoesOn(t *testing.T) {
 	target.awaitEnd("payments", 0)
 }
 
-func TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted(t *testing.T) {
-	t.Parallel()
-	source, target := following(t, "a")
-	producer := source.client(kgo.TransactionalID("payments"))
-	kit.Must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, newRecord("orders", "paid"))
-	source.produce("orders", "b")
-	target.awaitEnd("orders", 3)
-	target.run("mirror failover dr --execute")
-	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
-	source.wantRecords("orders", "0:a 1:paid 2:b")
-
-	source.run("mirror reverse dr --execute --source "+target.addr,
-		"orders-0: 3 records from offset 1 on", "that were open at offset 3", "Set 3 records aside")
-	target.produce("orders", "c")
-	source.wantRecords("orders", "0:a 2:b 4:c")
-}
-
 func TestACopyThatNoLongerMatchesIsPromotedWhole(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")

@@ -1,0 +1,63 @@
+package mirror
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// failOverInTransaction fails over while the transaction at offset 1 is open, which the source then
+// commits.
+func failOverInTransaction(t *testing.T, ofTarget ...string) (source, target *cluster) {
+	source, target = following(t, "a", ofTarget...)
+	producer := source.client(kgo.TransactionalID("payments"))
+	kit.Must(t, producer.BeginTransaction())
+	kit.Produce(t, producer, newRecord("orders", "paid"))
+	source.produce("orders", "b")
+	target.awaitEnd("orders", 3)
+	target.run("mirror failover dr --execute")
+	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	source.wantRecords("orders", "0:a 1:paid 2:b")
+	return source, target
+}
+
+func TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted(t *testing.T) {
+	t.Parallel()
+	source, target := failOverInTransaction(t)
+	source.commit("audit", "orders", 4)
+
+	t.Log("the target finds the transaction although it must first verify its transaction index")
+	node := target.brokers[0]
+	kit.Must(t, node.Stop())
+	kit.Must(t, os.Remove(filepath.Join(node.Dir, "orders-0", "gregor-txn-checksums")))
+	node.Restart(t)
+	source.await("mirror reverse dr --source " + target.addr)
+
+	source.run("mirror reverse dr --execute --source "+target.addr,
+		"orders-0: 3 records from offset 1 on", "that were open at offset 3", "Set 3 records aside")
+	source.awaitOffset("audit", "orders", 3)
+	target.produce("orders", "c")
+	source.wantRecords("orders", "0:a 2:b 4:c")
+}
+
+func TestAReverseFindsAnAbortedTransactionInTieredStorage(t *testing.T) {
+	t.Parallel()
+	source, target := failOverInTransaction(t, "remote.log.storage.url=file://"+t.TempDir(),
+		"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0", "remote.log.manager.task.interval.ms=100")
+	target.run("configs --alter --topic orders --add-config remote.storage.enable=true,local.retention.ms=1,segment.ms=1")
+	kit.Eventually(t, func() error {
+		target.produce("orders", "more")
+		var localStart int
+		output := target.run("get-offsets --topic orders --time earliest-local")
+		if _, err := fmt.Sscanf(output, "orders:0:%d", &localStart); err != nil || localStart <= 3 {
+			return fmt.Errorf("the abort marker is still on the target's disk: %s", output)
+		}
+		return nil
+	})
+	source.run("mirror reverse dr --source "+target.addr, "orders-0: 3 records from offset 1 on")
+}
