@@ -4,10 +4,12 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/auth/acl"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // applyMirrorSettings validates a change of broker settings as far as it concerns mirrors. named
@@ -123,6 +125,26 @@ func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError
 func (m *machine) isMirroredACL(r *metadata.AccessControlEntryRecord) bool {
 	names := metadata.MirrorNames(m.hard.image.Config(metadata.BrokerConfig, ""))
 	return slices.ContainsFunc(names, func(name string) bool { return r.ID == metadata.MirroredACLID(name, r) })
+}
+
+// revokeCopiedPermissions returns the records that remove the copied ALLOW entries of a topic that
+// is deleted before it was opened. They would open a later topic of this cluster's own, and nobody
+// would revoke them. The denials stay, because the topic may come back from the trash.
+func (m *machine) revokeCopiedPermissions(topic string) (records []metadata.Record) {
+	mirrored := m.hard.image.Mirrored(topic)
+	if !mirrored.IsClosed() {
+		return nil
+	}
+	permissions := acl.Filter{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: &topic, PatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAllow,
+	}
+	for _, r := range m.hard.acls.Select(&permissions) {
+		if r.ID == metadata.MirroredACLID(mirrored.Mirror, r) {
+			records = append(records, &metadata.RemoveAccessControlEntryRecord{ID: r.ID})
+		}
+	}
+	return records
 }
 
 // leaveProducerIDs moves the cluster's producer ids far away from those of any source, once in a

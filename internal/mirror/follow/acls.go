@@ -3,11 +3,9 @@ package follow
 import (
 	"context"
 	"errors"
-	"iter"
 	"slices"
 
 	"gregor/internal/base/words"
-	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
@@ -64,53 +62,29 @@ func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet) bool {
 	if theirs == nil {
 		return true
 	}
-	wanted := orphanedACLs(r.mirror.Name, r.target.Image())
+	wanted := map[resource][]entry{}
 	for _, t := range slices.Concat(r.added, r.following) {
 		at := resource{kmsg.ACLResourceTypeTopic, t.Name}
 		wanted[at] = theirs.of(at)
 	}
-	err := r.applyACLs(ctx, compareACLs(r.mirror.Name, r.target.Image().ACLs(), wanted))
+	image := r.target.Image()
+	for name := range r.awaited {
+		// The copy will not come: the source has deleted the topic, or a client has taken the name
+		// here.
+		if _, isWanted := wanted[resource{kmsg.ACLResourceTypeTopic, name}]; !isWanted && image.Mirrored(name) == nil {
+			wanted[resource{kmsg.ACLResourceTypeTopic, name}] = nil
+		}
+	}
+	err := r.applyACLs(ctx, compareACLs(r.mirror.Name, image.ACLs(), wanted))
 	if err != nil {
 		r.fail("ACLs cannot be changed here, so no topic is created either: %v", err)
+	} else {
+		clear(r.awaited)
+	}
+	for _, t := range r.added {
+		r.awaited[t.Name] = true
 	}
 	return err == nil
-}
-
-// orphanedACLs returns what stays of the copied ACLs for the names that have no mirrored topic. The
-// permissions go, because they would open a topic of this cluster's own that takes the name, and
-// nobody would revoke them. The denials stay while a topic has the name. All stay for a copy in the
-// trash, which may come back.
-func orphanedACLs(mirrorName string, image *metadata.Image) map[resource][]entry {
-	inTrash := map[string]bool{}
-	for t := range image.Trash() {
-		inTrash[t.Name] = inTrash[t.Name] || t.Settings[config.MirrorKey] != ""
-	}
-	staying := map[resource][]entry{}
-	for e := range copiesOf(mirrorName, image, kmsg.ACLResourceTypeTopic) {
-		exists := image.Topic(e.ResourceName) != nil
-		if image.Config(metadata.TopicConfig, e.ResourceName)[config.MirrorKey] != "" || !exists && inTrash[e.ResourceName] {
-			continue
-		}
-		kept := staying[resourceOf(e)]
-		if exists && kmsg.ACLPermissionType(e.PermissionType) == kmsg.ACLPermissionTypeDeny {
-			kept = append(kept, e)
-		}
-		staying[resourceOf(e)] = kept
-	}
-	return staying
-}
-
-// copiesOf yields the ACLs that a mirror has created for one kind of resource.
-func copiesOf(mirrorName string, image *metadata.Image, kind kmsg.ACLResourceType) iter.Seq[entry] {
-	return func(yield func(entry) bool) {
-		for own := range image.ACLs() {
-			e := *own
-			e.ID = metadata.UUID{}
-			if resourceOf(e).kind == kind && own.ID == metadata.MirroredACLID(mirrorName, &e) && !yield(e) {
-				return
-			}
-		}
-	}
 }
 
 // copyGroupACLs copies the ACLs of the groups, except for those that clients use here. Otherwise a
@@ -149,13 +123,16 @@ func (r *round) wantedGroupACLs(theirs *aclSet, groups []source.Group) map[resou
 	wanted := map[resource][]entry{}
 	// A group that the source no longer lists keeps the copies that are still true, and gets no
 	// more.
-	for e := range copiesOf(r.mirror.Name, r.target.Image(), kmsg.ACLResourceTypeGroup) {
-		at := resourceOf(e)
-		kept := wanted[at]
-		if slices.Contains(theirs.of(at), e) {
-			kept = append(kept, e)
+	for own := range r.target.Image().ACLs() {
+		e := *own
+		e.ID = metadata.UUID{}
+		if at := resourceOf(e); at.kind == kmsg.ACLResourceTypeGroup && own.ID == metadata.MirroredACLID(r.mirror.Name, &e) {
+			kept := wanted[at]
+			if slices.Contains(theirs.of(at), e) {
+				kept = append(kept, e)
+			}
+			wanted[at] = kept
 		}
-		wanted[at] = kept
 	}
 	for _, g := range groups {
 		at := resource{kmsg.ACLResourceTypeGroup, g.Name}

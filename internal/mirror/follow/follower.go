@@ -64,6 +64,7 @@ type Follower struct {
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
 	settingsNotes  map[string]string
 	committed      map[string]copiedGroup
+	awaited        map[string]bool // awaited has the topics that have got their ACLs, but no copy yet.
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
 }
@@ -72,7 +73,7 @@ type Follower struct {
 func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[string]string) (*Follower, error) {
 	f := &Follower{
 		target: target, source: from, mirror: m,
-		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{},
+		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}, awaited: map[string]bool{},
 	}
 	topics, err := pattern.ParseStored(m.Topics)
 	if err != nil {

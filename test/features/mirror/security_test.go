@@ -183,7 +183,7 @@ func TestCopiedACLsGoWithTheirTopicUnlessAnOperatorHasAddedThem(t *testing.T) {
 	own := kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("orders").Operations(kadm.OpWrite)
 	kit.Must(t, kit.MustGet(target.admin().CreateACLs(kit.Context(t), own.ResourcePatternType(kadm.ACLPatternLiteral)))[0].Err)
 
-	source.run("topics --delete --topic orders")
+	target.run("mirror pause dr")
 	target.run("topics --delete --topic orders")
 	kit.Eventually(t, func() error {
 		if listed := target.run("acls --list --topic orders", "WRITE"); strings.Contains(listed, "READ") {
@@ -191,4 +191,18 @@ func TestCopiedACLsGoWithTheirTopicUnlessAnOperatorHasAddedThem(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestTheACLsOfAnOpenTopicOutliveIt(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, _ := startSecured(t)
+	source.run("topics --create --topic orders")
+	source.grant("--topic orders --operation Write")
+	target.follow(source)
+	target.run("mirror failover dr --topics orders --execute")
+	target.run("mirror update dr --topics payments")
+	target.run("topics --delete --topic orders")
+	target.run("mirror create dr --topics payments --groups .* --source " + source.addr) // That waits for a round.
+	target.run("acls --list --topic orders", "User:alice")
 }

@@ -109,10 +109,38 @@ var mirrors = []mutation{{
 }, {
 	name: "a topic of the target keeps copied permissions",
 	file: "mirror/follow/acls.go",
-	old:  "exists && kmsg.ACLPermissionType(e.PermissionType) == kmsg.ACLPermissionTypeDeny",
-	new:  "exists",
+	old:  "!isWanted && image.Mirrored(name) == nil",
+	new:  "!isWanted && false",
 	pkg:  "test/features/mirror",
 	test: "TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs",
+}, {
+	name: "copied permissions outlive their copy",
+	file: "controller/mirror.go",
+	old:  "r.ID == metadata.MirroredACLID(mirrored.Mirror, r)",
+	new:  "false",
+	pkg:  "test/features/mirror",
+	test: "TestCopiedACLsGoWithTheirTopicUnlessAnOperatorHasAddedThem",
+}, {
+	name: "the deletion of an open topic removes its ACLs",
+	file: "controller/mirror.go",
+	old:  "if !mirrored.IsClosed() {",
+	new:  "if mirrored == nil {",
+	pkg:  "test/features/mirror",
+	test: "TestTheACLsOfAnOpenTopicOutliveIt",
+}, {
+	name: "a reverse moves groups back to an aborted transaction",
+	file: "mirror/operate/rewind.go",
+	old:  "p.Detail.Cut",
+	new:  "p.Detail.Fork",
+	pkg:  "test/features/mirror",
+	test: "TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted",
+}, {
+	name: "a reverse misses an aborted transaction in tiered storage",
+	file: "storage/replica/mirror_fork.go",
+	old:  "Spanning: true",
+	new:  "Spanning: false",
+	pkg:  "test/features/mirror",
+	test: "TestAReverseFindsAnAbortedTransactionInTieredStorage",
 }, {
 	name: "an operator's ACL counts as a copy",
 	file: "controller/acls.go",
@@ -206,9 +234,9 @@ var mirrors = []mutation{{
 	test: "TestNewRecordsPassABacklogUnderARateLimitAfterABurst",
 }, {
 	name: "a broker that is cut off stays the usual one",
-	file: "mirror/source/witness.go",
-	old:  "c.usual = addr",
-	new:  "_ = addr",
+	file: "mirror/source/informant.go",
+	old:  "in.id = witness",
+	new:  "_ = witness",
 	pkg:  "internal/mirror/source",
 	test: "TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong",
 }, {
