@@ -36,7 +36,9 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 				return fmt.Errorf("the other cluster does not tell the cut of %s; repeat the command: %s", nameOf(t, p), p.Error)
 			}
 			partition := tiered.Partition{Topic: t.Name, TopicID: id, Index: p.Partition}
-			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Cut}
+			// The records between the fork and the cut come back, but a failover here could come
+			// first.
+			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Fork}
 		}
 	}
 	for _, broker := range v.brokers {

@@ -40,7 +40,7 @@ func TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted(t *tes
 
 	source.run("mirror reverse dr --execute --source "+target.addr,
 		"orders-0: 3 records from offset 1 on", "that were open at offset 3", "Set 3 records aside")
-	source.awaitOffset("audit", "orders", 3)
+	source.awaitOffset("audit", "orders", 1)
 	target.produce("orders", "c")
 	source.wantRecords("orders", "0:a 2:b 4:c")
 }

@@ -128,10 +128,10 @@ var mirrors = []mutation{{
 	pkg:  "test/features/mirror",
 	test: "TestTheACLsOfAnOpenTopicOutliveIt",
 }, {
-	name: "a reverse moves groups back to an aborted transaction",
+	name: "a reverse leaves a group beyond the end of the log",
 	file: "mirror/operate/rewind.go",
-	old:  "p.Detail.Cut",
-	new:  "p.Detail.Fork",
+	old:  "p.Detail.Fork",
+	new:  "p.Detail.Cut",
 	pkg:  "test/features/mirror",
 	test: "TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted",
 }, {
