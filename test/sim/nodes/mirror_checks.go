@@ -132,7 +132,7 @@ func (w *mirrorWorld) checkPositions() {
 func (l replicaLog) end() (end int64) {
 	for _, file := range subdirectories(l.machine.disk, l.dir) {
 		var base int64
-		if _, err := fmt.Sscanf(path.Base(file), "%d.log", &base); err == nil {
+		if _, err := fmt.Sscanf(path.Base(file), "%d.log", &base); err == nil && path.Ext(file) == ".log" {
 			end = max(end, base)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -196,9 +197,18 @@ func (w *mirrorWorld) pauseAndResume() {
 	before := w.target.fileEnds(w.partitions())
 	w.live()
 	w.pause(time.Second)
-	for name, end := range w.target.fileEnds(w.partitions()) {
-		if was, found := before[name]; found && end > was {
-			w.fail("a paused mirror copies: %v has grown from offset %d to %d", name, was, end)
+	image := w.target.image()
+	for _, name := range w.partitions() {
+		was, found := before[name]
+		if !found {
+			continue
+		}
+		for _, l := range w.target.replicaLogs(image.Topic(name.topic), name.index) {
+			// A former leader that is cut off cannot know of the pause. It commits nothing, and
+			// truncates its log when it is back.
+			if l.end() > was && slices.Contains(image.Partition(name.topic, name.index).ISR, l.machine.id) {
+				w.fail("a paused mirror copies: %v has grown from offset %d to %d", name, was, l.end())
+			}
 		}
 	}
 	w.resumeMirror()

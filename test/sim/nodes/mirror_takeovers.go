@@ -217,7 +217,12 @@ func (w *mirrorWorld) reverse() {
 	firstLine := w.history.end()
 	before := s.setAsideDirs()
 	deleted := w.deleteIrreversible()
-	output := w.run(w.reverseCommand(true))
+	command := w.reverseCommand(true)
+	if w.isTiered {
+		// A segment may reach the store between the plan and the command, which must then refuse.
+		command.meanwhile = func() { deleted = append(deleted, w.deleteIrreversible()...) }
+	}
+	output := w.run(command)
 	w.await("a reversed topic does not follow", func() error {
 		for _, t := range w.topics {
 			if !s.image().Mirrored(t.name).Follows() {
