@@ -79,6 +79,9 @@ type Options struct {
 	// progress. A truncation calls it, with the log locked, after lowering these offsets and before
 	// changing any file. It may be nil.
 	Lowered func(l *Log) error
+	// StartLowered must make the checkpoint of the log start offset durable. A truncation calls it,
+	// with the log locked, after it has lowered that offset. It may be nil.
+	StartLowered func() error
 
 	// Failed is called once, when an I/O error takes the log offline.
 	Failed func(l *Log, err error)

@@ -40,7 +40,20 @@ func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error
 		// records fetched next may belong to an older epoch.
 		return l.writeFailed(l.epochs.truncateFromEnd(l.next))
 	}
-	return remove(*l.segments.Load())
+	start := l.start.Load()
+	if err := remove(*l.segments.Load()); err != nil {
+		return err
+	}
+	return l.saveStartBelow(start)
+}
+
+// saveStartBelow makes the log start offset durable if a truncation has lowered it. After a power
+// failure, the old start would hide the records that are appended next. mu is held.
+func (l *Log) saveStartBelow(old int64) error {
+	if l.start.Load() >= old || l.o.StartLowered == nil {
+		return nil
+	}
+	return l.truncateFailed(l.o.StartLowered())
 }
 
 func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
@@ -218,7 +231,11 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: cannot start %s at %d", ErrOffsetOutOfRange, l.dir, offset)
 	}
-	return l.restartAt(offset, l.dropSegments)
+	start := l.start.Load()
+	if err := l.restartAt(offset, l.dropSegments); err != nil {
+		return err
+	}
+	return l.saveStartBelow(start)
 }
 
 // restartAt removes all segments by calling drop, and continues with an empty segment at offset. mu

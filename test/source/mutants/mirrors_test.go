@@ -142,6 +142,13 @@ var mirrors = []mutation{{
 	pkg:  "test/features/mirror",
 	test: "TestAReverseFindsAnAbortedTransactionInTieredStorage",
 }, {
+	name: "a start that a reverse has lowered is not saved",
+	file: "storage/log/truncate.go",
+	old:  "l.start.Load() >= old ||",
+	new:  "true ||",
+	pkg:  "internal/storage/log/logdirs",
+	test: "TestAStartThatATruncationHasLoweredOutlastsAPowerFailure",
+}, {
 	name: "an operator's ACL counts as a copy",
 	file: "controller/acls.go",
 	old:  `(mirror != "" || !m.isMirroredACL(old))`,

@@ -74,6 +74,27 @@ func TestNewReplicaSkipsAheadWithoutASync(t *testing.T) {
 	}
 }
 
+func TestAStartThatATruncationHasLoweredOutlastsAPowerFailure(t *testing.T) {
+	for name, truncate := range map[string]func(*log.Log, int64) error{
+		"to an offset": (*log.Log).TruncateTo, "fully": (*log.Log).TruncateFullyAndStartAt,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newSteppedFixture(t)
+			d := f.open()
+			l := f.committed(d, "/a", 0, "a", "b", "c")
+			kit.MustGet(l.RaiseStart(2))
+			f.must(l.Flush(3))
+			f.must(l.Maintenance().SaveEpochs())
+			f.must(d.Checkpoint())
+			f.must(truncate(l, 0))
+			f.powerFails()
+			if l := f.open().Get("t", 0); l.StartOffset() != 0 || l.EndOffset() != 0 {
+				t.Errorf("the log has the offsets from %d to %d, want an empty log at 0", l.StartOffset(), l.EndOffset())
+			}
+		})
+	}
+}
+
 func TestTruncationsShareTheWritesOfTheCheckpoint(t *testing.T) {
 	f := newSteppedFixture(t)
 	f.o.Paths = []string{"/a"}
