@@ -230,8 +230,12 @@ func (w *mirrorWorld) compareReplicas(t *topic, name partitionName, end int64) e
 		w.fail("the target has deleted records: %v starts at offset %d, and at the source at %d", name, start, sourceStart)
 	}
 	image := w.target.image()
-	for _, l := range w.target.replicaLogs(image.Topic(t.name), name.index) {
-		if !slices.Contains(image.Partition(t.name, name.index).Replicas, l.machine.id) {
+	logs := w.target.replicaLogs(image.Topic(t.name), name.index)
+	for _, l := range logs {
+		// A full disk can leave a log without any segment. The broker then creates the log again,
+		// perhaps on its other disk, and sets the empty directory aside at its next start.
+		hasOther := slices.ContainsFunc(logs, func(other replicaLog) bool { return other.machine == l.machine && other.dir != l.dir })
+		if !slices.Contains(image.Partition(t.name, name.index).Replicas, l.machine.id) || hasOther && l.end() == 0 {
 			continue
 		}
 		if l.end() < end {

@@ -43,11 +43,18 @@ func (w *mirrorWorld) promote() {
 	}
 	w.run(c)
 	w.endAllFaults()
-	if cuts := w.awaitCuts(); !maps.Equal(cuts, ends) {
+	// A request that a fault has delayed may have reached the source after its end was read. The
+	// checks below compare such a batch like the others.
+	cuts := w.awaitCuts()
+	if !maps.EqualFunc(cuts, ends, func(cut, end int64) bool { return cut >= end }) {
 		w.fail("a promotion has lost records: the target has them up to %v, and the source up to %v", cuts, ends)
 	}
+	ends = cuts
 	w.target.awaitHealth()
 	w.source.awaitHealth()
+	for _, name := range w.partitions() {
+		w.source.observeToEnd(name)
+	}
 	if err := w.comparePositions(); err != nil {
 		w.fail("a promotion has lost offsets: %v", err)
 	}
