@@ -158,11 +158,11 @@ func (r *round) survey(ctx context.Context) bool {
 		t := r.view.Topics[name]
 		own := image.Mirrored(name)
 		isOurs := own != nil && own.Mirror == r.mirror.Name
+		// A copy whose name no longer matches still gets the source's records, so it needs the
+		// partitions, the settings and the offsets too.
+		isWanted := isOurs || r.topics.Matches(name)
 		switch {
-		case t.IsInternal:
-		case !isOurs && !r.topics.Matches(name):
-			// A copy whose name no longer matches is not skipped. It still gets the source's
-			// records, so it needs the partitions, the settings and the offsets too.
+		case t.IsInternal || !isWanted:
 		case image.Topic(name) == nil && t.Err == nil:
 			r.added = append(r.added, t)
 		case image.Topic(name) == nil:

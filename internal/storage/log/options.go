@@ -75,13 +75,10 @@ type Options struct {
 	// disk. It may be nil.
 	SlowRoll func(timestampMs int64)
 
-	// Lowered must ensure that no durable checkpoint exceeds the log's recovery point or compaction
-	// progress. A truncation calls it, with the log locked, after lowering these offsets and before
-	// changing any file. It may be nil.
+	// Lowered must ensure that no durable checkpoint exceeds the log's recovery point, compaction
+	// progress or start offset. A truncation calls it twice, with the log locked: before it changes
+	// any file, for the first two offsets, and at its end, for the start offset. It may be nil.
 	Lowered func(l *Log) error
-	// StartLowered must make the checkpoint of the log start offset durable. A truncation calls it,
-	// with the log locked, after it has lowered that offset. It may be nil.
-	StartLowered func() error
 
 	// Failed is called once, when an I/O error takes the log offline.
 	Failed func(l *Log, err error)

@@ -40,20 +40,22 @@ func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error
 		// records fetched next may belong to an older epoch.
 		return l.writeFailed(l.epochs.truncateFromEnd(l.next))
 	}
-	start := l.start.Load()
 	if err := remove(*l.segments.Load()); err != nil {
 		return err
 	}
-	return l.saveStartBelow(start)
+	return l.saveLoweredStart()
 }
 
-// saveStartBelow makes the log start offset durable if a truncation has lowered it. After a power
-// failure, the old start would hide the records that are appended next. mu is held.
-func (l *Log) saveStartBelow(old int64) error {
-	if l.start.Load() >= old || l.o.StartLowered == nil {
+// saveLoweredStart makes the log start offset durable if a truncation has lowered it. After a power
+// failure, the old start would hide the records that are appended next. For that reason even a
+// temporary error takes the log offline, until it is opened again. mu is held.
+func (l *Log) saveLoweredStart() error { return l.truncateFailed(l.lowerCheckpoints()) }
+
+func (l *Log) lowerCheckpoints() error {
+	if l.o.Lowered == nil {
 		return nil
 	}
-	return l.truncateFailed(l.o.StartLowered())
+	return l.o.Lowered(l)
 }
 
 func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
@@ -175,10 +177,7 @@ func (l *Log) lowerPoint(end int64) error {
 	if l.compactedTo.Load() > end {
 		l.compactedTo.Store(end)
 	}
-	if l.o.Lowered != nil {
-		return l.o.Lowered(l)
-	}
-	return nil
+	return l.lowerCheckpoints()
 }
 
 // lowerEnd sets the log end offset, and caps the high watermark and the other offsets in memory at
@@ -231,11 +230,10 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: cannot start %s at %d", ErrOffsetOutOfRange, l.dir, offset)
 	}
-	start := l.start.Load()
 	if err := l.restartAt(offset, l.dropSegments); err != nil {
 		return err
 	}
-	return l.saveStartBelow(start)
+	return l.saveLoweredStart()
 }
 
 // restartAt removes all segments by calling drop, and continues with an empty segment at offset. mu

@@ -36,7 +36,7 @@ var durability = []mutation{
 		"m.Encode(time.Now()), vfs.Synced)", "m.Encode(time.Now()), vfs.Unsynced)",
 		"internal/storage/log", "TestFormatSurvivesPowerFailure"},
 	{"do not lower the checkpoint before a truncation", "storage/log/truncate.go",
-		"if l.o.Lowered != nil {", "if false {",
+		"\treturn l.lowerCheckpoints()", "\treturn nil",
 		"internal/storage/log/logdirs", "TestHistories"},
 	{"overlook a checkpoint that is being written during a truncation", "storage/log/logdirs/checkpoint_lowered.go",
 		"highest[name] = max(highest[name], offset)", "highest[name] = min(highest[name], offset)",

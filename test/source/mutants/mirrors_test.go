@@ -74,8 +74,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a copy that no longer matches gets only records",
 	file: "mirror/follow/follower.go",
-	old:  "!isOurs && !r.topics.Matches(name)",
-	new:  "!r.topics.Matches(name)",
+	old:  "isOurs || r.topics.Matches(name)",
+	new:  "r.topics.Matches(name)",
 	pkg:  "test/features/mirror",
 	test: "TestACopyThatNoLongerMatchesIsPromotedWhole",
 }, {
@@ -144,10 +144,17 @@ var mirrors = []mutation{{
 }, {
 	name: "a start that a reverse has lowered is not saved",
 	file: "storage/log/truncate.go",
-	old:  "l.start.Load() >= old ||",
-	new:  "true ||",
+	old:  "return l.truncateFailed(l.lowerCheckpoints())",
+	new:  "return nil",
 	pkg:  "internal/storage/log/logdirs",
 	test: "TestAStartThatATruncationHasLoweredOutlastsAPowerFailure",
+}, {
+	name: "a log is opened again before its lowered start is saved",
+	file: "storage/log/logdirs/checkpoint_lowered.go",
+	old:  "!b.offsetsFromMemory ||",
+	new:  "true ||",
+	pkg:  "internal/storage/log/logdirs",
+	test: "TestALogWhoseLoweredStartIsNotSavedStaysClosedUntilItIs",
 }, {
 	name: "an operator's ACL counts as a copy",
 	file: "controller/acls.go",

@@ -2,6 +2,7 @@ package logdirs
 
 import (
 	"maps"
+	"slices"
 	"sync"
 
 	"gregor/internal/protocol/ident"
@@ -16,9 +17,12 @@ import (
 //
 // Otherwise the checkpoint is rewritten. Each write has the offsets of all logs of the directory,
 // so all truncations that have waited for one write share the next.
+//
+// A truncation below the log start offset lowers that offset too. Its checkpoint is rewritten after
+// the records are gone, so that a crash in between does not bring deleted records back.
 
 // loweredKinds are the checkpoints whose offsets a truncation can lower.
-var loweredKinds = [...]logfile.CheckpointKind{logfile.RecoveryPointCheckpoint, logfile.CleanerCheckpoint}
+var loweredKinds = [...]logfile.CheckpointKind{logfile.RecoveryPointCheckpoint, logfile.CleanerCheckpoint, logfile.LogStartCheckpoint}
 
 // checkpointBounds holds the highest entries that a start after a crash could find in the
 // checkpoint files of loweredKinds.
@@ -48,7 +52,7 @@ func (b *checkpointBounds) beginWrite(kind logfile.CheckpointKind, collect func(
 
 // setDurable records the durable content of a checkpoint file.
 func (b *checkpointBounds) setDurable(kind logfile.CheckpointKind, entries logfile.OffsetCheckpoint) {
-	if kind != logfile.RecoveryPointCheckpoint && kind != logfile.CleanerCheckpoint {
+	if !slices.Contains(loweredKinds[:], kind) {
 		return
 	}
 	b.mu.Lock()
@@ -75,6 +79,9 @@ func (d *Dirs) checkpointLowered(dir *logDir, l *log.Log) error {
 
 func (d *Dirs) lowerCheckpoint(dir *logDir, kind logfile.CheckpointKind, l *log.Log) error {
 	offset := l.Maintenance().CheckpointOffset(kind)
+	if kind == logfile.LogStartCheckpoint {
+		offset = l.StartOffset() // The next entry may be lower, but any up to the start is right.
+	}
 	if !dir.bounds.mayExceed(kind, l.Name(), offset) {
 		return nil
 	}
@@ -85,4 +92,14 @@ func (d *Dirs) lowerCheckpoint(dir *logDir, kind logfile.CheckpointKind, l *log.
 		return nil
 	}
 	return d.writeCheckpointLocked(dir, kind)
+}
+
+// checkpointStartOfFailed saves the start offset of a failed log, if the checkpoint may have a
+// higher one. The log may have failed in the truncation that lowered the offset.
+func (d *Dirs) checkpointStartOfFailed(key ident.TopicPartition, b brokenLog) error {
+	const kind = logfile.LogStartCheckpoint
+	if !b.offsetsFromMemory || !b.dir.bounds.mayExceed(kind, key, b.offsets[kind]) {
+		return nil
+	}
+	return d.rewriteCheckpoints(b.dir)
 }

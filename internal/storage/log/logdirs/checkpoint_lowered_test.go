@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -80,18 +81,50 @@ func TestAStartThatATruncationHasLoweredOutlastsAPowerFailure(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newSteppedFixture(t)
-			d := f.open()
-			l := f.committed(d, "/a", 0, "a", "b", "c")
-			kit.MustGet(l.RaiseStart(2))
-			f.must(l.Flush(3))
-			f.must(l.Maintenance().SaveEpochs())
-			f.must(d.Checkpoint())
-			f.must(truncate(l, 0))
-			f.powerFails()
-			if l := f.open().Get("t", 0); l.StartOffset() != 0 || l.EndOffset() != 0 {
-				t.Errorf("the log has the offsets from %d to %d, want an empty log at 0", l.StartOffset(), l.EndOffset())
-			}
+			f.must(truncate(f.startingAtTwo(f.open()), 0))
+			f.wantEmptyAfterPowerFailure()
 		})
+	}
+}
+
+func TestALogWhoseLoweredStartIsNotSavedStaysClosedUntilItIs(t *testing.T) {
+	f := newSteppedFixture(t)
+	hook := f.refusing()
+	d := f.open()
+	l := f.startingAtTwo(d)
+	*hook = func(op vfs.Op, name string) error {
+		if op == vfs.OpSync && strings.Contains(name, logfile.LogStartCheckpointFile) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	if err := l.TruncateTo(0); err == nil || l.Err() == nil {
+		t.Fatalf("the truncation returns %v, and the log stays in use", err)
+	}
+	if _, err := d.Reopen("t", 0); err == nil {
+		t.Error("the log opens while the checkpoint has its old start")
+	}
+	*hook = func(vfs.Op, string) error { return nil }
+	kit.MustGet(d.Reopen("t", 0))
+	f.wantAllOnline(d)
+	f.wantEmptyAfterPowerFailure()
+}
+
+// startingAtTwo returns a log with three records, whose durable start offset is 2.
+func (f *dirsFixture) startingAtTwo(d *Dirs) *log.Log {
+	l := f.committed(d, "/a", 0, "a", "b", "c")
+	kit.MustGet(l.RaiseStart(2))
+	f.must(l.Flush(3))
+	f.must(l.Maintenance().SaveEpochs())
+	f.must(d.Checkpoint())
+	return l
+}
+
+func (f *dirsFixture) wantEmptyAfterPowerFailure() {
+	f.t.Helper()
+	f.powerFails()
+	if l := f.open().Get("t", 0); l.StartOffset() != 0 || l.EndOffset() != 0 {
+		f.t.Errorf("the log has the offsets from %d to %d, want an empty log at 0", l.StartOffset(), l.EndOffset())
 	}
 }
 

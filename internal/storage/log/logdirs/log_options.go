@@ -7,7 +7,6 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/log/logfile"
 )
 
 // options returns the options with which a log in dir is opened or created.
@@ -37,7 +36,6 @@ func (d *Dirs) callbacksOf(dir *logDir) log.Options {
 		Flusher:       func(l *log.Log, offset int64) { d.background.flushSoon(dir, l, offset) },
 		SlowRoll:      func(timestampMs int64) { d.background.prepareRollsSoon(dir, timestampMs) },
 		Lowered:       func(l *log.Log) error { return d.checkpointLowered(dir, l) },
-		StartLowered:  func() error { return d.writeCheckpoint(dir, logfile.LogStartCheckpoint) },
 		Full:          func(_ *log.Log, err error) { d.logDiskFull(dir, err) },
 		Damaged:       d.noteDamaged,
 		FoundLoss:     func() { dir.lastRunFile.setSince(-1) },

@@ -64,6 +64,9 @@ func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := d.checkpointStartOfFailed(key, b); err != nil {
+		return nil, err
+	}
 	l, err := d.openWith(key, b)
 	if err == nil {
 		err = l.Maintenance().SyncRecovered()
