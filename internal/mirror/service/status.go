@@ -1,7 +1,6 @@
 package service
 
 import (
-	"context"
 	"fmt"
 	"iter"
 	"maps"
@@ -205,31 +204,4 @@ func errorOf(progress *copier.Progress, state *replica.MirrorState) string {
 			"so read_committed consumers stop there. Delete the topic here, and it is copied anew", state.Stable)
 	}
 	return ""
-}
-
-// logs describes the named topics for a reverse, as the topics of a mirror without a name.
-func (s *Service) logs(ctx context.Context, names []string) mirror.Answer {
-	image := s.o.Target.Image()
-	var all mirror.Mirror
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		t := image.Topic(name)
-		if t == nil {
-			continue
-		}
-		mirrored := image.Mirrored(name)
-		status := s.topicStatus(image, &all.Mirror, t, mirrored, nil)
-		for i := range status.Partitions {
-			at := &status.Partitions[i]
-			at.Error = ""
-			p, err := s.o.Replicas.PartitionByID(t.ID, at.Partition)
-			if err == nil && mirrored != nil && !mirrored.IsClosed() {
-				at.Detail.Fork, at.Detail.IsForkExact, err = p.Fork(ctx)
-			}
-			if err != nil {
-				at.Error = err.Error()
-			}
-		}
-		all.Topics = append(all.Topics, status)
-	}
-	return mirror.Answer{Offset: image.Offset(), Responsible: responsibleIn(image), Mirrors: []mirror.Mirror{all}}
 }

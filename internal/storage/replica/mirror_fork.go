@@ -62,7 +62,7 @@ func (p *Partition) firstAbortedAtCut(ctx context.Context, l *log.Log, s *Mirror
 // because it names only those that a consumer of its batches must skip.
 func (p *Partition) abortedAt(ctx context.Context, l *log.Log, offset int64) ([]logfile.AbortedTxn, error) {
 	if !isRemote(l, offset) {
-		aborted, err := l.LocalAborted(offset, offset+1)
+		aborted, err := OnDisk(p, func() ([]logfile.AbortedTxn, error) { return l.LocalAborted(offset, offset+1) })
 		if err != nil || !isRemote(l, offset) { // Local retention may have come first.
 			return aborted, err
 		}
