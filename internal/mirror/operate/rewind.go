@@ -13,10 +13,10 @@ import (
 	"gregor/internal/tiered/admin"
 )
 
-// sharedEnds has the offset up to which both clusters have the same records.
-type sharedEnds map[ident.TopicPartition]admin.GroupOffset
+// forkOffsets has the fork of each partition. Up to there both clusters have the same records.
+type forkOffsets map[ident.TopicPartition]admin.GroupOffset
 
-// rewindGroups moves the offsets that lie beyond a cut back to it. A group that the other cluster
+// rewindGroups moves the offsets that lie beyond a fork back to it. A group that the other cluster
 // does not have would otherwise skip the records that take the place of those set aside. theirs are
 // the topics of the other cluster.
 func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs []mirror.Topic) error {
@@ -29,7 +29,7 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 		ids[t.Name] = ident.UUID(t.ID)
 		q.TopicNames[ident.UUID(t.ID)] = t.Name
 	}
-	cuts := sharedEnds{}
+	forks := forkOffsets{}
 	for t, p := range mirror.Partitions(theirs) {
 		if id, isReversed := ids[t.Name]; isReversed {
 			if p.Error != "" {
@@ -38,7 +38,7 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 			partition := tiered.Partition{Topic: t.Name, TopicID: id, Index: p.Partition}
 			// The records between the fork and the cut come back, but a failover here could come
 			// first.
-			cuts[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Fork}
+			forks[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Fork}
 		}
 	}
 	for _, broker := range v.brokers {
@@ -47,12 +47,12 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 			return err
 		}
 		for _, g := range groups {
-			err := cmp.Or(g.Err, o.rewind(ctx, v.Name, g, cuts))
+			err := cmp.Or(g.Err, o.rewind(ctx, v.Name, g, forks))
 			if errors.Is(err, admin.ErrGroupActive) {
 				o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.",
 					g.Name)
 			} else if err != nil {
-				return fmt.Errorf("the offsets of group %q cannot be moved back to the cut; repeat the command: %w", g.Name, err)
+				return fmt.Errorf("the offsets of group %q cannot be moved back; repeat the command: %w", g.Name, err)
 			}
 		}
 	}
@@ -61,12 +61,12 @@ func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs [
 
 // rewind commits in the name of the mirror. After an ordinary commit the group would count as used
 // here, and its offsets would not be copied any more.
-func (o *Operator) rewind(ctx context.Context, name string, g source.Group, cuts sharedEnds) error {
+func (o *Operator) rewind(ctx context.Context, name string, g source.Group, forks forkOffsets) error {
 	var offsets []admin.GroupOffset
 	for _, c := range g.Offsets {
-		if cut, found := cuts[c.TopicPartition]; found && c.Offset > cut.Offset {
-			cut.Metadata = c.Metadata
-			offsets = append(offsets, cut)
+		if fork, found := forks[c.TopicPartition]; found && c.Offset > fork.Offset {
+			fork.Metadata = c.Metadata
+			offsets = append(offsets, fork)
 		}
 	}
 	switch {

@@ -57,7 +57,8 @@ type Cluster struct {
 	mu    sync.Mutex
 	login *credentials // login is nil until the first connection, and after a failed one.
 	addrs map[int32]string
-	// usual is the address that has last answered for any broker.
+	// usual is the address that has last answered for any broker. It is tried first, so that a new
+	// connection does not wait for the same dead bootstrap addresses again.
 	usual string
 }
 
