@@ -46,7 +46,7 @@ func (w *mirrorWorld) promote() {
 	// A request that a fault has delayed may have reached the source after its end was read. The
 	// checks below compare such a batch like the others.
 	cuts := w.awaitCuts()
-	if !maps.EqualFunc(cuts, ends, func(cut, end int64) bool { return cut >= end }) {
+	if !maps.EqualFunc(cuts, ends, func(cut, end int64) bool { return cut == end || cut > end && w.faultCount > 0 }) {
 		w.fail("a promotion has lost records: the target has them up to %v, and the source up to %v", cuts, ends)
 	}
 	ends = cuts
