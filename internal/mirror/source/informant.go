@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -12,8 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// witnessEvery is the least time between two checks of the informant.
-const witnessEvery = 10 * time.Second
+const (
+	// witnessEvery is the least time between two checks of the informant.
+	witnessEvery = 10 * time.Second
+	// mostSpares is low, because each spare delays a request if the source has moved to new
+	// addresses.
+	mostSpares = 2
+)
 
 // informant is the broker that gets the requests which any broker can answer.
 //
@@ -25,30 +31,41 @@ const witnessEvery = 10 * time.Second
 // stale broker, because an informant that is up to date does not list it.
 type informant struct {
 	mu sync.Mutex
-	// id is AnyBroker until a witness has answered, and after a failure. The bootstrap addresses
-	// are then used.
+	// id is AnyBroker until a witness has answered, and after the spares have failed too. The
+	// bootstrap addresses are then used, which may lead to a stale broker.
 	id int32
+	// spares take over when the informant fails. It has listed them as a witness.
+	spares []int32
 	// witnesses counts those that were asked, the last ones at askedAt.
 	witnesses int
 	askedAt   time.Time
 }
 
-// askInformant sends a request to the informant, or to any broker if the informant fails.
+// askInformant sends a request to the informant, or to its successor if the informant fails.
 func (c *Cluster) askInformant(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	in := &c.informant
 	in.mu.Lock()
 	id := in.id
 	in.mu.Unlock()
 	resp, err := c.links.To(id).Request(ctx, req)
-	if err == nil || id == mirror.AnyBroker || IsUnsupported(err) {
+	if err == nil || id == mirror.AnyBroker || IsUnsupported(err) || errors.Is(ctx.Err(), context.Canceled) {
 		return resp, err
 	}
+	return c.links.To(in.replace(id)).Request(ctx, req)
+}
+
+// replace returns the successor of an informant that has failed.
+func (in *informant) replace(failed int32) int32 {
 	in.mu.Lock()
-	if in.id == id {
+	defer in.mu.Unlock()
+	switch {
+	case in.id != failed: // Another request has failed first.
+	case len(in.spares) == 0:
 		in.id = mirror.AnyBroker
+	default:
+		in.id, in.spares = in.spares[0], in.spares[1:]
 	}
-	in.mu.Unlock()
-	return c.links.To(mirror.AnyBroker).Request(ctx, req)
+	return in.id
 }
 
 // askWitnesses checks the list of brokers that the informant has sent. It does not wait.
@@ -82,9 +99,16 @@ func (in *informant) nextWitnesses(listed []int32, now time.Time) (witnesses []i
 // hear compares the brokers that a witness lists with those that the informant has listed.
 func (in *informant) hear(witness int32, theirs, listed []int32) {
 	isMissing := func(id int32) bool { return !slices.Contains(theirs, id) }
+	if isMissing(witness) {
+		return
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !isMissing(witness) && (!slices.Contains(listed, in.id) || slices.ContainsFunc(listed, isMissing)) {
+	if !slices.Contains(listed, in.id) || slices.ContainsFunc(listed, isMissing) {
 		in.id = witness
+	}
+	if witness == in.id {
+		others := slices.DeleteFunc(slices.Clone(theirs), func(id int32) bool { return id == witness })
+		in.spares = others[:min(len(others), mostSpares)]
 	}
 }

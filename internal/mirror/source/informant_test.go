@@ -91,6 +91,27 @@ func TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong(t *testing.T) 
 	}
 }
 
+func TestAFailedRequestDoesNotLeadBackToTheBrokerThatIsCutOff(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		cluster := splitSource{stale: []int32{1}}.connect(t)
+		keys := []copier.Key{{Topic: "orders"}}
+		cluster.Locate(t.Context(), keys)
+		time.Sleep(time.Second)
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		expired, cancel := context.WithTimeout(t.Context(), 0)
+		defer cancel()
+		for i, ctx := range []context.Context{cancelled, cancelled, cancelled, expired, expired} {
+			if _, err := cluster.Describe(ctx); err == nil {
+				t.Fatalf("request %d succeeds", i+1)
+			}
+			if got := cluster.Locate(t.Context(), keys)[0]; got.Err != nil || got.Server != 5 {
+				t.Fatalf("after request %d the answer is %+v, want broker 5", i+1, got)
+			}
+		}
+	})
+}
+
 func TestTheEndOfALogComesFromItsNewestLeader(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		ends := kit.MustGet(splitSource{stale: []int32{1}}.connect(t).Ends(t.Context(), []copier.Key{{Topic: "orders"}}))
