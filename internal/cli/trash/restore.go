@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -106,6 +107,7 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 	}
 	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
 	s.reportFewerReplicas(ctx, t, r.Name)
+	s.reportCopy(ctx, r.Name)
 	if len(t.Incomplete) > 0 {
 		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
 	}
@@ -137,5 +139,22 @@ func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name s
 		s.say(
 			"It has %s instead of %d: brokers were unregistered, and no suitable one is left. Add replicas with kafka-reassign-partitions.",
 			words.Count(replicas, "replica"), t.Replicas)
+	}
+}
+
+// reportCopy tells the user what the read-only copy of a mirror has lost with its deletion. It
+// ignores errors, because the restore has already succeeded.
+func (s *session) reportCopy(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	a, err := mirror.Ask(ctx, s.cluster, mirror.Question{Kind: mirror.AskStatus, Topics: []string{name}})
+	if err != nil {
+		return
+	}
+	for _, m := range a.Mirrors {
+		if len(m.Topics) > 0 && !m.Topics[0].IsOpen() {
+			s.say("It is a copy in mirror %s, and its copied permissions were removed with it. The mirror copies them again "+
+				"from the source. If the source is gone, add them with kafka-acls.sh.", m.Name)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/words"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
@@ -56,33 +57,28 @@ func (r *round) readACLs(ctx context.Context) (_ *aclSet, ok bool) {
 	return found, true
 }
 
-// copyTopicACLs copies the ACLs of the topics, also of those that are about to be created. It
-// returns false if denials may be missing.
-func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet) bool {
-	if theirs == nil {
+// copyTopicACLs copies the ACLs of the given topics. It returns false if denials may be missing.
+//
+// A topic without a copy gets only its denials. The copy may never come, and the permissions would
+// then open a topic of this cluster's own that takes the name.
+func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet, topics []*source.Topic) bool {
+	if theirs == nil || len(topics) == 0 {
 		return true
 	}
 	wanted := map[resource][]entry{}
-	for _, t := range slices.Concat(r.added, r.following) {
+	for _, t := range topics {
 		at := resource{kmsg.ACLResourceTypeTopic, t.Name}
 		wanted[at] = theirs.of(at)
 	}
 	image := r.target.Image()
-	for name := range r.awaited {
-		// The copy will not come: the source has deleted the topic, or a client has taken the name
-		// here.
-		if _, isWanted := wanted[resource{kmsg.ACLResourceTypeTopic, name}]; !isWanted && image.Mirrored(name) == nil {
-			wanted[resource{kmsg.ACLResourceTypeTopic, name}] = nil
-		}
-	}
-	err := r.applyACLs(ctx, compareACLs(r.mirror.Name, image.ACLs(), wanted))
+	changes := compareACLs(r.mirror.Name, image.ACLs(), wanted)
+	changes.missing = slices.DeleteFunc(changes.missing, func(e entry) bool {
+		isPermission := kmsg.ACLPermissionType(e.PermissionType) == kmsg.ACLPermissionTypeAllow
+		return isPermission && image.Config(metadata.TopicConfig, e.ResourceName)[config.MirrorKey] == ""
+	})
+	err := r.applyACLs(ctx, changes)
 	if err != nil {
 		r.fail("ACLs cannot be changed here, so no topic is created either: %v", err)
-	} else {
-		clear(r.awaited)
-	}
-	for _, t := range r.added {
-		r.awaited[t.Name] = true
 	}
 	return err == nil
 }

@@ -64,7 +64,6 @@ type Follower struct {
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
 	settingsNotes  map[string]string
 	committed      map[string]copiedGroup
-	awaited        map[string]bool // awaited has the topics that have got their ACLs, but no copy yet.
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
 }
@@ -73,7 +72,7 @@ type Follower struct {
 func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[string]string) (*Follower, error) {
 	f := &Follower{
 		target: target, source: from, mirror: m,
-		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}, awaited: map[string]bool{},
+		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{},
 	}
 	topics, err := pattern.ParseStored(m.Topics)
 	if err != nil {
@@ -120,8 +119,10 @@ func (f *Follower) Round(ctx context.Context, isComplete bool) mirror.Round {
 		// The denials come first. Otherwise a new topic could be read here for a moment by a user
 		// whom the source refuses.
 		acls, areKnown := r.readACLs(ctx)
-		if areKnown && r.copyTopicACLs(ctx, acls) {
+		if areKnown && r.copyTopicACLs(ctx, acls, slices.Concat(r.added, r.following)) {
+			older := len(r.following)
 			r.createTopics(ctx)
+			r.copyTopicACLs(ctx, acls, r.following[older:])
 		}
 		r.addPartitions(ctx)
 		r.copySettings(ctx)

@@ -154,21 +154,21 @@ func TestThePasswordCanStayInAFileOfTheBrokers(t *testing.T) {
 func TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
-	// With too few brokers for a copy, the ACLs are here long before their topic.
+	// With too few brokers for a copy, the denials are here long before their topic.
 	target, _ := startSecured(t, "default.replication.factor=2")
 	target.follow(source)
 	target.run("acls --add --allow-principal User:bob --topic orders --operation Write")
 	source.grant("--topic ord --resource-pattern-type prefixed --operation Read")
+	source.run("acls --add --deny-principal User:carol --topic orders --operation Read")
 	source.run("topics --create --topic orders")
-	target.await("acls --list --topic orders", "User:alice")
+	target.await("acls --list --topic orders", "User:carol")
+	target.await("mirror status", "topic orders cannot be created here")
 
+	target.run("mirror update dr --topics payments")
 	target.run("topics --create --topic orders --replication-factor 1")
-	kit.Eventually(t, func() error {
-		if listed := target.run("acls --list --topic orders", "User:bob"); strings.Contains(listed, "User:alice") {
-			return fmt.Errorf("the source's reader may read a topic of the target:\n%s", listed)
-		}
-		return nil
-	})
+	if listed := target.run("acls --list --topic orders", "User:bob"); strings.Contains(listed, "User:alice") {
+		t.Errorf("the source's reader may read a topic of the target:\n%s", listed)
+	}
 }
 
 func TestCopiedACLsGoWithTheirTopicUnlessAnOperatorHasAddedThem(t *testing.T) {
@@ -205,4 +205,13 @@ func TestTheACLsOfAnOpenTopicOutliveIt(t *testing.T) {
 	target.run("topics --delete --topic orders")
 	target.run("mirror create dr --topics payments --groups .* --source " + source.addr) // That waits for a round.
 	target.run("acls --list --topic orders", "User:alice")
+}
+
+func TestARestoreSaysThatACopyHasLostItsPermissions(t *testing.T) {
+	t.Parallel()
+	_, target := following(t, "a", "deleted.topic.retention.ms=3600000")
+	target.run("mirror pause dr")
+	target.run("topics --delete --topic orders")
+	target.await("trash restore orders")
+	target.run("trash restore orders --execute", "copied permissions")
 }
