@@ -67,8 +67,9 @@ type TopicDetail struct {
 	IsProtected bool `json:",omitempty"`
 	// HasSchemas is set for the topic of the schema registry.
 	HasSchemas bool `json:",omitempty"`
-	// MustAlign is set for a reversed topic until all its leaders are known to have obeyed.
-	MustAlign bool `json:",omitempty"`
+	// IsReversed is set for a topic that this cluster had before it began to follow. MustAlign is
+	// set for such a topic until all its leaders are known to have obeyed.
+	IsReversed, MustAlign bool `json:",omitempty"`
 }
 
 // Partition is the status of a mirrored partition.

@@ -230,7 +230,7 @@ func (o *Operator) align(ctx context.Context, name string, topics, theirs []mirr
 	if setAside > 0 {
 		o.say("Set %s aside. gregor recover --config FILE shows them on each broker.", words.Count(setAside, "record"))
 	}
-	if err := o.rewindGroups(ctx, v, reversed, theirs); err != nil {
+	if err := o.rewindToForks(ctx, v, reversed, theirs); err != nil {
 		return err
 	}
 	return o.takeStep(ctx, name, reversed, metadata.StepAlign, nil)

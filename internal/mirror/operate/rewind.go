@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/base/words"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
@@ -13,67 +14,105 @@ import (
 	"gregor/internal/tiered/admin"
 )
 
-// forkOffsets has the fork of each partition. Up to there both clusters have the same records.
-type forkOffsets map[ident.TopicPartition]admin.GroupOffset
+// A reversed topic still has the offsets that its groups have committed here. A group that stayed
+// beyond the records of both clusters would skip those that are written in their place.
 
-// rewindGroups moves the offsets that lie beyond a fork back to it. A group that the other cluster
-// does not have would otherwise skip the records that take the place of those set aside. theirs are
-// the topics of the other cluster.
-func (o *Operator) rewindGroups(ctx context.Context, v *view, reversed, theirs []mirror.Topic) error {
-	if len(reversed) == 0 {
-		return nil
+// offsetLimits has, for some partitions, the highest offset that a group may keep.
+type offsetLimits map[ident.TopicPartition]admin.GroupOffset
+
+func (l offsetLimits) set(t *mirror.Topic, index int32, offset int64) {
+	partition := tiered.Partition{Topic: t.Name, TopicID: ident.UUID(t.ID), Index: index}
+	l[ident.TopicPartition{Topic: t.Name, Partition: index}] = admin.GroupOffset{Partition: partition, Offset: offset}
+}
+
+// rewindToForks moves the offsets that lie beyond a fork back to it. theirs are the topics of the
+// other cluster.
+func (o *Operator) rewindToForks(ctx context.Context, v *view, reversed, theirs []mirror.Topic) error {
+	ours := map[string]*mirror.Topic{}
+	for i := range reversed {
+		ours[reversed[i].Name] = &reversed[i]
 	}
-	ids := map[string]ident.UUID{}
-	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
-	for _, t := range reversed {
-		ids[t.Name] = ident.UUID(t.ID)
-		q.TopicNames[ident.UUID(t.ID)] = t.Name
-	}
-	forks := forkOffsets{}
+	limits := offsetLimits{}
 	for t, p := range mirror.Partitions(theirs) {
-		if id, isReversed := ids[t.Name]; isReversed {
-			if p.Error != "" {
-				return fmt.Errorf("the other cluster does not tell the cut of %s; repeat the command: %s", nameOf(t, p), p.Error)
-			}
-			partition := tiered.Partition{Topic: t.Name, TopicID: id, Index: p.Partition}
-			// The records between the fork and the cut come back, but a failover here could come
-			// first.
-			forks[nameOf(t, p)] = admin.GroupOffset{Partition: partition, Offset: p.Detail.Fork}
+		if ours[t.Name] == nil {
+			continue
 		}
+		if p.Error != "" {
+			return fmt.Errorf("the other cluster does not tell the cut of %s; repeat the command: %s", nameOf(t, p), p.Error)
+		}
+		limits.set(ours[t.Name], p.Partition, p.Detail.Fork)
 	}
-	for _, broker := range v.brokers {
-		groups, err := source.Groups(ctx, o.Client, broker, q)
-		if err != nil {
-			return err
-		}
-		for _, g := range groups {
-			err := cmp.Or(g.Err, o.rewind(ctx, v.Name, g, forks))
-			if errors.Is(err, admin.ErrGroupActive) {
-				o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.",
-					g.Name)
-			} else if err != nil {
-				return fmt.Errorf("the offsets of group %q cannot be moved back; repeat the command: %w", g.Name, err)
-			}
-		}
+	// After an ordinary commit the group would count as used here, and its offsets would not be
+	// copied any more.
+	if err := o.rewindGroups(ctx, v.brokers, limits, v.Name); err != nil {
+		return fmt.Errorf("the groups cannot be moved back; repeat the command: %w", err)
 	}
 	return nil
 }
 
-// rewind commits in the name of the mirror. After an ordinary commit the group would count as used
-// here, and its offsets would not be copied any more.
-func (o *Operator) rewind(ctx context.Context, name string, g source.Group, forks forkOffsets) error {
+// rewindToCuts moves the offsets that lie beyond the end of a stopped topic back to it. Only a
+// reversed topic can have such offsets: the reverse was not finished, or it has emptied a partition
+// that has not caught up since. A failover must not wait for a group, so an error is a warning.
+func (o *Operator) rewindToCuts(ctx context.Context, v *view, stopped []mirror.Topic) {
+	ctx, cancel := context.WithTimeout(ctx, failoverPatience)
+	defer cancel()
+	reversed := where(stopped, func(t *mirror.Topic) bool { return t.Detail.IsReversed })
+	limits := offsetLimits{}
+	var unknown error
+	for t, p := range mirror.Partitions(reversed) {
+		if p.Detail.Obeys {
+			limits.set(t, p.Partition, p.Detail.Cut)
+		} else {
+			unknown = fmt.Errorf("the end of %s is unknown", nameOf(t, p))
+		}
+	}
+	// A stopped topic refuses the mirror's commits.
+	if err := cmp.Or(o.rewindGroups(ctx, v.brokers, limits, ""), unknown); err != nil {
+		o.say("Warning: The offsets for %s were not checked after the reverse: %v. If kafka-consumer-groups.sh --describe shows "+
+			"a negative lag, reset that group before you start the producers.",
+			words.SomeNamed("topic", mirror.NamesOf(reversed), namesShown), err)
+	}
+}
+
+// rewindGroups lowers the offsets of all groups to the limits. It commits in the name of a mirror,
+// or as a client if that name is "". It goes on after an error, and returns the first one.
+func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits offsetLimits, mirrorName string) (first error) {
+	if len(limits) == 0 {
+		return nil
+	}
+	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
+	for _, limit := range limits {
+		q.TopicNames[limit.Partition.TopicID] = limit.Partition.Topic
+	}
+	for _, broker := range brokers {
+		groups, err := source.Groups(ctx, o.Client, broker, q)
+		first = cmp.Or(first, err)
+		for _, g := range groups {
+			err := cmp.Or(g.Err, o.rewind(ctx, g, limits, mirrorName))
+			if errors.Is(err, admin.ErrGroupActive) {
+				o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.",
+					g.Name)
+			} else if err != nil && first == nil {
+				first = fmt.Errorf("group %q: %w", g.Name, err)
+			}
+		}
+	}
+	return first
+}
+
+func (o *Operator) rewind(ctx context.Context, g source.Group, limits offsetLimits, mirrorName string) error {
 	var offsets []admin.GroupOffset
 	for _, c := range g.Offsets {
-		if fork, found := forks[c.TopicPartition]; found && c.Offset > fork.Offset {
-			fork.Metadata = c.Metadata
-			offsets = append(offsets, fork)
+		if limit, found := limits[c.TopicPartition]; found && c.Offset > limit.Offset {
+			limit.Metadata = c.Metadata
+			offsets = append(offsets, limit)
 		}
 	}
 	switch {
 	case len(offsets) == 0:
 		return nil
-	case g.IsShare:
-		return admin.Client(o.Client).SetOffsets(ctx, g.Name, true, offsets)
+	case g.IsShare || mirrorName == "":
+		return admin.Client(o.Client).SetOffsets(ctx, g.Name, g.IsShare, offsets)
 	}
-	return admin.Client(o.Client).MirrorOffsets(ctx, name, g.Name, offsets)
+	return admin.Client(o.Client).MirrorOffsets(ctx, mirrorName, g.Name, offsets)
 }

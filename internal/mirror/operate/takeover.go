@@ -96,6 +96,7 @@ func (o *Operator) Failover(ctx context.Context, t Takeover) error {
 	v.Round = before
 	// The lag is known only while the topics are stopped, so it must be out before they open.
 	o.sayLoss(v, topics)
+	o.rewindToCuts(ctx, v, topics)
 	if err := o.open(ctx, t, v, topics, true); err != nil {
 		return err
 	}
@@ -122,10 +123,6 @@ func (o *Operator) sayErrors(v *view, topics []mirror.Topic) {
 	}
 	if len(missed) > 0 {
 		o.say("Warning: The source deleted records of %s before they were copied.", words.SomeNamed("partition", missed, namesShown))
-	}
-	if unfinished := where(topics, func(t *mirror.Topic) bool { return t.Detail.MustAlign }); len(unfinished) > 0 {
-		o.say("Warning: The reverse of %s was not finished, so groups may have offsets beyond the end. Reset those.",
-			words.SomeNamed("topic", mirror.NamesOf(unfinished), namesShown))
 	}
 	for _, text := range v.Errors {
 		o.say("Warning: The last round did not copy everything: %s.", text)

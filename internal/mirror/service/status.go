@@ -98,7 +98,8 @@ func (s *Service) topicStatus(
 	status.Detail.HasSchemas = t.Name == s.o.Target.Config().String("schema.registry.topic")
 	if mirrored != nil {
 		status.State, status.SourceID = mirrored.State, mirrored.SourceID
-		status.Detail.MustAlign = mirrored.Follows() && mirrored.Cuts != nil && !mirrored.Aligned
+		status.Detail.IsReversed = mirrored.Cuts != nil
+		status.Detail.MustAlign = mirrored.Follows() && status.Detail.IsReversed && !mirrored.Aligned
 	}
 	if mirrored.Follows() && m.State == metadata.MirrorPaused {
 		status.State = metadata.MirrorPaused

@@ -61,3 +61,16 @@ func TestAReverseFindsAnAbortedTransactionInTieredStorage(t *testing.T) {
 	})
 	source.run("mirror reverse dr --source "+target.addr, "orders-0: 3 records from offset 1 on")
 }
+
+func TestAFailoverMovesBackAGroupThatTheNewCopyHasNotReached(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a b c")
+	target.run("mirror failover dr --execute")
+	source.run("mirror reverse dr --execute --source " + target.addr)
+	// This is the state of a partition that a reverse has emptied, and that has not caught up yet.
+	source.commit("audit", "orders", 10)
+	source.commit("billing", "orders", 2)
+	source.run("mirror failover dr --execute")
+	source.awaitOffset("audit", "orders", 3)
+	source.awaitOffset("billing", "orders", 2)
+}

@@ -109,8 +109,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a topic of the target keeps copied permissions",
 	file: "mirror/follow/acls.go",
-	old:  "!isWanted && image.Mirrored(name) == nil",
-	new:  "!isWanted && false",
+	old:  "return isPermission &&",
+	new:  "return false && isPermission &&",
 	pkg:  "test/features/mirror",
 	test: "TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs",
 }, {
@@ -155,6 +155,13 @@ var mirrors = []mutation{{
 	new:  "true ||",
 	pkg:  "internal/storage/log/logdirs",
 	test: "TestALogWhoseLoweredStartIsNotSavedStaysClosedUntilItIs",
+}, {
+	name: "a failover leaves a group beyond the end of an emptied log",
+	file: "mirror/operate/takeover.go",
+	old:  "o.rewindToCuts(ctx, v, topics)",
+	new:  "o.rewindToCuts(ctx, v, nil)",
+	pkg:  "test/features/mirror",
+	test: "TestAFailoverMovesBackAGroupThatTheNewCopyHasNotReached",
 }, {
 	name: "an operator's ACL counts as a copy",
 	file: "controller/acls.go",
