@@ -80,13 +80,29 @@ func (w *mirrorWorld) checkBatches(t *topic, name partitionName, l replicaLog, i
 		case !isSelected(b), b.NextOffset() > source.end:
 		case original == nil && t.losesRecords():
 		case original != nil && (isSameBatch(b, original) || t.isCompacted() && isCompactedForm(b, original)):
-		case (b.IsControl() || b.NumRecords() == 0) && b.NextOffset() <= w.source.awaitOffset(name, earliestOffset):
+		case (b.IsControl() || b.NumRecords() == 0) && b.NextOffset() <= w.deletedAtSource(t, name):
 			// The batch stands for records that the source had deleted before they were copied.
 		default:
 			w.fail("the target is no prefix of the source: %v has %s, but the source has %s",
 				l.place, describeBatch(b), describeBatch(original))
 		}
 	}
+}
+
+// deletedAtSource returns the offset before which the source has deleted its records. Its log start
+// may be lower, as in Kafka: a crash can undo the operator's deletion, and a leader that is cut off
+// does not know what retention has removed from the other replicas.
+func (w *mirrorWorld) deletedAtSource(t *topic, name partitionName) int64 {
+	offset := max(w.source.awaitOffset(name, earliestOffset), w.trimmedTo[name])
+	if !t.losesRecords() || t.isCompacted() || t.isTiered() {
+		return offset
+	}
+	for _, l := range w.source.replicaLogs(w.source.image().Topic(t.name), name.index) {
+		if bases := l.segmentBases(); len(bases) > 0 {
+			offset = max(offset, slices.Min(bases))
+		}
+	}
+	return offset
 }
 
 // checkClosed checks that a topic takes no record of a client before it is open.
@@ -128,14 +144,19 @@ func (w *mirrorWorld) checkPositions() {
 	}
 }
 
-// end returns where the files end.
-func (l replicaLog) end() (end int64) {
+func (l replicaLog) segmentBases() (bases []int64) {
 	for _, file := range subdirectories(l.machine.disk, l.dir) {
 		var base int64
 		if _, err := fmt.Sscanf(path.Base(file), "%d.log", &base); err == nil && path.Ext(file) == ".log" {
-			end = max(end, base)
+			bases = append(bases, base)
 		}
 	}
+	return bases
+}
+
+// end returns where the files end.
+func (l replicaLog) end() int64 {
+	end := slices.Max(append(l.segmentBases(), 0))
 	if len(l.batches) > 0 {
 		end = max(end, l.batches[len(l.batches)-1].NextOffset())
 	}
@@ -198,7 +219,7 @@ func (w *mirrorWorld) checkCopy(ends map[partitionName]int64) {
 	for _, t := range w.topics {
 		for _, name := range t.partitions() {
 			w.await("a consumer reads other records at the target", func() error {
-				from := max(w.source.awaitOffset(name, earliestOffset), w.target.awaitOffset(name, earliestOffset))
+				from := max(w.deletedAtSource(t, name), w.target.awaitOffset(name, earliestOffset))
 				theirs, errTheirs := w.source.readCommitted(t, name, from, ends[name])
 				ours, errOurs := w.target.readCommitted(t, name, from, ends[name])
 				if err := errors.Join(errTheirs, errOurs); err != nil || maps.Equal(ours, theirs) {
@@ -234,7 +255,7 @@ func (w *mirrorWorld) compareReplicas(t *topic, name partitionName, end int64) e
 	for _, l := range logs {
 		// A full disk can leave a log without any segment. The broker then creates the log again,
 		// perhaps on its other disk, and sets the empty directory aside at its next start.
-		hasOther := slices.ContainsFunc(logs, func(other replicaLog) bool { return other.machine == l.machine && other.dir != l.dir })
+		hasOther := slices.ContainsFunc(logs, func(other replicaLog) bool { return other.machine == l.machine && other.end() > 0 })
 		if !slices.Contains(image.Partition(t.name, name.index).Replicas, l.machine.id) || hasOther && l.end() == 0 {
 			continue
 		}
@@ -242,7 +263,7 @@ func (w *mirrorWorld) compareReplicas(t *topic, name partitionName, end int64) e
 			return fmt.Errorf("%v ends at offset %d, want %d", l.place, l.end(), end)
 		}
 		w.checkBatches(t, name, l, func(b record.Batch) bool { return b.BaseOffset() < end && b.NextOffset() > start })
-		next := max(start, sourceStart)
+		next := max(start, w.deletedAtSource(t, name))
 		for i, b := range l.batches {
 			if b.BaseOffset() > next && next < end && !t.losesRecords() && (i > 0 || !t.isTiered()) {
 				return fmt.Errorf("%v has nothing from offset %d to %d", l.place, next, b.BaseOffset())

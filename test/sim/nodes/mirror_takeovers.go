@@ -86,7 +86,7 @@ func (w *mirrorWorld) failOver() {
 		w.cutLink()
 		w.pause(w.upTo(2 * time.Second))
 	}
-	w.run(failoverCommand)
+	isWarned := strings.Contains(w.run(failoverCommand), "were not checked after the reverse")
 	w.endAllFaults()
 	w.target.awaitHealth()
 	opened := w.target.awaitPositions()
@@ -99,7 +99,7 @@ func (w *mirrorWorld) failOver() {
 	w.source.stopWorkload()
 	for _, name := range w.partitions() {
 		w.source.observeToEnd(name)
-		if opened[name] > cuts[name] {
+		if opened[name] > cuts[name] && !(isWarned && w.faultCount > 0) {
 			w.fail("a copied offset is beyond the end: the group has offset %d of %v, which was copied up to %d",
 				opened[name], name, cuts[name])
 		}

@@ -42,3 +42,22 @@ func TestInterruptedMirrorCommands(t *testing.T) {
 		}
 	}
 }
+
+// TestMirrorSeedsThatFailed is like TestSeedsThatFailed, for the worlds with two clusters.
+func TestMirrorSeedsThatFailed(t *testing.T) {
+	if ranRebuilt(t) {
+		return
+	}
+	for _, seed := range []uint64{
+		// A reverse left a group beyond the end of the log.
+		376316141403,
+		// After a power failure, a log that a reverse had emptied had its old start offset again.
+		623756696103,
+		// A failover left a group beyond the end of a partition that a reverse had emptied.
+		102691489640,
+		// False alarms: a crash or a leader that was cut off had lowered the source's log start.
+		70528656851, 70528656903, 70528656926,
+	} {
+		checkSeed(t, seed, Options{Mirror: true})
+	}
+}
