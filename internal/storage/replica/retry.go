@@ -51,8 +51,17 @@ func (m *Manager) bringOnline(p *Partition) error {
 		p.become(m, mp) // The next attempt notices a success.
 		return nil
 	}
-	if mp == nil || p.log.Load() != nil || p.role.Load().gone || !slices.Contains(mp.Replicas, m.o.NodeID) {
+	if mp == nil || p.role.Load().gone || !slices.Contains(mp.Replicas, m.o.NodeID) {
 		m.repairs.closed.remove(p)
+		return nil
+	}
+	if p.log.Load() != nil {
+		m.repairs.closed.remove(p)
+		// A change of the metadata has opened the log first. A replica that was reported as lost
+		// would stay offline for good.
+		if p.leaving.Load() {
+			m.backInService(p, mp)
+		}
 		return nil
 	}
 	defer m.reviewLosses()

@@ -60,6 +60,25 @@ func TestTopicCreatedOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 	}
 }
 
+func TestAReplicaComesBackIfAChangeOfTheMetadataOpensItsLogBeforeTheRetry(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 1})
+		again := d.lacks(syscall.ENOSPC, func(op vfs.Op, _ string) bool { return op == vfs.OpCreate || op == vfs.OpMkdir })
+		d.topic("t", 1)
+		time.Sleep(5*time.Second + time.Millisecond)
+		again()
+		follows := place("t", 0, 2, node, 2)
+		follows.LeaderEpoch = 1
+		follows.PartitionEpoch = 1
+		d.publish(follows)
+		time.Sleep(3 * time.Second)
+		if d.partition("t", 0).role.Load().follower == nil {
+			t.Error("the replica has a log, but does not follow")
+		}
+		d.wantTold("t", 0)
+	})
+}
+
 // toldOf returns the id of the directory that the broker last reported to the controller for a
 // replica.
 func (d *manyDirs) toldOf(name string, index int32) metadata.UUID {
