@@ -151,6 +151,9 @@ func (m *machine) revokeCopiedPermissions(topic string) (records []metadata.Reco
 // request. A producer that moves here without a restart keeps the id that the source has given it.
 // If a producer of this cluster had the same id, the batch of one could be dropped as a retry of
 // the other.
+//
+// A part of the step is random. Two clusters that take turns would otherwise take the same steps
+// from the same floor, and so would meet again and again.
 func (m *machine) leaveProducerIDs(e env, pending pendingSettings) []metadata.Record {
 	next := m.hard.image.NextProducerID()
 	if *pending.leftProducerIDs || next > math.MaxInt64/2 {
@@ -158,5 +161,6 @@ func (m *machine) leaveProducerIDs(e env, pending pendingSettings) []metadata.Re
 	}
 	*pending.leftProducerIDs = true
 	next = max(next+metadata.ProducerIDMargin, metadata.Floor(metadata.ProducerIDsPerSecond, e.wallMs()))
+	next += int64(e.random(metadata.ProducerIDMargin))
 	return []metadata.Record{&metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: next}}
 }

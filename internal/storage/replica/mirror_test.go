@@ -203,3 +203,14 @@ func TestARaisedTombstoneRetentionCountsOnlyAfterTheCopyHasCaughtUp(t *testing.T
 		}
 	}
 }
+
+func TestTheProducersOfASourceAreNoSignOfLostMetadata(t *testing.T) {
+	m := newReversedTopic(t)
+	p := m.enter(100)
+	b := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: 5000}})
+	b.Append(time.Now().UnixMilli(), nil, nil)
+	m.copy(b.Build(), 3)
+	if next := p.manager.unknownProducerIDs(0); next != 0 {
+		t.Errorf("the broker reports the producer ids below %d as its cluster's", next)
+	}
+}

@@ -111,7 +111,8 @@ func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 	next := known
 	m.All(func(p *Partition) {
 		l := p.log.Load()
-		if l == nil {
+		// The producers of a read-only copy have their ids from another cluster.
+		if l == nil || m.mirroredOf(p.id).IsClosed() {
 			return
 		}
 		for _, producer := range l.Producers() {
