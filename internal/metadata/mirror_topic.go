@@ -102,6 +102,20 @@ func MirroredOf(settings map[string]string) *Mirrored {
 // Mirrored returns the mirror's setting of a topic, or nil if the topic was never mirrored.
 func (i *Image) Mirrored(topic string) *Mirrored { return MirroredOf(i.Config(TopicConfig, topic)) }
 
+// MirroredByID is like Mirrored, and also finds a topic in the trash.
+func (i *Image) MirroredByID(id UUID) *Mirrored { return MirroredOf(i.SettingsByID(id)) }
+
+// SettingsByID returns the settings of a topic that exists or is in the trash, or nil.
+func (i *Image) SettingsByID(id UUID) map[string]string {
+	if t := i.TopicByID(id); t != nil {
+		return i.Config(TopicConfig, t.Name)
+	}
+	if t := i.Trashed(id); t != nil {
+		return t.Settings
+	}
+	return nil
+}
+
 // MirroredTopics yields the topics that are or were mirrored, sorted by name. It visits every topic
 // that has settings.
 func (i *Image) MirroredTopics() iter.Seq2[*Topic, *Mirrored] {

@@ -27,6 +27,16 @@ func (m *Machine) hasOwnCommit(group string, sinceMs int64) (found bool) {
 	return found
 }
 
+// precedesMirror reports whether an offset was committed before its topic began to follow. If it
+// gets a new time of commit, it must still not count as a use of the group.
+func (m *Machine) precedesMirror(o *offset) bool {
+	if m.cluster.Mirrored == nil {
+		return false
+	}
+	mirrored := m.cluster.Mirrored(o.topicID)
+	return mirrored.IsClosed() && o.committedMs < mirrored.SinceMs
+}
+
 // hasMirroredOffset reports whether a mirror has committed an offset of the group.
 func (m *Machine) hasMirroredOffset(group string) (found bool) {
 	m.eachOffsetOf(group, func(_ place, o *offset) { found = found || o.isMirrored })

@@ -35,6 +35,8 @@ type Cluster struct {
 	// TopicOfOlderCommit is [metadata.Image.TopicOfOlderCommit]. It must be set if Trashed is
 	// set.
 	TopicOfOlderCommit func(name string, partition, leaderEpoch int32) metadata.UUID
+	// Mirrored is [metadata.Image.MirroredByID]. The function is optional.
+	Mirrored func(id metadata.UUID) *metadata.Mirrored
 	// TrashVersion rises when a topic enters or leaves the trash.
 	TrashVersion int64
 	// AccessVersion changes when ACLs change.

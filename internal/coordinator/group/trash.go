@@ -183,6 +183,7 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		// The copy's retention period starts anew, because consumers cannot refresh an offset while
 		// its topic is in the trash.
 		moved := *o
+		moved.isMirrored = o.isMirrored || m.precedesMirror(o)
 		moved.committedMs = m.wallMs
 		moved.expiresMs = -1
 		m.out.Append(m.config().offsetRecord(to.group, to.topic, to.partition, &moved))

@@ -91,6 +91,7 @@ func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
 	view.WasDeleted = view.image.WasDeleted
 	view.TopicOfOlderCommit = view.image.TopicOfOlderCommit
+	view.Mirrored = view.image.MirroredByID
 	view.Trashed = func(id metadata.UUID) *metadata.Topic {
 		t := view.image.Trashed(id)
 		if t == nil {

@@ -16,14 +16,7 @@ import (
 
 // mirroredOf returns the mirror's setting of a topic, which may be in the trash, or nil.
 func (m *Manager) mirroredOf(id metadata.UUID) *metadata.Mirrored {
-	image := m.current.Load()
-	if t := image.TopicByID(id); t != nil {
-		return m.parseMirrored(image.Config(metadata.TopicConfig, t.Name))
-	}
-	if t := image.Trashed(id); t != nil {
-		return m.parseMirrored(t.SettingsAs(t.Name))
-	}
-	return nil
+	return m.parseMirrored(m.current.Load().SettingsByID(id))
 }
 
 // parsedMirrored is the value of a topic's setting gregor.mirror, with its text.

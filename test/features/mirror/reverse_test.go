@@ -74,3 +74,20 @@ func TestAFailoverMovesBackAGroupThatTheNewCopyHasNotReached(t *testing.T) {
 	source.awaitOffset("audit", "orders", 3)
 	source.awaitOffset("billing", "orders", 2)
 }
+
+func TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup(t *testing.T) {
+	t.Parallel()
+	source, target := start(t, "deleted.topic.retention.ms=3600000"), start(t)
+	source.run("topics --create --topic orders")
+	source.run("topics --create --topic payments")
+	source.produce("orders", "a b c")
+	target.follow(source)
+	target.awaitEnd("orders", 3)
+	target.run("mirror failover dr --execute")
+	source.commit("audit", "payments", 0)
+	source.run("mirror reverse dr --execute --source " + target.addr)
+	source.run("topics --delete --topic payments")
+	source.await("trash list", "payments")
+	target.commit("audit", "orders", 2)
+	source.awaitOffset("audit", "orders", 2)
+}

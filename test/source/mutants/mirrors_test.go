@@ -163,6 +163,13 @@ var mirrors = []mutation{{
 	pkg:  "test/features/mirror",
 	test: "TestAFailoverMovesBackAGroupThatTheNewCopyHasNotReached",
 }, {
+	name: "an offset in the trash counts as a use of its group",
+	file: "coordinator/group/trash.go",
+	old:  " || m.precedesMirror(o)",
+	new:  "",
+	pkg:  "test/features/mirror",
+	test: "TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup",
+}, {
 	name: "an operator's ACL counts as a copy",
 	file: "controller/acls.go",
 	old:  `(mirror != "" || !m.isMirroredACL(old))`,
