@@ -53,7 +53,8 @@ func (s *site) replicaLogs(t *metadata.Topic, index int32) (logs []replicaLog) {
 func (w *mirrorWorld) checkPrefix(image *metadata.Image) {
 	for _, t := range w.topics {
 		m := image.Mirrored(t.name)
-		if m == nil {
+		// Until a reverse has closed the topic, the setting describes the mirror before the last.
+		if m == nil || w.isReversing && !m.IsClosed() {
 			continue
 		}
 		for _, name := range t.partitions() {
@@ -259,7 +260,8 @@ func (w *mirrorWorld) compareReplicas(t *topic, name partitionName, end int64) e
 		if !slices.Contains(image.Partition(t.name, name.index).Replicas, l.machine.id) || hasOther && l.end() == 0 {
 			continue
 		}
-		if l.end() < end {
+		// If all records are deleted, a truncation may have left the files in a gap before the end.
+		if l.end() < end && start < end {
 			return fmt.Errorf("%v ends at offset %d, want %d", l.place, l.end(), end)
 		}
 		w.checkBatches(t, name, l, func(b record.Batch) bool { return b.BaseOffset() < end && b.NextOffset() > start })

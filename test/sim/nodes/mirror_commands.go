@@ -58,6 +58,8 @@ type mirrorCommand struct {
 	execute func(context.Context, *operate.Operator) error
 	// meanwhile, if not nil, runs after an interruption and before the command is repeated.
 	meanwhile func()
+	// obey, if not nil, does what the error of an attempt tells the operator to do.
+	obey func(error)
 }
 
 // interrupted returns a client that suffers an interruption. It calls reached at that step, and die
@@ -135,10 +137,26 @@ func (w *mirrorWorld) run(c mirrorCommand) (output string) {
 	if err != nil && c.meanwhile != nil {
 		c.meanwhile()
 	}
+	return output + w.repeat(c, err)
+}
+
+// repeat runs a command until it succeeds. last is the result of the attempt before.
+func (w *mirrorWorld) repeat(c mirrorCommand, last error) (output string) {
 	w.await("gregor mirror "+c.name+" does not succeed", func() error {
+		if c.obey != nil {
+			c.obey(last)
+		}
+		faults := len(w.faults)
 		more, err := w.runOnce(c, Interruption{})
 		output += more
-		if err != nil && w.faultCount == 0 {
+		last = err
+		switch {
+		case err == nil:
+		case len(w.faults) < faults:
+			// The attempt has waited until runOnce ended a fault, so the time counts anew.
+			output += w.repeat(c, err)
+			return nil
+		case w.faultCount == 0 && (c.obey == nil || !mustCopyAnew.MatchString(err.Error())):
 			w.fail("gregor mirror %s fails without a cause: %v", c.name, err)
 		}
 		return err

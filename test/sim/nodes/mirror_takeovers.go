@@ -195,13 +195,14 @@ func (w *mirrorWorld) writeWithKnownID(name partitionName) {
 }
 
 var (
-	mustCopyAnew = regexp.MustCompile(`topic (t\d+) cannot be reversed: .*[Dd]elete the topic here`)
+	mustCopyAnew = regexp.MustCompile(`(t\d+)(?: cannot be reversed|-\d+ does not follow): .*[Dd]elete the topic here`)
 	takesForOwn  = regexp.MustCompile(`uses the name for a topic of its own`)
 )
 
 // reverse lets the former source follow. It must set aside the records that only it has.
 func (w *mirrorWorld) reverse() {
 	w.source, w.target = w.target, w.source
+	w.isReversing = true
 	s := w.target
 	if w.oneIn(3) {
 		s.openTransaction(w.topics)
@@ -226,10 +227,11 @@ func (w *mirrorWorld) reverse() {
 	deleted := w.deleteIrreversible()
 	command := w.reverseCommand(true)
 	if w.isTiered {
-		// A segment may reach the store between the plan and the command, which must then refuse.
-		command.meanwhile = func() { deleted = append(deleted, w.deleteIrreversible()...) }
+		// A segment may reach the store after the plan, or while the command runs.
+		command.obey = func(err error) { deleted = append(deleted, w.deleteAsTold(err)...) }
 	}
 	output := w.run(command)
+	w.isReversing = false
 	w.await("a reversed topic does not follow", func() error {
 		for _, t := range w.topics {
 			if !s.image().Mirrored(t.name).Follows() {
@@ -272,13 +274,20 @@ func (w *mirrorWorld) deleteIrreversible() (deleted []string) {
 	}
 	w.await("gregor mirror reverse has no plan", func() error {
 		_, err := w.runOnce(w.reverseCommand(false), Interruption{})
-		if found := mustCopyAnew.FindStringSubmatch(fmt.Sprint(err)); found != nil {
-			deleted = append(deleted, found[1])
-			w.target.deleteCopy(found[1])
-		}
+		deleted = append(deleted, w.deleteAsTold(err)...)
 		return err
 	})
 	return deleted
+}
+
+// deleteAsTold deletes the topic that the error of a reverse tells the operator to delete, if any.
+func (w *mirrorWorld) deleteAsTold(err error) (deleted []string) {
+	found := mustCopyAnew.FindStringSubmatch(fmt.Sprint(err))
+	if found == nil {
+		return nil
+	}
+	w.target.deleteCopy(found[1])
+	return found[1:]
 }
 
 // setAsideDirs returns the directories in which the brokers keep records that they have taken out

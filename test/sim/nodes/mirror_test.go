@@ -55,6 +55,16 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		623756696103,
 		// A failover left a group beyond the end of a partition that a reverse had emptied.
 		102691489640,
+		// Both clusters gave out the same producer ids, and a record was dropped as a retry.
+		549584330882, 549584330898,
+		// An offset that had moved to the trash made its group count as used at the target.
+		549584330818,
+		// A replica stayed offline, because a change of the metadata had opened its log.
+		549584330879,
+		// False alarms: the operator gave up after a long fault, or did not delete a topic as told.
+		505314820306, 505314820374,
+		// False alarms: the checks met an unfinished reverse, and files that ended in a gap.
+		549584330846, 869479865464,
 		// False alarms: a crash or a leader that was cut off had lowered the source's log start.
 		70528656851, 70528656903, 70528656926,
 	} {

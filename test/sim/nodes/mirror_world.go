@@ -36,6 +36,8 @@ type mirrorWorld struct {
 	usedIDs map[int64]bool
 	// trimmedTo has the offsets before which the operator has deleted records, at either site.
 	trimmedTo map[partitionName]int64
+	// isReversing is set from the swap of the sites until the new target follows.
+	isReversing bool
 	// faultCount counts the faults that have begun.
 	faultCount int
 	// unreached is set while no command has had the step that Options.Interruption names.
