@@ -210,6 +210,10 @@ func (m *Manager) takeStep(p *Partition) {
 	}
 	if p.log.Load() == nil {
 		m.openLog(p, mp)
+		// A replica that was reported as lost for want of a log would otherwise stay offline.
+		if p.log.Load() != nil && p.leaving.Load() {
+			m.endRepair(p)
+		}
 	}
 	m.place(p, mp)
 	p.become(m, mp)

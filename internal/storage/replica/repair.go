@@ -395,9 +395,14 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 // backInService makes a replica a leader or follower again after a repair. The caller holds
 // lockReplica.
 func (m *Manager) backInService(p *Partition, mp *metadata.Partition) {
-	p.leaving.Store(false)
+	m.endRepair(p)
 	m.place(p, mp)
 	p.become(m, mp)
+}
+
+// endRepair forgets that a replica was being repaired, and that it was reported as lost.
+func (m *Manager) endRepair(p *Partition) {
+	p.leaving.Store(false)
 	m.repairs.mu.Lock()
 	defer m.repairs.mu.Unlock()
 	delete(m.repairs.inProgress, p.key())

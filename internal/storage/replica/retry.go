@@ -57,8 +57,8 @@ func (m *Manager) bringOnline(p *Partition) error {
 	}
 	if p.log.Load() != nil {
 		m.repairs.closed.remove(p)
-		// A change of the metadata has opened the log first. A replica that was reported as lost
-		// would stay offline for good.
+		// A change of the metadata may have opened the log between the last attempt and the report
+		// that the replica is lost.
 		if p.leaving.Load() {
 			m.backInService(p, mp)
 		}

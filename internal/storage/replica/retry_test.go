@@ -79,6 +79,32 @@ func TestAReplicaComesBackIfAChangeOfTheMetadataOpensItsLogBeforeTheRetry(t *tes
 	})
 }
 
+func TestAReplicaComesBackWhoseFilesAFullDiskHasLeftEmpty(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 1})
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		if _, err := p.Append(batch("a"), AcksLeader, NoEpoch, log.Coordinator); err != nil {
+			t.Fatal(err)
+		}
+		p.Log().SetHighWatermark(1)
+		again := d.lacks(syscall.ENOSPC, func(_ vfs.Op, name string) bool { return strings.HasSuffix(name, "10.log") })
+		wantErr(t, "truncation", p.Log().TruncateFullyAndStartAt(10), log.ErrDirOffline)
+		time.Sleep(5 * time.Second)
+		again()
+		follows := place("t", 0, 2, node, 2)
+		follows.LeaderEpoch = 1
+		follows.PartitionEpoch = 1
+		follows.ISR = []int32{2}
+		follows.Directories = []metadata.UUID{metadata.DirLost, metadata.DirUnassigned}
+		d.publish(follows)
+		time.Sleep(3 * time.Second)
+		if p.role.Load().follower == nil {
+			t.Error("the replica does not follow")
+		}
+	})
+}
+
 // toldOf returns the id of the directory that the broker last reported to the controller for a
 // replica.
 func (d *manyDirs) toldOf(name string, index int32) metadata.UUID {
