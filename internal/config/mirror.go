@@ -22,7 +22,7 @@ func IsMirrorSetting(name string) bool { return strings.HasPrefix(name, MirrorPr
 func isPublicMirrorSetting(name string) bool {
 	_, field, _ := strings.Cut(strings.TrimPrefix(name, MirrorPrefix), ".")
 	switch field {
-	case "state", "source", "cluster.id", "topics", "groups", "rate":
+	case "state", "source", "cluster.id", "topics", "groups", "rate", "revision":
 		return IsMirrorSetting(name)
 	}
 	return false

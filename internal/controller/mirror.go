@@ -32,6 +32,9 @@ func (m *machine) applyMirrorSettings(
 		if broker != "" {
 			return nil, refuse(kerr.InvalidConfig, "A mirror belongs to the whole cluster, and not to one broker. Use gregor mirror.")
 		}
+		if err := checkRevision(name, old, next, named); err != nil {
+			return nil, err
+		}
 		if err := m.checkMirror(name, next); err != nil {
 			return nil, err
 		}
@@ -43,6 +46,16 @@ func (m *machine) applyMirrorSettings(
 		}
 	}
 	return records, nil
+}
+
+// checkRevision refuses a request that was delayed until after another change of the mirror. A
+// deletion names no revision.
+func checkRevision(name string, old, next map[string]string, named []string) *apiError {
+	key := metadata.MirrorRevisionKey(name)
+	if !slices.Contains(named, key) || next[key] == "" || metadata.MirrorRevision(name, next) == metadata.MirrorRevision(name, old)+1 {
+		return nil
+	}
+	return refuse(kerr.InvalidUpdateVersion, "Mirror %.100s has changed since this request was sent. Repeat the command.", name)
 }
 
 // checkMirror validates the cluster-wide settings of one mirror after a change.

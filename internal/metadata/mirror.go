@@ -99,9 +99,19 @@ func (m *Mirror) encodedClient() []byte {
 
 // AllKeys returns every key that a mirror of this name can have.
 func (m *Mirror) AllKeys() []string {
-	keys := slices.AppendSeq(m.ClientKeys(), maps.Keys(m.Settings()))
+	keys := slices.AppendSeq(append(m.ClientKeys(), MirrorRevisionKey(m.Name)), maps.Keys(m.Settings()))
 	slices.Sort(keys)
 	return slices.Compact(keys)
+}
+
+// MirrorRevisionKey returns the setting that counts the changes of a mirror. A request names the
+// next number, so that it is refused if it was delayed until after a later command.
+func MirrorRevisionKey(name string) string { return config.MirrorPrefix + name + ".revision" }
+
+// MirrorRevision returns the number of changes that a mirror has had, or 0 if it does not exist.
+func MirrorRevision(name string, settings map[string]string) int64 {
+	revision, _ := strconv.ParseInt(settings[MirrorRevisionKey(name)], 10, 64)
+	return revision
 }
 
 // ClientKeys returns every key that can have a part of the client's properties.

@@ -73,10 +73,12 @@ type Answer struct {
 	// copies everything but the records.
 	Offset      int64
 	Responsible int32
-	Mirrors     []Mirror `json:",omitempty"`
-	Probe       *Probe   `json:",omitempty"`
-	Ends        []End    `json:",omitempty"`
-	Round       *Round   `json:",omitempty"`
+	// Revision belongs to the mirror that AskStatus names; see [metadata.MirrorRevisionKey].
+	Revision int64    `json:",omitempty"`
+	Mirrors  []Mirror `json:",omitempty"`
+	Probe    *Probe   `json:",omitempty"`
+	Ends     []End    `json:",omitempty"`
+	Round    *Round   `json:",omitempty"`
 }
 
 // Probe is what a broker has found at a source.

@@ -13,9 +13,6 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
-	"gregor/internal/protocol/request"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // firstRound is how long a new mirror may take for a round without errors.
@@ -85,24 +82,6 @@ func (o *Operator) probe(ctx context.Context, v *view, m *metadata.Mirror, rever
 	}
 	m.SourceID = answers[0].Probe.ClusterID
 	return answers[0].Probe, nil
-}
-
-// store writes the settings of a mirror, and removes those that it no longer has.
-func (o *Operator) store(ctx context.Context, m *metadata.Mirror) error {
-	return o.storeKeys(ctx, m.AllKeys(), m.Settings())
-}
-
-// storeKeys sets each key that the settings have, and deletes the others.
-func (o *Operator) storeKeys(ctx context.Context, keys []string, settings map[string]string) error {
-	var edits []request.ConfigEdit
-	for _, key := range keys {
-		if value, found := settings[key]; found {
-			edits = append(edits, request.SetConfig(key, value))
-		} else {
-			edits = append(edits, request.DeleteConfig(key))
-		}
-	}
-	return o.alter(ctx, kmsg.ConfigResourceTypeBroker, request.ConfigEdits{"": edits})
 }
 
 // begin waits until a mirror that follows has created its topics, and their leaders obey.
@@ -175,7 +154,7 @@ func (o *Operator) Update(ctx context.Context, name string, c Change) error {
 		m.Rate = *c.Rate
 		keys = append(keys, m.Key("rate"))
 	}
-	if err := o.storeKeys(ctx, slices.Sorted(slices.Values(keys)), m.Settings()); err != nil {
+	if err := o.storeKeys(ctx, m.Name, slices.Sorted(slices.Values(keys)), m.Settings()); err != nil {
 		return err
 	}
 	m.Client = nil
@@ -262,7 +241,7 @@ func (o *Operator) Delete(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	if err := o.storeKeys(ctx, v.AllKeys(), nil); err != nil {
+	if err := o.storeKeys(ctx, name, v.AllKeys(), nil); err != nil {
 		return err
 	}
 	if !v.isDefined() {

@@ -10,14 +10,10 @@ import (
 
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/words"
-	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -156,50 +152,6 @@ func where(topics []mirror.Topic, holds func(*mirror.Topic) bool) []mirror.Topic
 
 func isClosed(t *mirror.Topic) bool  { return !t.IsOpen() }
 func isStopped(t *mirror.Topic) bool { return t.State == metadata.MirrorStopped }
-
-// setState changes the state of a mirror.
-func (o *Operator) setState(ctx context.Context, name string, state metadata.MirrorState) error {
-	key := (&metadata.Mirror{Name: name}).Key("state")
-	return o.alter(ctx, kmsg.ConfigResourceTypeBroker, request.ConfigEdits{"": {request.SetConfig(key, string(state))}})
-}
-
-// takeStep takes a step with each topic. complete, which may be nil, adds to a topic's change.
-func (o *Operator) takeStep(
-	ctx context.Context, name string, topics []mirror.Topic, step metadata.MirrorStep, complete func(string, *metadata.MirrorChange),
-) error {
-	edits, partitions := request.ConfigEdits{}, int32(0)
-	for i, t := range topics {
-		change := metadata.MirrorChange{Step: step, Mirror: name, TopicID: t.ID}
-		if complete != nil {
-			complete(t.Name, &change)
-		}
-		edits[t.Name] = []request.ConfigEdit{request.SetConfig(config.MirrorKey, change.String())}
-		partitions += t.Detail.Partitions + 1
-		if i+1 == len(topics) || partitions+topics[i+1].Detail.Partitions > partitionsAtOnce {
-			if err := o.alter(ctx, kmsg.ConfigResourceTypeTopic, edits); err != nil {
-				return err
-			}
-			edits, partitions = request.ConfigEdits{}, 0
-		}
-	}
-	return nil
-}
-
-// alter changes settings. Every change of a mirror can be repeated, so it retries after a timeout.
-func (o *Operator) alter(ctx context.Context, kind kmsg.ConfigResourceType, edits request.ConfigEdits) error {
-	err := request.Retry(ctx, patience, func() error {
-		to := request.WithTimeout(o.Client(mirror.AnyBroker), patience)
-		err := request.AlterConfigs(ctx, to, request.NewAlterConfigs(kind, edits), request.Answer)
-		if errors.Is(err, kerr.InconsistentTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return errors.New(err.Error()) // Another attempt would name the same topic.
-		}
-		return err
-	})
-	if request.IsDenial(err) {
-		return errors.New("the user needs Alter and AlterConfigs on the cluster, and AlterConfigs on the mirrored topics")
-	}
-	return err
-}
 
 // askResponsible puts a question to the broker that runs the rounds of the mirror. It follows a
 // change of that broker, and returns the errors of the source at once.

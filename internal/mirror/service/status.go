@@ -22,6 +22,7 @@ const quietFor = 3 * time.Second
 func (s *Service) status(q mirror.Question) mirror.Answer {
 	image := s.o.Target.Image()
 	a := mirror.Answer{Offset: image.Offset(), Responsible: responsibleIn(image)}
+	a.Revision = metadata.MirrorRevision(q.Mirror, image.Config(metadata.BrokerConfig, ""))
 	a.Mirrors = s.report(image, q, nil)
 	return a
 }

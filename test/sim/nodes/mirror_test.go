@@ -60,7 +60,9 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		// An offset that had moved to the trash made its group count as used at the target.
 		549584330818,
 		// A replica stayed offline, because a change of the metadata had opened its log.
-		549584330879,
+		549584330879, 239904299637,
+		// A delayed request of a resume ended the next pause.
+		281595156777,
 		// False alarms: the operator gave up after a long fault, or did not delete a topic as told.
 		505314820306, 505314820374,
 		// False alarms: the checks met an unfinished reverse, and files that ended in a gap.
