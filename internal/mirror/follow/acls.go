@@ -65,22 +65,38 @@ func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet, topics []*sou
 	if theirs == nil || len(topics) == 0 {
 		return true
 	}
+	image := r.target.Image()
 	wanted := map[resource][]entry{}
 	for _, t := range topics {
 		at := resource{kmsg.ACLResourceTypeTopic, t.Name}
 		wanted[at] = theirs.of(at)
+		if image.Config(metadata.TopicConfig, t.Name)[config.MirrorKey] == "" {
+			wanted[at] = r.withoutPermissions(wanted[at])
+		}
 	}
-	image := r.target.Image()
-	changes := compareACLs(r.mirror.Name, image.ACLs(), wanted)
-	changes.missing = slices.DeleteFunc(changes.missing, func(e entry) bool {
-		isPermission := kmsg.ACLPermissionType(e.PermissionType) == kmsg.ACLPermissionTypeAllow
-		return isPermission && image.Config(metadata.TopicConfig, e.ResourceName)[config.MirrorKey] == ""
-	})
-	err := r.applyACLs(ctx, changes)
+	err := r.applyACLs(ctx, compareACLs(r.mirror.Name, image.ACLs(), wanted))
 	if err != nil {
 		r.fail("ACLs cannot be changed here, so no topic is created either: %v", err)
 	}
 	return err == nil
+}
+
+// placeholderPrincipal is a user that nobody is.
+const placeholderPrincipal = "User:gregor-mirror-placeholder"
+
+// withoutPermissions returns the denials among the ACLs of a topic. If this cluster opens a topic
+// without ACLs to everybody, a denial for nobody stands in for the permissions.
+func (r *round) withoutPermissions(entries []entry) []entry {
+	denials := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool {
+		return kmsg.ACLPermissionType(e.PermissionType) == kmsg.ACLPermissionTypeAllow
+	})
+	if len(entries) == 0 || len(denials) > 0 || !r.target.Config().Bool("allow.everyone.if.no.acl.found") {
+		return denials
+	}
+	placeholder := entries[0]
+	placeholder.Principal = placeholderPrincipal
+	placeholder.PermissionType = int8(kmsg.ACLPermissionTypeDeny)
+	return []entry{placeholder}
 }
 
 // copyGroupACLs copies the ACLs of the groups, except for those that clients use here. Otherwise a

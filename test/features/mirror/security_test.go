@@ -215,3 +215,20 @@ func TestARestoreSaysThatACopyHasLostItsPermissions(t *testing.T) {
 	target.await("trash restore orders")
 	target.run("trash restore orders --execute", "copied permissions")
 }
+
+func TestANewCopyIsNeverOpenToEverybody(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, _ := startSecured(t, "default.replication.factor=2", "allow.everyone.if.no.acl.found=true")
+	target.follow(source)
+	source.grant("--topic orders --operation Read")
+	source.run("topics --create --topic orders")
+	target.await("acls --list --topic orders", "DENY")
+
+	t.Log("the placeholder goes as soon as the copy exists")
+	other, _ := startSecured(t, "allow.everyone.if.no.acl.found=true")
+	other.follow(source)
+	if listed := other.run("acls --list --topic orders", "User:alice"); strings.Contains(listed, "DENY") {
+		t.Errorf("the copy has more than the source's ACL:\n%s", listed)
+	}
+}

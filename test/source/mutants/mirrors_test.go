@@ -109,8 +109,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a topic of the target keeps copied permissions",
 	file: "mirror/follow/acls.go",
-	old:  "return isPermission &&",
-	new:  "return false && isPermission &&",
+	old:  "wanted[at] = r.withoutPermissions(wanted[at])",
+	new:  "_ = r.withoutPermissions",
 	pkg:  "test/features/mirror",
 	test: "TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs",
 }, {
@@ -169,6 +169,13 @@ var mirrors = []mutation{{
 	new:  "",
 	pkg:  "test/features/mirror",
 	test: "TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup",
+}, {
+	name: "a new copy is open to everybody",
+	file: "mirror/follow/acls.go",
+	old:  "return []entry{placeholder}",
+	new:  "return nil",
+	pkg:  "test/features/mirror",
+	test: "TestANewCopyIsNeverOpenToEverybody",
 }, {
 	name: "an operator's ACL counts as a copy",
 	file: "controller/acls.go",
