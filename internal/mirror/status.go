@@ -222,6 +222,8 @@ type Status struct {
 	// records.
 	Brokers     []int32
 	Responsible int32
+	// Revision is that of the broker with the newest metadata; see [Answer].
+	Revision int64
 }
 
 // Collect puts an AskStatus or an AskLogs to all running brokers, and adds their answers up. It
@@ -258,6 +260,7 @@ func Collect(ctx context.Context, client Client, q Question) (Status, error) {
 		return status, cmp.Or(append(errs, request.Transient(errors.New("no broker runs")))...)
 	}
 	status.Mirrors, status.Responsible = merge(answers)
+	status.Revision = newestOf(answers).Revision
 	if i := slices.Index(status.Brokers, status.Responsible); i >= 0 && errs[i] != nil {
 		status.warnOfSilence()
 	}
@@ -295,10 +298,14 @@ func checkPartitionCounts(mirrors []Mirror) error {
 // noLeader is the error of a partition for which no broker has answered.
 const noLeader = "the partition has no leader here, or its leader does not answer; gregor doctor says why"
 
+func newestOf(answers []*Answer) *Answer {
+	return slices.MaxFunc(answers, func(a, b *Answer) int { return cmp.Compare(a.Offset, b.Offset) })
+}
+
 // merge takes the mirrors and their topics from the broker with the newest metadata, and each
 // partition from its leader.
 func merge(answers []*Answer) (mirrors []Mirror, responsible int32) {
-	newest := slices.MaxFunc(answers, func(a, b *Answer) int { return cmp.Compare(a.Offset, b.Offset) })
+	newest := newestOf(answers)
 	mirrors = make([]Mirror, len(newest.Mirrors))
 	for i, m := range newest.Mirrors {
 		mirrors[i] = withoutAnswers(m)

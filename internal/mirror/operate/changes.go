@@ -31,7 +31,7 @@ func (o *Operator) store(ctx context.Context, m *metadata.Mirror) error {
 // the next command. An old resume would then end a pause. So each attempt names the next revision.
 func (o *Operator) storeKeys(ctx context.Context, name string, keys []string, settings map[string]string) error {
 	revisionKey := metadata.MirrorRevisionKey(name)
-	return o.alter(ctx, kmsg.ConfigResourceTypeBroker, func(to kmsg.Requestor) (request.ConfigEdits, error) {
+	return o.alter(ctx, kmsg.ConfigResourceTypeBroker, func() (request.ConfigEdits, error) {
 		var edits []request.ConfigEdit
 		for _, key := range keys {
 			if value, found := settings[key]; found {
@@ -43,9 +43,10 @@ func (o *Operator) storeKeys(ctx context.Context, name string, keys []string, se
 		if len(settings) == 0 {
 			return request.ConfigEdits{"": edits}, nil
 		}
-		// No topic has an empty name, so the answer is short.
-		a, err := mirror.Ask(ctx, to, mirror.Question{Kind: mirror.AskStatus, Mirror: name, Topics: []string{""}})
-		edits = append(edits, request.SetConfig(revisionKey, strconv.FormatInt(a.Revision+1, 10)))
+		// One broker may have old metadata, so all are asked. No topic has an empty name, so the
+		// answers are short.
+		status, err := mirror.Collect(ctx, o.Client, mirror.Question{Kind: mirror.AskStatus, Mirror: name, Topics: []string{""}})
+		edits = append(edits, request.SetConfig(revisionKey, strconv.FormatInt(status.Revision+1, 10)))
 		return request.ConfigEdits{"": edits}, err
 	})
 }
@@ -63,7 +64,7 @@ func (o *Operator) takeStep(
 		edits[t.Name] = []request.ConfigEdit{request.SetConfig(config.MirrorKey, change.String())}
 		partitions += t.Detail.Partitions + 1
 		if i+1 == len(topics) || partitions+topics[i+1].Detail.Partitions > partitionsAtOnce {
-			fixed := func(kmsg.Requestor) (request.ConfigEdits, error) { return edits, nil }
+			fixed := func() (request.ConfigEdits, error) { return edits, nil }
 			if err := o.alter(ctx, kmsg.ConfigResourceTypeTopic, fixed); err != nil {
 				return err
 			}
@@ -75,12 +76,10 @@ func (o *Operator) takeStep(
 
 // alter changes settings. Every change of a mirror can be repeated, so it retries after a timeout.
 // prepare returns the edits for one attempt.
-func (o *Operator) alter(
-	ctx context.Context, kind kmsg.ConfigResourceType, prepare func(kmsg.Requestor) (request.ConfigEdits, error),
-) error {
+func (o *Operator) alter(ctx context.Context, kind kmsg.ConfigResourceType, prepare func() (request.ConfigEdits, error)) error {
 	err := request.Retry(ctx, patience, func() error {
 		to := request.WithTimeout(o.Client(mirror.AnyBroker), patience)
-		edits, err := prepare(to)
+		edits, err := prepare()
 		if err == nil {
 			err = request.AlterConfigs(ctx, to, request.NewAlterConfigs(kind, edits), request.Answer)
 		}
@@ -88,7 +87,7 @@ func (o *Operator) alter(
 		case errors.Is(err, kerr.InconsistentTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 			return errors.New(err.Error()) // Another attempt would name the same topic.
 		case errors.Is(err, kerr.InvalidUpdateVersion):
-			return request.Transient(err) // The broker has not had the last change yet.
+			return request.Transient(err) // No broker has had the last change yet.
 		}
 		return err
 	})

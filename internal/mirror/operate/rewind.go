@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 
 	"gregor/internal/base/words"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 )
@@ -75,29 +78,46 @@ func (o *Operator) rewindToCuts(ctx context.Context, v *view, stopped []mirror.T
 }
 
 // rewindGroups lowers the offsets of all groups to the limits. It commits in the name of a mirror,
-// or as a client if that name is "". It goes on after an error, and returns the first one.
-func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits offsetLimits, mirrorName string) (first error) {
+// or as a client if that name is "". A silent broker holds up only its own groups.
+func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits offsetLimits, mirrorName string) error {
 	if len(limits) == 0 {
 		return nil
 	}
+	active := make([][]string, len(brokers))
+	errs := make([]error, len(brokers))
+	var asking sync.WaitGroup
+	for i, broker := range brokers {
+		asking.Go(func() {
+			errs[i] = request.Retry(ctx, failoverPatience, func() (err error) {
+				active[i], err = o.rewindAt(ctx, broker, limits, mirrorName)
+				return err
+			})
+		})
+	}
+	asking.Wait()
+	for _, name := range slices.Concat(active...) {
+		o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.", name)
+	}
+	return cmp.Or(errs...)
+}
+
+// rewindAt lowers the offsets of one broker's groups. It returns those that refuse because they are
+// in use, and the first error.
+func (o *Operator) rewindAt(ctx context.Context, broker int32, limits offsetLimits, mirrorName string) (active []string, first error) {
 	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
 	for _, limit := range limits {
 		q.TopicNames[limit.Partition.TopicID] = limit.Partition.Topic
 	}
-	for _, broker := range brokers {
-		groups, err := source.Groups(ctx, o.Client, broker, q)
-		first = cmp.Or(first, err)
-		for _, g := range groups {
-			err := cmp.Or(g.Err, o.rewind(ctx, g, limits, mirrorName))
-			if errors.Is(err, admin.ErrGroupActive) {
-				o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.",
-					g.Name)
-			} else if err != nil && first == nil {
-				first = fmt.Errorf("group %q: %w", g.Name, err)
-			}
+	groups, first := source.Groups(ctx, o.Client, broker, q)
+	for _, g := range groups {
+		err := cmp.Or(g.Err, o.rewind(ctx, g, limits, mirrorName))
+		if errors.Is(err, admin.ErrGroupActive) {
+			active = append(active, g.Name)
+		} else if err != nil && first == nil {
+			first = fmt.Errorf("group %q: %w", g.Name, err)
 		}
 	}
-	return first
+	return active, first
 }
 
 func (o *Operator) rewind(ctx context.Context, g source.Group, limits offsetLimits, mirrorName string) error {
