@@ -86,7 +86,9 @@ func (w *mirrorWorld) failOver() {
 		w.cutLink()
 		w.pause(w.upTo(2 * time.Second))
 	}
-	isWarned := strings.Contains(w.run(failoverCommand), "were not checked after the reverse")
+	endedFaults := w.faultCount - len(w.faults)
+	// Only a fault during the command excuses it from moving the groups back.
+	isExcused := strings.Contains(w.run(failoverCommand), "were not checked after the reverse") && w.faultCount > endedFaults
 	w.endAllFaults()
 	w.target.awaitHealth()
 	opened := w.target.awaitPositions()
@@ -99,7 +101,7 @@ func (w *mirrorWorld) failOver() {
 	w.source.stopWorkload()
 	for _, name := range w.partitions() {
 		w.source.observeToEnd(name)
-		if opened[name] > cuts[name] && !(isWarned && w.faultCount > 0) {
+		if opened[name] > cuts[name] && !isExcused {
 			w.fail("a copied offset is beyond the end: the group has offset %d of %v, which was copied up to %d",
 				opened[name], name, cuts[name])
 		}
@@ -147,8 +149,12 @@ func (w *mirrorWorld) awaitCuts() (cuts map[partitionName]int64) {
 func (w *mirrorWorld) moveClients(cuts map[partitionName]int64) {
 	s := w.target
 	w.cuts = cuts
-	for _, name := range w.partitions() {
-		s.logs.set(name, w.source.logs.of(name).below(cuts[name]))
+	for _, t := range w.topics {
+		for _, name := range t.partitions() {
+			s.logs.set(name, w.source.logs.of(name).below(cuts[name]))
+			// The target may have empty batches there, and shows them if a crash lowers its start.
+			w.trimmedTo[name] = max(w.trimmedTo[name], min(w.deletedAtSource(t, name), cuts[name]))
+		}
 	}
 	s.checkAcknowledged(w.topics)
 	for _, name := range w.partitions() {

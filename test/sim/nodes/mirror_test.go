@@ -68,7 +68,7 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		// False alarms: the checks met an unfinished reverse, and files that ended in a gap.
 		549584330846, 869479865464,
 		// False alarms: a crash or a leader that was cut off had lowered the source's log start.
-		70528656851, 70528656903, 70528656926,
+		70528656851, 70528656903, 70528656926, 950913863284,
 	} {
 		checkSeed(t, seed, Options{Mirror: true})
 	}

@@ -34,7 +34,7 @@ type mirrorWorld struct {
 	cuts map[partitionName]int64
 	// usedIDs has the source's producer ids that a producer of the target has used too.
 	usedIDs map[int64]bool
-	// trimmedTo has the offsets before which the operator has deleted records, at either site.
+	// trimmedTo has the offsets before which records are known to be deleted, at either site.
 	trimmedTo map[partitionName]int64
 	// isReversing is set from the swap of the sites until the new target follows.
 	isReversing bool
