@@ -154,7 +154,7 @@ func (s *session) reportCopy(ctx context.Context, name string) {
 	for _, m := range a.Mirrors {
 		if len(m.Topics) > 0 && !m.Topics[0].IsOpen() {
 			s.say("It is a copy in mirror %s, and its copied permissions were removed with it. The mirror copies them again "+
-				"from the source. If the source is gone, add them with kafka-acls.sh.", m.Name)
+				"from the source. If the source is gone, add them with kafka-acls.", m.Name)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (o *Operator) rewindToCuts(ctx context.Context, v *view, stopped []mirror.T
 	}
 	// A stopped topic refuses the mirror's commits.
 	if err := cmp.Or(o.rewindGroups(ctx, v.brokers, limits, ""), unknown); err != nil {
-		o.say("Warning: The offsets for %s were not checked after the reverse: %v. If kafka-consumer-groups.sh --describe shows "+
+		o.say("Warning: The offsets for %s were not checked after the reverse: %v. If kafka-consumer-groups --describe shows "+
 			"a negative lag, reset that group before you start the producers.",
 			words.SomeNamed("topic", mirror.NamesOf(reversed), namesShown), err)
 	}
