@@ -45,6 +45,7 @@ func TestBalancingPage(t *testing.T) {
 func TestAddAndRemoveBrokerPages(t *testing.T) {
 	t.Parallel()
 	add := page.Open(t, "docs/operate/add-broker.md")
+	add.AvoidFullDisk()
 	add.Cluster()
 	add.Topic("orders", 12)
 	fillOrders(add.Site)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/process"
 	"gregor/test/kit"
 )
@@ -57,6 +58,27 @@ func NewSite(t *testing.T) *Site {
 		return err
 	}))
 	return s
+}
+
+// AvoidFullDisk keeps the site's /tmp in memory if the machine's disk is over three quarters full.
+// The tools would rightly note a nearly full disk, which the pages do not show. It must be called
+// before a node starts.
+func (s *Site) AvoidFullDisk() {
+	s.t.Helper()
+	free, total, err := vfs.OS{}.FreeBytes(s.Dir)
+	s.check(err)
+	if free > total/4 {
+		return
+	}
+	inMemory, err := os.MkdirTemp("/dev/shm", "gregor-docs-")
+	s.check(err)
+	s.t.Cleanup(func() {
+		s.KillAll()
+		s.check(os.RemoveAll(inMemory))
+	})
+	tmp := filepath.Clean(s.Path("/tmp/"))
+	s.check(os.Remove(tmp))
+	s.check(os.Symlink(inMemory, tmp))
 }
 
 func (s *Site) check(err error) {
