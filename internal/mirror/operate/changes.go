@@ -36,12 +36,9 @@ func (o *Operator) storeKeys(ctx context.Context, name string, keys []string, se
 		for _, key := range keys {
 			if value, found := settings[key]; found {
 				edits = append(edits, request.SetConfig(key, value))
-			} else if key != revisionKey || len(settings) == 0 {
+			} else if key != revisionKey {
 				edits = append(edits, request.DeleteConfig(key))
 			}
-		}
-		if len(settings) == 0 {
-			return request.ConfigEdits{"": edits}, nil
 		}
 		// One broker may have old metadata, so all are asked. No topic has an empty name, so the
 		// answers are short.
@@ -49,6 +46,15 @@ func (o *Operator) storeKeys(ctx context.Context, name string, keys []string, se
 		edits = append(edits, request.SetConfig(revisionKey, strconv.FormatInt(status.Revision+1, 10)))
 		return request.ConfigEdits{"": edits}, err
 	})
+}
+
+// deleteKeys deletes keys of a mirror, and names no revision.
+func (o *Operator) deleteKeys(ctx context.Context, keys []string) error {
+	edits := request.ConfigEdits{}
+	for _, key := range keys {
+		edits[""] = append(edits[""], request.DeleteConfig(key))
+	}
+	return o.alter(ctx, kmsg.ConfigResourceTypeBroker, func() (request.ConfigEdits, error) { return edits, nil })
 }
 
 // takeStep takes a step with each topic. complete, which may be nil, adds to a topic's change.

@@ -241,7 +241,7 @@ func (o *Operator) Delete(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	if err := o.storeKeys(ctx, name, v.AllKeys(), nil); err != nil {
+	if err := o.deleteKeys(ctx, v.AllKeys()); err != nil {
 		return err
 	}
 	if !v.isDefined() {

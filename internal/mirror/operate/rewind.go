@@ -55,7 +55,8 @@ func (o *Operator) rewindToForks(ctx context.Context, v *view, reversed, theirs 
 
 // rewindToCuts moves the offsets that lie beyond the end of a stopped topic back to it. Only a
 // reversed topic can have such offsets: the reverse was not finished, or it has emptied a partition
-// that has not caught up since. A failover must not wait for a group, so an error is a warning.
+// that has not caught up since. The records before the cut stay, so a lower offset skips nothing.
+// A failover must not wait for a group, so an error is a warning.
 func (o *Operator) rewindToCuts(ctx context.Context, v *view, stopped []mirror.Topic) {
 	ctx, cancel := context.WithTimeout(ctx, failoverPatience)
 	defer cancel()
