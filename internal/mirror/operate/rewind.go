@@ -79,24 +79,30 @@ func (o *Operator) rewindToCuts(ctx context.Context, v *view, stopped []mirror.T
 }
 
 // rewindGroups lowers the offsets of all groups to the limits. It commits in the name of a mirror,
-// or as a client if that name is "". A silent broker holds up only its own groups.
+// or as a client if that name is "". A silent broker does not hold up the groups of the others.
 func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits offsetLimits, mirrorName string) error {
 	if len(limits) == 0 {
 		return nil
 	}
 	active := make([][]string, len(brokers))
 	errs := make([]error, len(brokers))
-	var asking sync.WaitGroup
-	for i, broker := range brokers {
-		asking.Go(func() {
-			errs[i] = request.Retry(ctx, failoverPatience, func() (err error) {
-				active[i], err = o.rewindAt(ctx, broker, limits, mirrorName)
-				return err
+	// Each attempt asks all brokers, because a group may have moved to one that had answered.
+	// errs has the causes of the last attempt, also when the time has run out in a pause.
+	_ = request.Retry(ctx, failoverPatience, func() error {
+		var asking sync.WaitGroup
+		for i, broker := range brokers {
+			asking.Go(func() {
+				var refusing []string
+				refusing, errs[i] = o.rewindAt(ctx, broker, limits, mirrorName)
+				active[i] = append(active[i], refusing...)
 			})
-		})
-	}
-	asking.Wait()
-	for _, name := range slices.Concat(active...) {
+		}
+		asking.Wait()
+		return cmp.Or(errs...)
+	})
+	names := slices.Concat(active...)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
 		o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.", name)
 	}
 	return cmp.Or(errs...)

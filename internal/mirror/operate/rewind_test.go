@@ -1,0 +1,67 @@
+package operate
+
+import (
+	"context"
+	"io"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/mirror"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// movingGroup is a cluster whose only group moves from broker 1 to broker 2, after both brokers
+// have listed their groups.
+type movingGroup struct {
+	mu          sync.Mutex
+	coordinator int32
+	offset      int64
+}
+
+func (c *movingGroup) to(broker int32) kmsg.Requestor {
+	return request.Func(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+		if _, isFetch := req.(*kmsg.OffsetFetchRequest); isFetch {
+			time.Sleep(time.Millisecond)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		resp := req.ResponseKind()
+		switch resp := resp.(type) {
+		case *kmsg.ListGroupsResponse:
+			if broker == c.coordinator {
+				resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "billing"}}
+			}
+		case *kmsg.OffsetFetchResponse:
+			c.coordinator = 2
+			if broker != c.coordinator {
+				resp.ErrorCode = kerr.NotCoordinator.Code
+				break
+			}
+			partitions := []kmsg.OffsetFetchResponseTopicPartition{{Offset: c.offset}}
+			resp.Topics = []kmsg.OffsetFetchResponseTopic{{Topic: "orders", Partitions: partitions}}
+		case *kmsg.FindCoordinatorResponse:
+			resp.NodeID = c.coordinator
+		case *kmsg.OffsetCommitResponse:
+			c.offset = req.(*kmsg.OffsetCommitRequest).Topics[0].Partitions[0].Offset
+			resp.Topics = []kmsg.OffsetCommitResponseTopic{{Topic: "orders", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{}}}}
+		}
+		return resp, nil
+	})
+}
+
+func TestAGroupIsMovedBackWhileItChangesItsCoordinator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := &movingGroup{coordinator: 1, offset: 9}
+		o := &Operator{Client: cluster.to, Out: io.Discard}
+		limits := offsetLimits{}
+		limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
+		if err := o.rewindGroups(t.Context(), []int32{1, 2}, limits, "dr"); err != nil || cluster.offset != 5 {
+			t.Errorf("the group is at %d instead of 5, and the error is %v", cluster.offset, err)
+		}
+	})
+}
