@@ -31,6 +31,7 @@ func (o *Operator) store(ctx context.Context, m *metadata.Mirror) error {
 // the next command. An old resume would then end a pause. So each attempt names the next revision.
 func (o *Operator) storeKeys(ctx context.Context, name string, keys []string, settings map[string]string) error {
 	revisionKey := metadata.MirrorRevisionKey(name)
+	isRetry := false
 	return o.alter(ctx, kmsg.ConfigResourceTypeBroker, func() (request.ConfigEdits, error) {
 		var edits []request.ConfigEdit
 		for _, key := range keys {
@@ -40,12 +41,29 @@ func (o *Operator) storeKeys(ctx context.Context, name string, keys []string, se
 				edits = append(edits, request.DeleteConfig(key))
 			}
 		}
-		// One broker may have old metadata, so all are asked. No topic has an empty name, so the
-		// answers are short.
-		status, err := mirror.Collect(ctx, o.Client, mirror.Question{Kind: mirror.AskStatus, Mirror: name, Topics: []string{""}})
-		edits = append(edits, request.SetConfig(revisionKey, strconv.FormatInt(status.Revision+1, 10)))
+		revision, err := o.revision(ctx, name, isRetry)
+		isRetry = true
+		edits = append(edits, request.SetConfig(revisionKey, strconv.FormatInt(revision+1, 10)))
 		return request.ConfigEdits{"": edits}, err
 	})
+}
+
+// revision returns the revision of a mirror. One broker may have old metadata, but asking all
+// brokers takes long if one of them is silent. So only a retry asks all.
+func (o *Operator) revision(ctx context.Context, name string, isRetry bool) (int64, error) {
+	// No topic has an empty name, so the answers are short.
+	q := mirror.Question{Kind: mirror.AskStatus, Mirror: name, Topics: []string{""}}
+	if isRetry {
+		status, err := mirror.Collect(ctx, o.patiently, q)
+		return status.Revision, err
+	}
+	a, err := mirror.Ask(ctx, o.patiently(mirror.AnyBroker), q)
+	return a.Revision, err
+}
+
+// patiently returns a broker whose silence and failed connections are transient errors.
+func (o *Operator) patiently(broker int32) kmsg.Requestor {
+	return request.WithTimeout(o.Client(broker), patience)
 }
 
 // deleteKeys deletes keys of a mirror, and names no revision.
@@ -84,10 +102,9 @@ func (o *Operator) takeStep(
 // prepare returns the edits for one attempt.
 func (o *Operator) alter(ctx context.Context, kind kmsg.ConfigResourceType, prepare func() (request.ConfigEdits, error)) error {
 	err := request.Retry(ctx, patience, func() error {
-		to := request.WithTimeout(o.Client(mirror.AnyBroker), patience)
 		edits, err := prepare()
 		if err == nil {
-			err = request.AlterConfigs(ctx, to, request.NewAlterConfigs(kind, edits), request.Answer)
+			err = request.AlterConfigs(ctx, o.patiently(mirror.AnyBroker), request.NewAlterConfigs(kind, edits), request.Answer)
 		}
 		switch {
 		case errors.Is(err, kerr.InconsistentTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
