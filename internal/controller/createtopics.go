@@ -148,6 +148,7 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	for i, p := range partitions {
 		b.records = append(b.records, p.Record(id, int32(i)))
 	}
+	b.records = append(b.records, b.removePlaceholder(t.Topic, configs)...)
 	if key := metadata.CollisionKey(t.Topic); key != "" {
 		b.colliding[key] = t.Topic
 	}

@@ -142,8 +142,9 @@ func (m *machine) isMirroredACL(r *metadata.AccessControlEntryRecord) bool {
 
 // revokeCopiedPermissions returns the records that remove the copied ALLOW entries of a topic that
 // is deleted before it was opened. They would open a later topic of this cluster's own, and nobody
-// would revoke them. The denials stay, because the topic may come back from the trash.
-func (m *machine) revokeCopiedPermissions(topic string) (records []metadata.Record) {
+// would revoke them. The denials stay, because the topic may come back from the trash. For the same
+// reason, a topic that goes there gets the placeholder.
+func (m *machine) revokeCopiedPermissions(topic string, goesToTrash bool) (records []metadata.Record) {
 	mirrored := m.hard.image.Mirrored(topic)
 	if !mirrored.IsClosed() {
 		return nil
@@ -157,7 +158,23 @@ func (m *machine) revokeCopiedPermissions(topic string) (records []metadata.Reco
 			records = append(records, &metadata.RemoveAccessControlEntryRecord{ID: r.ID})
 		}
 	}
+	placeholder := metadata.MirrorPlaceholder(topic)
+	if goesToTrash && len(records) > 0 && m.sameACL(&placeholder) == nil {
+		placeholder.ID = metadata.MirroredACLID(mirrored.Mirror, &placeholder)
+		records = slices.Insert(records, 0, metadata.Record(&placeholder))
+	}
 	return records
+}
+
+// removePlaceholder returns the record that removes the placeholder from the name of a new topic
+// that is no copy. No mirror would remove it, and it could lock out the topic's users.
+func (m *machine) removePlaceholder(topic string, configs map[string]string) []metadata.Record {
+	placeholder := metadata.MirrorPlaceholder(topic)
+	stored := m.sameACL(&placeholder)
+	if stored == nil || configs[config.MirrorKey] != "" {
+		return nil
+	}
+	return []metadata.Record{&metadata.RemoveAccessControlEntryRecord{ID: stored.ID}}
 }
 
 // leaveProducerIDs moves the cluster's producer ids far away from those of any source, once in a

@@ -22,6 +22,17 @@ func MirrorIn(tags *kmsg.Tags) string {
 	return string(name)
 }
 
+// MirrorPlaceholder returns a denial for a user that nobody is, without an id. It stands in for the
+// permissions that a copy does not have yet, or has lost. With allow.everyone.if.no.acl.found=true,
+// a topic without any ACL would be open to everybody.
+func MirrorPlaceholder(topic string) AccessControlEntryRecord {
+	return AccessControlEntryRecord{
+		ResourceType: int8(kmsg.ACLResourceTypeTopic), ResourceName: topic, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+		Principal: "User:gregor-mirror-placeholder", Host: "*",
+		Operation: int8(kmsg.ACLOperationAll), PermissionType: int8(kmsg.ACLPermissionTypeDeny),
+	}
+}
+
 // MirroredACLID returns the id that an ACL gets if a mirror creates it. All other ACLs have random
 // ids. So a mirror can tell its copies from the ACLs of operators, and removes only the former.
 func MirroredACLID(mirror string, r *AccessControlEntryRecord) UUID {

@@ -85,7 +85,9 @@ type Answer struct {
 type Probe struct {
 	ClusterID string
 	Topics    []SourceTopic
-	Warnings  []string
+	// MayOpenCopies is set if the source has an authorizer, and this cluster opens a topic without
+	// ACLs to everybody. The source does not tell whether it does that too.
+	MayOpenCopies bool
 }
 
 // SourceTopic is a topic of the source.

@@ -32,8 +32,9 @@ func (r *round) readACLs(ctx context.Context) (_ *aclSet, ok bool) {
 	if err == nil {
 		err = source.Refusal(resp.ErrorCode, resp.ErrorMessage, "Describe on the cluster")
 	}
+	r.isSourceOpen = errors.Is(err, kerr.SecurityDisabled)
 	switch {
-	case errors.Is(err, kerr.SecurityDisabled):
+	case r.isSourceOpen:
 		return nil, true
 	case err != nil && (!request.IsTransient(err) || source.IsUnsupported(err)):
 		r.leaveOut("ACLs are not copied, and none is removed, because %v", err)
@@ -81,22 +82,21 @@ func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet, topics []*sou
 	return err == nil
 }
 
-// placeholderPrincipal is a user that nobody is.
-const placeholderPrincipal = "User:gregor-mirror-placeholder"
+// opensUnguarded reports whether this cluster's authorizer opens a topic without ACLs to everybody.
+func (t *Target) opensUnguarded() bool {
+	return t.HasACLs && t.Config().Bool("allow.everyone.if.no.acl.found")
+}
 
 // withoutPermissions returns the denials among the ACLs of a topic. If this cluster opens a topic
-// without ACLs to everybody, a denial for nobody stands in for the permissions.
+// without ACLs to everybody, the placeholder stands in for the permissions.
 func (r *round) withoutPermissions(entries []entry) []entry {
 	denials := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool {
 		return kmsg.ACLPermissionType(e.PermissionType) == kmsg.ACLPermissionTypeAllow
 	})
-	if len(entries) == 0 || len(denials) > 0 || !r.target.Config().Bool("allow.everyone.if.no.acl.found") {
+	if len(entries) == 0 || len(denials) > 0 || !r.target.opensUnguarded() {
 		return denials
 	}
-	placeholder := entries[0]
-	placeholder.Principal = placeholderPrincipal
-	placeholder.PermissionType = int8(kmsg.ACLPermissionTypeDeny)
-	return []entry{placeholder}
+	return []entry{metadata.MirrorPlaceholder(entries[0].ResourceName)}
 }
 
 // copyGroupACLs copies the ACLs of the groups, except for those that clients use here. Otherwise a
@@ -176,8 +176,12 @@ func (r *round) applyACLs(ctx context.Context, changes aclChanges) error {
 			return err
 		}
 	}
+	// The placeholder stays in the place of a permission that could not be created.
+	stale := slices.DeleteFunc(changes.stale, func(e entry) bool {
+		return e == metadata.MirrorPlaceholder(e.ResourceName) && slices.Contains(r.lackingACL, resourceOf(e))
+	})
 	for _, kind := range []kmsg.ACLPermissionType{kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny} {
-		if err := r.changeACLs(ctx, changes.stale, kind, r.deleteACLs); err != nil {
+		if err := r.changeACLs(ctx, stale, kind, r.deleteACLs); err != nil {
 			return err
 		}
 	}
@@ -195,6 +199,7 @@ func (r *round) changeACLs(
 			// A permission that is not valid here only keeps somebody out.
 			if kind == kmsg.ACLPermissionTypeAllow && errors.Is(refusal, kerr.InvalidRequest) {
 				r.leaveOut("An ACL of %.100q for %.100q is not valid here: %v", some[i].Principal, some[i].ResourceName, refusal)
+				r.lackingACL = append(r.lackingACL, resourceOf(some[i]))
 			} else if refusal != nil {
 				err = refusal
 			}

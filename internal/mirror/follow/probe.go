@@ -44,11 +44,13 @@ func (f *Follower) Probe(ctx context.Context, reversed []string) (*mirror.Probe,
 	if len(r.Errors) > 0 {
 		return nil, errors.New(r.Errors[0])
 	}
-	r.readACLs(ctx)
+	if r.target.opensUnguarded() {
+		r.readACLs(ctx)
+		probe.MayOpenCopies = !r.isSourceOpen
+	}
 	if err := cmp.Or(r.probeHiddenTopics(ctx), r.probeReads(ctx, topics), r.probeGroups(ctx), r.probeSchemas(ctx)); err != nil {
 		return nil, err
 	}
-	probe.Warnings = r.Warnings
 	return probe, nil
 }
 

@@ -80,6 +80,10 @@ func (o *Operator) probe(ctx context.Context, v *view, m *metadata.Mirror, rever
 			return nil, fmt.Errorf("brokers %d and %d reach different clusters at %s", v.brokers[0], v.brokers[i], m.Source)
 		}
 	}
+	if slices.ContainsFunc(answers, func(a mirror.Answer) bool { return a.Probe.MayOpenCopies }) {
+		o.say("Warning: This cluster has allow.everyone.if.no.acl.found=true, so everybody can use a copy that has no ACL, " +
+			"even users whom the source refuses. Add an ACL here for each such topic that must stay closed.")
+	}
 	m.SourceID = answers[0].Probe.ClusterID
 	return answers[0].Probe, nil
 }

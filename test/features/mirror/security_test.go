@@ -219,16 +219,73 @@ func TestARestoreSaysThatACopyHasLostItsPermissions(t *testing.T) {
 func TestANewCopyIsNeverOpenToEverybody(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
-	target, _ := startSecured(t, "default.replication.factor=2", "allow.everyone.if.no.acl.found=true")
+	target, _ := startSecured(t, "default.replication.factor=2", opensUnguardedTopics)
 	target.follow(source)
 	source.grant("--topic orders --operation Read")
 	source.run("topics --create --topic orders")
 	target.await("acls --list --topic orders", "DENY")
 
 	t.Log("the placeholder goes as soon as the copy exists")
-	other, _ := startSecured(t, "allow.everyone.if.no.acl.found=true")
+	other, _ := startSecured(t, opensUnguardedTopics)
 	other.follow(source)
 	if listed := other.run("acls --list --topic orders", "User:alice"); strings.Contains(listed, "DENY") {
 		t.Errorf("the copy has more than the source's ACL:\n%s", listed)
+	}
+}
+
+const opensUnguardedTopics = "allow.everyone.if.no.acl.found=true"
+
+// followGuardedTopic copies the topic orders, which only bob may read, to a cluster that opens
+// topics without ACLs to everybody. It returns that cluster as its administrator and as alice.
+func followGuardedTopic(t *testing.T, settings ...string) (target, alice *cluster) {
+	source, _ := startSecured(t)
+	target, alice = startSecured(t, append(settings, opensUnguardedTopics)...)
+	target.follow(source)
+	source.run("acls --add --allow-principal User:bob --topic orders --operation Read")
+	source.run("topics --create --topic orders")
+	return target, alice
+}
+
+func TestACopyFromTheTrashIsNotOpenToEverybody(t *testing.T) {
+	t.Parallel()
+	target, alice := followGuardedTopic(t, "deleted.topic.retention.ms=3600000")
+	target.await("acls --list --topic orders", "User:bob")
+	target.run("mirror pause dr")
+	target.run("topics --delete --topic orders")
+	target.await("trash restore orders")
+	target.run("trash restore orders --execute")
+	target.run("topics --list", "orders")
+	if listed := alice.run("topics --list"); strings.Contains(listed, "orders") {
+		t.Errorf("alice may use the restored copy:\n%s", listed)
+	}
+
+	t.Log("the permissions come back from the source, and the placeholder goes")
+	target.run("mirror resume dr")
+	kit.Eventually(t, func() error {
+		if listed := target.run("acls --list --topic orders"); !strings.Contains(listed, "User:bob") || strings.Contains(listed, "DENY") {
+			return fmt.Errorf("the copy does not have just the source's ACL:\n%s", listed)
+		}
+		return nil
+	})
+}
+
+func TestThePlaceholderDoesNotCloseATopicOfTheTargetsOwn(t *testing.T) {
+	t.Parallel()
+	target, alice := followGuardedTopic(t, "default.replication.factor=2") // The copy never comes.
+	target.await("acls --list --topic orders", "DENY")
+	target.run("mirror update dr --topics payments")
+	target.run("topics --create --topic orders --replication-factor 1")
+	alice.await("topics --list", "orders")
+}
+
+func TestCreateWarnsThatACopyWithoutACLsIsOpen(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, _ := startSecured(t, opensUnguardedTopics)
+	target.run("mirror create dr --topics .* --source "+source.addr, "everybody can use a copy that has no ACL")
+
+	t.Log("a source without an authorizer is open too")
+	if said := target.run("mirror create other --topics x --source " + start(t).addr); strings.Contains(said, "everybody") {
+		t.Errorf("the command warns without a reason:\n%s", said)
 	}
 }
