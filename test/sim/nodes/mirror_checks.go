@@ -122,10 +122,22 @@ func (w *mirrorWorld) checkClosed(image *metadata.Image) {
 	}
 }
 
+// hasAskedCoordinator reports whether the last offsets came from the coordinator that image names.
+// As in Kafka, a former coordinator that is cut off still answers with the offsets that it had.
+func (s *site) hasAskedCoordinator(image *metadata.Image) bool {
+	offsets := image.Topic("__consumer_offsets")
+	return offsets != nil && slices.ContainsFunc(s.brokers(), func(m *machine) bool {
+		return m.id == offsets.Partitions[0].Leader && m.brokerAddress() == s.admin.coordinators[readersGroup]
+	})
+}
+
 // checkPositions checks that the group's offsets at the target are not beyond its logs.
 func (w *mirrorWorld) checkPositions() {
 	image := w.target.image()
-	offsets, _ := w.target.positions()
+	offsets, err := w.target.positions()
+	if err != nil || !w.target.hasAskedCoordinator(image) {
+		return
+	}
 	for _, name := range w.partitions() {
 		// A reverse moves the site's own offsets back before it finishes. It moves them only to the
 		// end of the shared records, even if the partition is copied anew.

@@ -69,6 +69,8 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		549584330846, 869479865464,
 		// False alarms: a crash or a leader that was cut off had lowered the source's log start.
 		70528656851, 70528656903, 70528656926, 950913863284,
+		// A false alarm: a former coordinator that was cut off had the offsets from before a reverse.
+		664920607898,
 	} {
 		checkSeed(t, seed, Options{Mirror: true})
 	}
