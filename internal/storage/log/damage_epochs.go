@@ -33,14 +33,17 @@ type lastWritten struct {
 }
 
 // recoverEpochs rebuilds the leader epoch history by scanning the log. It does so if
-// leader-epoch-checkpoint is lost, or disagrees with the epoch of the last batch.
+// leader-epoch-checkpoint is lost, disagrees with the epoch of the last batch, or begins after it.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
 	// If leader-epoch-checkpoint is lost, and Open has not read the last batch's epoch, the file
 	// can be rebuilt later. A log with tiered storage cannot wait, because it needs the epochs to
 	// validate remote segments.
 	mayWait := last.epoch < 0 && list[len(list)-1].size.Load() > 0 && !l.remote.possible.Load()
-	if fits && (!lost || l.next == list[0].base || mayWait) {
+	// The epochs are trimmed before the log start offset is saved. So a crash can bring back
+	// records that all lie before the first epoch. A replica must still know whose they are.
+	beginsTooLate := !lost && l.next > max(l.start.Load(), list[0].base) && l.epochs.forOffset(l.next-1) < 0
+	if fits && !beginsTooLate && (!lost || l.next == list[0].base || mayWait) {
 		return nil
 	}
 	if !fits {

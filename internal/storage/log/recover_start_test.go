@@ -48,3 +48,25 @@ func TestDeletingUnflushedRecordsDoesNotRaiseTheRecoveryPoint(t *testing.T) {
 		}
 	}
 }
+
+// The leader epochs are saved before the log start offset, so a crash can bring back records whose
+// epochs are gone. A replica could then not tell whose records it has.
+func TestRecordsThatComeBackAfterACrashHaveTheirEpoch(t *testing.T) {
+	for _, hasRolled := range []bool{false, true} {
+		f := newFixture(t)
+		l := f.open()
+		kit.MustGet(l.AppendLeader(logtest.Batch("a", "b"), 4, Client))
+		if hasRolled {
+			kit.Must(t, l.Roll())
+		}
+		kit.Must(t, l.Flush(2))
+		l.SetHighWatermark(2)
+		kit.MustGet(l.DeleteRecordsBefore(2))
+		l.Maintenance().Abandon()
+		f.opts.RecoveryPoint = 2
+		l = f.open()
+		if l.StartOffset() != 0 || l.EpochForOffset(1) != 4 {
+			t.Errorf("rolled: %t: the log starts at %d, and has the epochs %v", hasRolled, l.StartOffset(), l.Epochs())
+		}
+	}
+}
