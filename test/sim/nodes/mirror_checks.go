@@ -140,13 +140,17 @@ func (w *mirrorWorld) checkPositions() {
 	}
 	for _, name := range w.partitions() {
 		// A reverse moves the site's own offsets back before it finishes. It moves them only to the
-		// end of the shared records, even if the partition is copied anew.
+		// end of the shared records, even if the partition is copied anew. The plan then has the
+		// cut 0, unless compaction has passed the cut since.
 		m := image.Mirrored(name.topic)
 		if !m.IsClosed() || int(name.index) < len(m.Cuts) && (!m.Aligned || m.Cuts[name.index] == 0) {
 			continue
 		}
 		// A leader that is cut off knows too low an end, so the files decide.
 		end := int64(0)
+		if int(name.index) < len(m.Cuts) {
+			end = m.Cuts[name.index]
+		}
 		logs := w.target.replicaLogs(image.Topic(name.topic), name.index)
 		for _, l := range logs {
 			end = max(end, l.end())

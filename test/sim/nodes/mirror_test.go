@@ -69,8 +69,12 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		549584330846, 869479865464,
 		// False alarms: a crash or a leader that was cut off had lowered the source's log start.
 		70528656851, 70528656903, 70528656926, 950913863284,
-		// A false alarm: a former coordinator that was cut off had the offsets from before a reverse.
+		// A false alarm: a coordinator that was cut off had the offsets from before a reverse.
 		664920607898,
+		// A false alarm: compaction passed a cut after the plan, so a replica emptied its log.
+		943705194520,
+		// A replica kept its second history, because a crash had taken its epochs.
+		943705194475,
 	} {
 		checkSeed(t, seed, Options{Mirror: true})
 	}
