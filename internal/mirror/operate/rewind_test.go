@@ -5,11 +5,11 @@ import (
 	"io"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,7 +55,7 @@ func (c *movingGroup) to(broker int32) kmsg.Requestor {
 }
 
 func TestAGroupIsMovedBackWhileItChangesItsCoordinator(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		cluster := &movingGroup{coordinator: 1, offset: 9}
 		o := &Operator{Client: cluster.to, Out: io.Discard}
 		limits := offsetLimits{}
