@@ -291,6 +291,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 444535574595, Options{Groups: true})
 	// A read of gregor/owner.json hung just before the store came back, and held up all uploads.
 	checkSeed(t, 222416721839, Options{Tiered: true})
+	// A power failure left a second copy of a log with no topic id and half a batch. The copy was
+	// set aside, and no cleanup ever removed it.
+	checkSeed(t, 93860207377, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) Result {

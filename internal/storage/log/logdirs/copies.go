@@ -88,6 +88,9 @@ func (d *Dirs) selectCopy(p Placement) error {
 		}
 		if c.ofTopic {
 			reason = fmt.Sprintf("the partition was also in %s, and that copy is served", best.dir.path)
+			if err := d.identifyIfEmpty(c); err != nil {
+				return err
+			}
 		}
 		if err := d.setCopyAside(p.TopicPartition, c.brokenLog, reason); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logio"
@@ -92,5 +93,38 @@ func TestDamagedLogOfAnEarlierTopicIsNotInTheWay(t *testing.T) {
 	f.must(err)
 	if aside := f.setAside("/a"); len(aside) != 1 {
 		t.Errorf("set aside: %+v, want the damaged log", aside)
+	}
+}
+
+// The cleanup finds the rule for set-aside data by its topic id, and keeps data without one.
+func TestATornCopyWithoutItsTopicIDIsRemovedWithItsTopic(t *testing.T) {
+	for name, c := range map[string]struct {
+		isTorn, wasFlushed bool
+		wantKept           int
+	}{
+		"a part of the first batch was written":        {true, false, 0},
+		"a whole batch may belong to another topic":    {false, false, 1},
+		"a flushed batch was damaged, and is not torn": {true, true, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newSteppedFixture(t)
+			twoCopies(f, "a b", 0, "a")
+			f.must(f.disk.Remove("/a/t-0/" + logfile.PartitionMetadataFile))
+			if c.isTorn {
+				segment := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
+				f.must(logio.UpdateFile(f.disk, segment, func(file vfs.File) error { return file.Truncate(48) }))
+			}
+			if !c.wasFlushed {
+				f.must(f.disk.Remove("/a/" + logfile.RecoveryPointCheckpointFile))
+			}
+			d := f.open()
+			defer f.close(d)
+			f.must(d.Select(Placement{TopicPartition: topicT, TopicID: idOfT}))
+			wantValues(t, d.Get("t", 0), "0:a 1:b")
+			d.ReviewSetAside(func(id [16]byte, _ int32) AsideRule { return AsideRule{Deleted: id == idOfT} })
+			if aside := f.setAside("/a"); len(aside) != c.wantKept {
+				t.Errorf("set aside: %+v, want %d directories", aside, c.wantKept)
+			}
+		})
 	}
 }
