@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
@@ -85,27 +87,33 @@ func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits off
 		return nil
 	}
 	active := make([][]string, len(brokers))
-	errs := make([]error, len(brokers))
-	// Each attempt asks all brokers, because a group may have moved to one that had answered.
-	// errs has the causes of the last attempt, also when the time has run out in a pause.
-	_ = request.Retry(ctx, failoverPatience, func() error {
+	errs := make([]error, len(brokers)) // the result of each broker's last attempt
+	// A broker that had to be asked again may have lost a group to one that had already answered.
+	// So the pass is repeated until no broker needs a second attempt.
+	unsettled := request.Retry(ctx, failoverPatience, func() error {
 		var asking sync.WaitGroup
+		var wasRetried atomic.Bool
 		for i, broker := range brokers {
 			asking.Go(func() {
-				var refusing []string
-				refusing, errs[i] = o.rewindAt(ctx, broker, limits, mirrorName)
-				active[i] = append(active[i], refusing...)
+				_ = request.Retry(ctx, failoverPatience, func() error {
+					var refusing []string
+					refusing, errs[i] = o.rewindAt(ctx, broker, limits, mirrorName)
+					active[i] = append(active[i], refusing...)
+					wasRetried.CompareAndSwap(false, request.IsTransient(errs[i]))
+					return errs[i]
+				})
 			})
 		}
 		asking.Wait()
-		return cmp.Or(errs...)
+		if wasRetried.Load() {
+			return request.Transient(errors.New("groups keep changing their coordinators"))
+		}
+		return nil
 	})
-	names := slices.Concat(active...)
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
+	for _, name := range lists.Distinct(slices.Concat(active...)) {
 		o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.", name)
 	}
-	return cmp.Or(errs...)
+	return cmp.Or(cmp.Or(errs...), unsettled)
 }
 
 // rewindAt lowers the offsets of one broker's groups. It returns those that refuse because they are

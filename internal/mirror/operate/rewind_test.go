@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync"
 	"testing"
@@ -64,4 +65,36 @@ func TestAGroupIsMovedBackWhileItChangesItsCoordinator(t *testing.T) {
 			t.Errorf("the group is at %d instead of 5, and the error is %v", cluster.offset, err)
 		}
 	})
+}
+
+// Broker 1 has just died, and broker 2 is still loading the group that it has taken over.
+func TestADeadBrokerDoesNotHoldUpTheGroupsOfOthers(t *testing.T) {
+	for _, isSilent := range []bool{true, false} {
+		kit.Bubble(t, func(t *testing.T) {
+			cluster := &movingGroup{coordinator: 2, offset: 9}
+			loaded := time.Now().Add(100 * time.Millisecond)
+			to := func(broker int32) kmsg.Requestor {
+				return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+					switch {
+					case broker == 1 && isSilent:
+						<-ctx.Done()
+						return nil, ctx.Err()
+					case broker == 1:
+						return nil, errors.New("connection refused")
+					case time.Now().Before(loaded):
+						return &kmsg.ListGroupsResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code}, nil
+					}
+					return cluster.to(broker).Request(ctx, req)
+				})
+			}
+			o := &Operator{Client: to, Out: io.Discard}
+			limits := offsetLimits{}
+			limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
+			ctx, cancel := context.WithTimeout(t.Context(), failoverPatience)
+			defer cancel()
+			if err := o.rewindGroups(ctx, []int32{1, 2}, limits, "dr"); err == nil || cluster.offset != 5 {
+				t.Errorf("silent: %t: the group is at %d instead of 5, and the error of broker 1 is %v", isSilent, cluster.offset, err)
+			}
+		})
+	}
 }
