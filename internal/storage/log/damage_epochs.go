@@ -43,7 +43,8 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 	// The epochs are trimmed before the log start offset is saved. So a crash can bring back
 	// records that all lie before the first epoch. A replica must still know whose they are.
 	beginsTooLate := !lost && l.next > max(l.start.Load(), list[0].base) && l.epochs.forOffset(l.next-1) < 0
-	if fits && !beginsTooLate && (!lost || l.next == list[0].base || mayWait) {
+	isUsable := fits && (!lost || l.next == list[0].base || mayWait)
+	if isUsable && !beginsTooLate {
 		return nil
 	}
 	if !fits {
@@ -51,6 +52,9 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 			"dir", l.dir, "offset", last.offset, "epoch", l.epochs.forOffset(last.offset), "record_epoch", last.epoch)
 	}
 	found, err := l.epochsOf(list, l.next)
+	if isUsable && (record.IsBadBatch(err) || errors.Is(err, record.ErrOldMagic)) {
+		return nil // The records were deleted, so their damage must not take the log offline.
+	}
 	if err != nil {
 		return l.locate(list, math.MaxInt64, err)
 	}

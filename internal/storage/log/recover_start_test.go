@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
@@ -68,5 +69,23 @@ func TestRecordsThatComeBackAfterACrashHaveTheirEpoch(t *testing.T) {
 		if l.StartOffset() != 0 || l.EpochForOffset(1) != 4 {
 			t.Errorf("rolled: %t: the log starts at %d, and has the epochs %v", hasRolled, l.StartOffset(), l.Epochs())
 		}
+	}
+}
+
+func TestDamageInDeletedRecordsThatComeBackLeavesTheLogOnline(t *testing.T) {
+	f := newFixture(t)
+	l := f.open()
+	kit.MustGet(l.AppendLeader(logtest.Batch("a", "b"), 4, Client))
+	kit.Must(t, l.Roll())
+	kit.Must(t, l.Flush(2))
+	l.SetHighWatermark(2)
+	kit.MustGet(l.DeleteRecordsBefore(2))
+	l.Maintenance().Abandon()
+	logtest.FlipByte(t, l.fs, logfile.SegmentPath(l.dir, 0, logfile.LogSuffix), 66)
+	f.opts.RecoveryPoint = 2
+	l = f.open()
+	kit.MustGet(l.AppendLeader(logtest.Batch("c"), 5, Client))
+	if l.EndOffset() != 3 {
+		t.Errorf("the log ends at %d, want 3", l.EndOffset())
 	}
 }
