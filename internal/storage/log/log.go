@@ -184,7 +184,7 @@ func (l *Log) AssignTopicID(id [16]byte) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(id), vfs.Synced)
+	err := logfile.WriteTopicID(l.fs, l.dir, id)
 	if err != nil {
 		return l.writeFailed(err)
 	}

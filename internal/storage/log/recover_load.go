@@ -143,7 +143,7 @@ func (l *Log) loadTopicID() error {
 		if l.id == zero {
 			return nil
 		}
-		return vfs.ReplaceFile(l.fs, path, logfile.EncodePartitionMetadata(l.id), vfs.Synced)
+		return logfile.WriteTopicID(l.fs, l.dir, l.id)
 	case err != nil:
 		return err
 	case derr != nil:

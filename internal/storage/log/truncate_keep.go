@@ -140,7 +140,7 @@ func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 	if err := note.Write(l.fs, a.path); err != nil || l.id == [16]byte{} {
 		return err
 	}
-	return vfs.ReplaceFile(l.fs, filepath.Join(a.path, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(l.id), vfs.Synced)
+	return logfile.WriteTopicID(l.fs, a.path, l.id)
 }
 
 // copyBytes is how much copyFrom reads and writes at a time.

@@ -89,7 +89,7 @@ func (d *Dirs) selectCopy(p Placement) error {
 		if c.ofTopic {
 			reason = fmt.Sprintf("the partition was also in %s, and that copy is served", best.dir.path)
 			if err := d.identifyIfEmpty(c); err != nil {
-				return err
+				return d.handleError(c.dir, err)
 			}
 		}
 		if err := d.setCopyAside(p.TopicPartition, c.brokenLog, reason); err != nil {

@@ -98,29 +98,32 @@ func TestDamagedLogOfAnEarlierTopicIsNotInTheWay(t *testing.T) {
 
 // The cleanup finds the rule for set-aside data by its topic id, and keeps data without one.
 func TestATornCopyWithoutItsTopicIDIsRemovedWithItsTopic(t *testing.T) {
+	segment := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
+	tear := func(f *dirsFixture) {
+		f.must(logio.UpdateFile(f.disk, segment, func(file vfs.File) error { return file.Truncate(48) }))
+	}
 	for name, c := range map[string]struct {
-		isTorn, wasFlushed bool
-		wantKept           int
+		damage     func(*dirsFixture)
+		wasFlushed bool
+		wantKept   int
 	}{
-		"a part of the first batch was written":        {true, false, 0},
-		"a whole batch may belong to another topic":    {false, false, 1},
-		"a flushed batch was damaged, and is not torn": {true, true, 1},
+		"a part of the first batch was written":        {tear, false, 0},
+		"a whole batch may belong to another topic":    {func(*dirsFixture) {}, false, 1},
+		"a flushed batch was damaged, and is not torn": {tear, true, 1},
+		"an intact batch follows a damaged header":     {func(f *dirsFixture) { logtest.FlipByte(f.t, f.disk, segment, 16) }, false, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newSteppedFixture(t)
-			twoCopies(f, "a b", 0, "a")
+			twoCopies(f, "a b c", 0, "a b")
 			f.must(f.disk.Remove("/a/t-0/" + logfile.PartitionMetadataFile))
-			if c.isTorn {
-				segment := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
-				f.must(logio.UpdateFile(f.disk, segment, func(file vfs.File) error { return file.Truncate(48) }))
-			}
+			c.damage(f)
 			if !c.wasFlushed {
 				f.must(f.disk.Remove("/a/" + logfile.RecoveryPointCheckpointFile))
 			}
 			d := f.open()
 			defer f.close(d)
 			f.must(d.Select(Placement{TopicPartition: topicT, TopicID: idOfT}))
-			wantValues(t, d.Get("t", 0), "0:a 1:b")
+			wantValues(t, d.Get("t", 0), "0:a 1:b 2:c")
 			d.ReviewSetAside(func(id [16]byte, _ int32) AsideRule { return AsideRule{Deleted: id == idOfT} })
 			if aside := f.setAside("/a"); len(aside) != c.wantKept {
 				t.Errorf("set aside: %+v, want %d directories", aside, c.wantKept)

@@ -73,25 +73,25 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return fmt.Errorf("%w: %s: %w; %s", log.ErrCorrupt, file, errIDInDoubt, lostIDAdvice(noted.id))
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", b.path, "topic_id", ident.UUID(noted.id).String())
-	return d.writeTopicID(b.path, noted.id)
+	return logfile.WriteTopicID(d.fs, b.path, noted.id)
 }
 
 // identifyIfEmpty writes the topic id into a copy that has lost both its id and its first batch in
 // a power failure. Without an id, no cleanup would ever remove the copy. The id may be a wrong
-// guess, but no record depends on it: nothing was flushed, so recovery would cut off all its bytes.
+// guess, but no record depends on it: nothing was flushed, and no batch is intact.
 func (d *Dirs) identifyIfEmpty(c candidate) error {
 	if c.End > c.Start || c.offsets[logfile.RecoveryPointCheckpoint] > 0 {
 		return nil
 	}
-	id, err := logfile.ReadTopicID(d.fs, c.path)
-	if err == nil && id == [16]byte{} {
-		err = d.writeTopicID(c.path, c.wantedID)
+	if id, err := logfile.ReadTopicID(d.fs, c.path); err != nil || id != [16]byte{} {
+		return err
 	}
-	return d.handleError(c.dir, err)
-}
-
-func (d *Dirs) writeTopicID(path string, id [16]byte) error {
-	return vfs.ReplaceFile(d.fs, filepath.Join(path, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(id), vfs.Synced)
+	if c.Bytes > 0 {
+		if found, err := logfile.HasIntactBatch(d.fs, c.path, c.Start); err != nil || found {
+			return err
+		}
+	}
+	return logfile.WriteTopicID(d.fs, c.path, c.wantedID)
 }
 
 // timeOfIDFile returns when a partition.metadata file was written. If the file is missing, it

@@ -65,6 +65,22 @@ func IsZeroed(f io.ReaderAt, from, to int64) bool {
 	return true
 }
 
+// HasIntactBatch reports whether the segment with the given base offset has an intact batch at any
+// position.
+func HasIntactBatch(fsys vfs.FS, dir string, base int64) (bool, error) {
+	f, err := fsys.Open(SegmentPath(dir, base, LogSuffix))
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = f.Close() }()
+	size, err := f.Size()
+	if err != nil {
+		return false, err
+	}
+	_, _, found, err := FindBatch(f, 0, size, base, base)
+	return found, err
+}
+
 // FindBatch searches the file positions [from, size) byte by byte for an intact batch. The batch's
 // base offset must be at least minOffset, and must be valid in a segment with the given base
 // offset.

@@ -68,6 +68,11 @@ func ReadTopicID(fsys vfs.FS, dir string) ([16]byte, error) {
 	return inspectFile(fsys, filepath.Join(dir, PartitionMetadataFile), DecodePartitionMetadata)
 }
 
+// WriteTopicID replaces a partition's partition.metadata file, and syncs it and its directory.
+func WriteTopicID(fsys vfs.FS, dir string, id [16]byte) error {
+	return vfs.ReplaceFile(fsys, filepath.Join(dir, PartitionMetadataFile), EncodePartitionMetadata(id), vfs.Synced)
+}
+
 // SizeOf returns the total size of the files in dir, not counting subdirectories.
 func SizeOf(fsys vfs.FS, dir string) (bytes int64, err error) {
 	names, err := fsys.ReadDir(dir)

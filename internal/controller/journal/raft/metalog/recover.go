@@ -187,9 +187,8 @@ func (l *Log) resetToSnapshot() error {
 		return err
 	}
 	l.segments = []*segment{seg}
-	content := logfile.EncodePartitionMetadata(metadata.MetadataTopicID)
 	// The directory sync in this write also makes the new segment durable.
-	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), content, vfs.Synced)
+	return logfile.WriteTopicID(l.fs, l.dir, metadata.MetadataTopicID)
 }
 
 // scan reads a segment, adds the batches after the newest snapshot to l.entries, and returns the
