@@ -36,6 +36,9 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 			PatternType: int8(patternOf(req.Version, c.ResourcePatternType)),
 			Principal:   c.Principal, Host: c.Host, Operation: int8(c.Operation), PermissionType: int8(c.PermissionType),
 		}
+		if mirror != "" && m.isLatePlaceholder(&r) {
+			continue
+		}
 		old := m.sameACL(&r)
 		if made[r] || old != nil && (mirror != "" || !m.isMirroredACL(old)) {
 			continue

@@ -119,7 +119,7 @@ func (d *topicDeletion) remove(topic *metadata.Topic) *apiError {
 		return err
 	}
 	d.records = append(d.records, record)
-	d.records = append(d.records, d.revokeCopiedPermissions(topic.Name, record.ExpiresMs != 0)...)
+	d.records = append(d.records, d.revokeCopiedPermissions(topic.Name)...)
 	return nil
 }
 

@@ -142,9 +142,8 @@ func (m *machine) isMirroredACL(r *metadata.AccessControlEntryRecord) bool {
 
 // revokeCopiedPermissions returns the records that remove the copied ALLOW entries of a topic that
 // is deleted before it was opened. They would open a later topic of this cluster's own, and nobody
-// would revoke them. The denials stay, because the topic may come back from the trash. For the same
-// reason, a topic that goes there gets the placeholder.
-func (m *machine) revokeCopiedPermissions(topic string, goesToTrash bool) (records []metadata.Record) {
+// would revoke them. The denials stay, because the topic may come back from the trash.
+func (m *machine) revokeCopiedPermissions(topic string) (records []metadata.Record) {
 	mirrored := m.hard.image.Mirrored(topic)
 	if !mirrored.IsClosed() {
 		return nil
@@ -158,16 +157,24 @@ func (m *machine) revokeCopiedPermissions(topic string, goesToTrash bool) (recor
 			records = append(records, &metadata.RemoveAccessControlEntryRecord{ID: r.ID})
 		}
 	}
-	placeholder := metadata.MirrorPlaceholder(topic)
-	if goesToTrash && len(records) > 0 && m.sameACL(&placeholder) == nil {
-		placeholder.ID = metadata.MirroredACLID(mirrored.Mirror, &placeholder)
-		records = slices.Insert(records, 0, metadata.Record(&placeholder))
-	}
 	return records
 }
 
-// removePlaceholder returns the record that removes the placeholder from the name of a new topic
-// that is no copy. No mirror would remove it, and it could lock out the topic's users.
+// addPlaceholder returns the record that keeps a copy closed when it comes back from the trash
+// without its permissions. The mirror removes the placeholder once it has asked the source.
+func (m *machine) addPlaceholder(e env, topic string, configs map[string]string) []metadata.Record {
+	mirrored := metadata.MirroredOf(configs)
+	placeholder := metadata.MirrorPlaceholder(topic)
+	if !e.hasAuthorizer || !mirrored.IsClosed() || m.sameACL(&placeholder) != nil {
+		return nil
+	}
+	placeholder.ID = metadata.MirroredACLID(mirrored.Mirror, &placeholder)
+	return []metadata.Record{&placeholder}
+}
+
+// removePlaceholder returns the record that removes the placeholder from the name of a new or
+// restored topic that is no copy. No mirror would remove it, and it could lock out the topic's
+// users.
 func (m *machine) removePlaceholder(topic string, configs map[string]string) []metadata.Record {
 	placeholder := metadata.MirrorPlaceholder(topic)
 	stored := m.sameACL(&placeholder)
@@ -175,6 +182,13 @@ func (m *machine) removePlaceholder(topic string, configs map[string]string) []m
 		return nil
 	}
 	return []metadata.Record{&metadata.RemoveAccessControlEntryRecord{ID: stored.ID}}
+}
+
+// isLatePlaceholder reports whether r is the placeholder for a name that a topic of this cluster's
+// own has taken since the mirror has looked.
+func (m *machine) isLatePlaceholder(r *metadata.AccessControlEntryRecord) bool {
+	topic := r.ResourceName
+	return *r == metadata.MirrorPlaceholder(topic) && m.hard.image.Topic(topic) != nil && m.hard.image.Mirrored(topic) == nil
 }
 
 // leaveProducerIDs moves the cluster's producer ids far away from those of any source, once in a

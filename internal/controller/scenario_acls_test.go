@@ -3,6 +3,8 @@ package controller
 import (
 	"strings"
 
+	"gregor/internal/metadata"
+
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,6 +15,9 @@ import (
 func aclRequest(d *datadriven.TestData) kmsg.Request {
 	create, remove := kmsg.NewPtrCreateACLsRequest(), kmsg.NewPtrDeleteACLsRequest()
 	create.Version, remove.Version = 3, 3
+	if mirror := text(d, "mirror", ""); mirror != "" {
+		metadata.SetMirror(&create.UnknownTags, mirror)
+	}
 	for line := range strings.Lines(d.Input) {
 		w := strings.Fields(line)
 		kind, _ := kmsg.ParseACLResourceType(w[0])

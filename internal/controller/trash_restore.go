@@ -73,8 +73,10 @@ func (b *topicBatch) restoreTrashed(t *kmsg.CreateTopicsRequestTopic, id metadat
 	comeback := &metadata.Comeback{FormerName: old.Name, RestoredMs: b.wallMs(), EarlierNames: old.EarlierNames}
 	comeback.PauseMs = max(b.wallMs()-old.DeletedMs, 0) + old.PauseLeftMs
 	topic := metadata.Topic{Name: t.Topic, ID: id, Restored: old.Restored, Comeback: comeback}
+	b.records = append(b.records, b.addPlaceholder(b.env, t.Topic, settings)...)
 	b.records = append(b.records, topic.Record())
 	b.records = append(b.records, topicConfigRecords(t.Topic, settings)...)
+	b.records = append(b.records, b.removePlaceholder(t.Topic, settings)...)
 	spare := b.spareBrokers(old, settings)
 	for index, p := range old.Partitions {
 		p = b.withRegisteredBrokers(p, spare, index)

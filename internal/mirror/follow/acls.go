@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -63,6 +64,9 @@ func (r *round) readACLs(ctx context.Context) (_ *aclSet, ok bool) {
 // A topic without a copy gets only its denials. The copy may never come, and the permissions would
 // then open a topic of this cluster's own that takes the name.
 func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet, topics []*source.Topic) bool {
+	if r.isSourceOpen {
+		r.removePlaceholders(ctx, topics)
+	}
 	if theirs == nil || len(topics) == 0 {
 		return true
 	}
@@ -80,6 +84,22 @@ func (r *round) copyTopicACLs(ctx context.Context, theirs *aclSet, topics []*sou
 		r.fail("ACLs cannot be changed here, so no topic is created either: %v", err)
 	}
 	return err == nil
+}
+
+// removePlaceholders removes the placeholders that a restore from the trash has given to the copies
+// of a source without an authorizer. All other ACLs stay.
+func (r *round) removePlaceholders(ctx context.Context, topics []*source.Topic) {
+	var stale []entry
+	for own := range r.target.Image().ACLs() {
+		e := metadata.MirrorPlaceholder(own.ResourceName)
+		isOfIt := func(t *source.Topic) bool { return t.Name == e.ResourceName }
+		if own.Principal == e.Principal && own.ID == metadata.MirroredACLID(r.mirror.Name, &e) && slices.ContainsFunc(topics, isOfIt) {
+			stale = append(stale, e)
+		}
+	}
+	if err := r.applyACLs(ctx, aclChanges{stale: stale}); err != nil {
+		r.fail("ACLs cannot be changed here: %v", err)
+	}
 }
 
 // opensUnguarded reports whether this cluster's authorizer opens a topic without ACLs to everybody.
@@ -171,44 +191,61 @@ func (r *round) applyACLs(ctx context.Context, changes aclChanges) error {
 		}
 		return nil
 	}
-	for _, kind := range []kmsg.ACLPermissionType{kmsg.ACLPermissionTypeDeny, kmsg.ACLPermissionTypeAllow} {
-		if err := r.changeACLs(ctx, changes.missing, kind, r.createACLs); err != nil {
-			return err
-		}
+	if _, err := r.changeACLs(ctx, changes.missing, kmsg.ACLPermissionTypeDeny, r.createACLs); err != nil {
+		return err
 	}
-	// The placeholder stays in the place of a permission that could not be created.
-	stale := slices.DeleteFunc(changes.stale, func(e entry) bool {
-		return e == metadata.MirrorPlaceholder(e.ResourceName) && slices.Contains(r.lackingACL, resourceOf(e))
-	})
+	invalid, err := r.changeACLs(ctx, changes.missing, kmsg.ACLPermissionTypeAllow, r.createACLs)
+	if err != nil {
+		return err
+	}
+	standIns := r.standInsFor(invalid)
+	if _, err := r.changeACLs(ctx, standIns, kmsg.ACLPermissionTypeDeny, r.createACLs); err != nil {
+		return err
+	}
+	stale := slices.DeleteFunc(changes.stale, func(e entry) bool { return slices.Contains(standIns, e) })
 	for _, kind := range []kmsg.ACLPermissionType{kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny} {
-		if err := r.changeACLs(ctx, stale, kind, r.deleteACLs); err != nil {
+		if _, err := r.changeACLs(ctx, stale, kind, r.deleteACLs); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// changeACLs creates or deletes the entries of one permission type.
+// standInsFor returns the placeholders for permissions that could not be created. Their topics and
+// groups may otherwise be left without any ACL.
+func (r *round) standInsFor(invalid []entry) (standIns []entry) {
+	if len(invalid) == 0 || !r.target.opensUnguarded() {
+		return nil
+	}
+	for _, e := range invalid {
+		placeholder := metadata.MirrorPlaceholder(e.ResourceName)
+		placeholder.ResourceType = e.ResourceType
+		standIns = append(standIns, placeholder)
+	}
+	return lists.Distinct(standIns)
+}
+
+// changeACLs creates or deletes the entries of one permission type. It returns the permissions that
+// are not valid here. They are no error, because their absence only keeps somebody out.
 func (r *round) changeACLs(
 	ctx context.Context, entries []entry, kind kmsg.ACLPermissionType, change func(context.Context, []entry) ([]error, error),
-) error {
-	entries = slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return kmsg.ACLPermissionType(e.PermissionType) != kind })
+) (invalid []entry, _ error) {
+	entries = lists.Filter(entries, func(e entry) bool { return kmsg.ACLPermissionType(e.PermissionType) == kind })
 	for some := range slices.Chunk(entries, recordsAtOnce) {
 		results, err := change(ctx, some)
 		for i, refusal := range results[:min(len(results), len(some))] {
-			// A permission that is not valid here only keeps somebody out.
 			if kind == kmsg.ACLPermissionTypeAllow && errors.Is(refusal, kerr.InvalidRequest) {
 				r.leaveOut("An ACL of %.100q for %.100q is not valid here: %v", some[i].Principal, some[i].ResourceName, refusal)
-				r.lackingACL = append(r.lackingACL, resourceOf(some[i]))
+				invalid = append(invalid, some[i])
 			} else if refusal != nil {
 				err = refusal
 			}
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return invalid, nil
 }
 
 func (r *round) createACLs(ctx context.Context, entries []entry) (results []error, _ error) {

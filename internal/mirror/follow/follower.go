@@ -108,10 +108,8 @@ type round struct {
 	// refusing has the groups that have refused the mirror's offsets, because clients use them
 	// here.
 	refusing map[string]bool
-	// isSourceOpen is set if the source has no authorizer. lackingACL has the topics and groups
-	// with a permission that is not valid here.
+	// isSourceOpen is set if the source has no authorizer.
 	isSourceOpen bool
-	lackingACL   []resource
 }
 
 // Round copies what has changed at the source. A complete round leaves nothing for later: it

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -275,6 +276,56 @@ func TestThePlaceholderDoesNotCloseATopicOfTheTargetsOwn(t *testing.T) {
 	target.await("acls --list --topic orders", "DENY")
 	target.run("mirror update dr --topics payments")
 	target.run("topics --create --topic orders --replication-factor 1")
+	alice.await("topics --list", "orders")
+}
+
+// deleteForRestore deletes the topic orders, and returns the command that restores it by its id.
+func (c *cluster) deleteForRestore() string {
+	id := regexp.MustCompile(`TopicId: (\S+)`).FindStringSubmatch(c.run("topics --describe --topic orders"))[1]
+	c.run("topics --delete --topic orders")
+	c.await("trash restore --id=" + id)
+	return "trash restore --execute --id=" + id
+}
+
+func TestACopyFromTheTrashIsClosedIfItsNameWasUsedMeanwhile(t *testing.T) {
+	t.Parallel()
+	target, alice := followGuardedTopic(t, "deleted.topic.retention.ms=3600000")
+	target.await("acls --list --topic orders", "User:bob")
+	target.run("mirror pause dr")
+	restore := target.deleteForRestore()
+	alice.run("topics --create --topic orders")
+	alice.run("topics --delete --topic orders")
+	target.run(restore)
+	target.run("topics --list", "orders")
+	if listed := alice.run("topics --list"); strings.Contains(listed, "orders") {
+		t.Errorf("alice may use the restored copy:\n%s", listed)
+	}
+}
+
+func TestThePlaceholderDoesNotCloseARestoredTopicOfTheTargetsOwn(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, alice := startSecured(t, "deleted.topic.retention.ms=3600000", "default.replication.factor=2", opensUnguardedTopics)
+	target.run("topics --create --topic orders --replication-factor 1")
+	restore := target.deleteForRestore()
+	target.follow(source)
+	source.run("acls --add --allow-principal User:bob --topic orders --operation Read")
+	source.run("topics --create --topic orders")
+	target.await("acls --list --topic orders", "DENY")
+	target.run("mirror update dr --topics payments")
+	target.run(restore)
+	alice.await("topics --list", "orders")
+}
+
+func TestTheRestoredCopyOfAnOpenSourceOpensAgain(t *testing.T) {
+	t.Parallel()
+	source := start(t)
+	target, alice := startSecured(t, "deleted.topic.retention.ms=3600000", opensUnguardedTopics)
+	source.run("topics --create --topic orders")
+	target.follow(source)
+	target.run("mirror pause dr")
+	target.run(target.deleteForRestore())
+	target.run("mirror resume dr")
 	alice.await("topics --list", "orders")
 }
 

@@ -179,8 +179,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a copy from the trash is open to everybody",
 	file: "controller/mirror.go",
-	old:  "if goesToTrash &&",
-	new:  "if false && goesToTrash &&",
+	old:  "if !e.hasAuthorizer ||",
+	new:  "if true || !e.hasAuthorizer ||",
 	pkg:  "test/features/mirror",
 	test: "TestACopyFromTheTrashIsNotOpenToEverybody",
 }, {
@@ -193,10 +193,24 @@ var mirrors = []mutation{{
 }, {
 	name: "an invalid permission opens a copy",
 	file: "mirror/follow/acls.go",
-	old:  "r.lackingACL = append(r.lackingACL, resourceOf(some[i]))",
+	old:  "invalid = append(invalid, some[i])",
 	new:  "",
 	pkg:  "internal/mirror/follow",
-	test: "TestThePlaceholderStaysIfAPermissionIsNotValidHere",
+	test: "TestThePlaceholderStandsInForAPermissionThatIsNotValidHere",
+}, {
+	name: "a late placeholder closes a topic of the target",
+	file: "controller/acls.go",
+	old:  "m.isLatePlaceholder(&r)",
+	new:  "false",
+	pkg:  "internal/controller",
+	test: "TestScenarios",
+}, {
+	name: "the restored copy of an open source stays closed",
+	file: "mirror/follow/acls.go",
+	old:  "r.removePlaceholders(ctx, topics)",
+	new:  "",
+	pkg:  "test/features/mirror",
+	test: "TestTheRestoredCopyOfAnOpenSourceOpensAgain",
 }, {
 	name: "a silent broker holds up each change of a mirror",
 	file: "mirror/operate/changes.go",
