@@ -220,6 +220,7 @@ func (g *Registration) unfence(ctx context.Context) error {
 			if err := g.CaughtUp(ctx); err != nil {
 				return err
 			}
+		case errors.Is(err, context.DeadlineExceeded): // A request to be fenced has a short timeout.
 		case err != nil && !kerr.IsRetriable(err):
 			return fmt.Errorf("heartbeat to the controller: %w", err)
 		}
@@ -334,13 +335,28 @@ func (g *Registration) Start(ctx context.Context, report func(context.Context) e
 			return err
 		}
 	}
-	g.waits.begin(forUnfencing, "the active controller has not unfenced this broker yet")
-	if err := g.unfence(ctx); err != nil {
+	if err := g.unfenceAtStart(ctx); err != nil {
 		return err
 	}
 	g.contact.setServing()
 	g.heartbeats()
 	return nil
+}
+
+// unfenceAtStart is like unfence, but waits for ZooKeeper to come back, as the earlier steps of the
+// start do.
+func (g *Registration) unfenceAtStart(ctx context.Context) error {
+	for {
+		g.waits.begin(forUnfencing, "the active controller has not unfenced this broker yet")
+		err := g.unfence(ctx)
+		if !errors.Is(err, errNoZooKeeper) {
+			return err
+		}
+		g.waits.begin(forUnfencing, err.Error())
+		if !clock.Sleep(ctx, registerRetry) {
+			return fmt.Errorf("broker %d is still fenced: %w: %w", g.id, err, ctx.Err())
+		}
+	}
 }
 
 // heartbeats sends heartbeats in the background until Close. It registers this broker again if the

@@ -125,24 +125,32 @@ func TestRefusedHeartbeatDoesNotDelayTheNextOne(t *testing.T) {
 }
 
 // fencingController is a fake controller. Its heartbeat responses say that the broker is fenced
-// while c.fenced is true.
+// while c.fenced is true. It does not answer a request to be fenced.
 type fencingController struct{ fenced atomic.Bool }
 
 func (c *fencingController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	if req.(*kmsg.BrokerHeartbeatRequest).WantFence {
+		return
+	}
 	done(&kmsg.BrokerHeartbeatResponse{IsFenced: c.fenced.Load(), ShouldShutdown: req.(*kmsg.BrokerHeartbeatRequest).WantShutdown})
+}
+
+func startingRegistration(t *testing.T, to *fencingController) (*Registration, *health.Board) {
+	board, image := &health.Board{}, clusterWith(nil).image()
+	none := func() [][16]byte { return nil }
+	return &Registration{
+		to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler), dirs: none, cordoned: none,
+		image: func() *metadata.Image { return image }, lostZooKeeper: func() bool { return false },
+		problems: board, waits: &waiting{problems: board, over: true},
+	}, board
 }
 
 // A broker that is still fenced during startup reports the health problem node_waiting. It reports
 // broker_fenced only if it is fenced again after it has served.
 func TestFencedBrokerIsAProblem(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		to, board, image := &fencingController{}, &health.Board{}, clusterWith(nil).image()
-		none := func() [][16]byte { return nil }
-		g := &Registration{
-			to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler), dirs: none, cordoned: none,
-			image: func() *metadata.Image { return image }, lostZooKeeper: func() bool { return false },
-			problems: board, waits: &waiting{problems: board, over: true},
-		}
+		to := &fencingController{}
+		g, board := startingRegistration(t, to)
 		defer g.Close(t.Context())
 		started := make(chan error, 1)
 		to.fenced.Store(true)
@@ -157,6 +165,24 @@ func TestFencedBrokerIsAProblem(t *testing.T) {
 		}
 		if err := <-started; err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestAStartingBrokerWaitsForZooKeeperToComeBack(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		g, board := startingRegistration(t, &fencingController{})
+		defer g.Close(t.Context())
+		back := time.Now().Add(time.Minute)
+		// The connection is lost just before the first heartbeat, which so asks to be fenced.
+		var looks atomic.Int32
+		g.lostZooKeeper = func() bool { return looks.Add(1) > 1 && time.Now().Before(back) }
+		started := make(chan error, 1)
+		go func() { started <- g.Start(t.Context(), func(context.Context) error { return nil }) }()
+		clock.Sleep(t.Context(), 30*time.Second)
+		kit.ExpectProblems(t, board.ReportTo, "node_waiting unfencing")
+		if err := <-started; err != nil || time.Now().Before(back) {
+			t.Errorf("the start ends %v before ZooKeeper is back, with the error %v", time.Until(back), err)
 		}
 	})
 }

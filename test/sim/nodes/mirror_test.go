@@ -75,6 +75,8 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		943705194520,
 		// A replica kept its second history, because a crash had taken its epochs.
 		943705194475,
+		// A broker exited, because ZooKeeper went away in the last step of its start.
+		165277376077,
 	} {
 		checkSeed(t, seed, Options{Mirror: true})
 	}
