@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/base/tagged"
 	"gregor/internal/base/words"
-	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
@@ -24,18 +23,6 @@ import (
 
 // Ask sends a request to the broker at an address.
 type Ask func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error)
-
-// AskOver returns an Ask that opens a connection for each request.
-func AskOver(dial peer.Dialer) Ask {
-	return func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
-		c, err := peer.Dial(ctx, peer.Options{Addr: addr, ClientID: clientID, Dial: dial})
-		if err != nil {
-			return nil, err
-		}
-		defer c.Close()
-		return c.Do(ctx, req)
-	}
-}
 
 // ElectionOptions select the partitions that get a leader, and describe how to reach the cluster.
 type ElectionOptions struct {

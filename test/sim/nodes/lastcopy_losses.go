@@ -53,7 +53,7 @@ func (w *lastCopyWorld) replaceDisk(meanwhile func()) {
 }
 
 func (w *lastCopyWorld) electionOptions() recovery.ElectionOptions {
-	return recovery.ElectionOptions{Bootstrap: shuffled(w.world, w.bootstrap.list()), Ask: recovery.AskOver(w.clientPort.dial)}
+	return recovery.ElectionOptions{Bootstrap: shuffled(w.world, w.bootstrap.list()), Ask: w.askBroker}
 }
 
 // recoverLeaderless runs gregor recover --bootstrap-server to elect leaders after log files were

@@ -294,6 +294,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	// A power failure left a second copy of a log with no topic id and half a batch. The copy was
 	// set aside, and no cleanup ever removed it.
 	checkSeed(t, 93860207377, Options{})
+	// False alarm: unlike gregor recover, the simulated operator dialled a dead broker forever.
+	checkSeed(t, 363916394844, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) Result {

@@ -1,14 +1,22 @@
 package nodes
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/network/peer"
 	"gregor/internal/node/recovery"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// toolDialTimeout is the default of socket.connection.setup.timeout.ms.
+const toolDialTimeout = 10 * time.Second
 
 // runRecover runs gregor recover --config FILE --execute on a stopped node, with the exports of
 // other stopped nodes. Sometimes the tool is killed in the middle, and the operator runs it again.
@@ -116,12 +124,25 @@ func (w *world) removeSetAsideOf(m *machine) (hasRemoved bool) {
 	return true
 }
 
+// askBroker implements recovery.Ask. Like the tool, it opens a connection for each request, and
+// gives up on a silent machine.
+func (w *world) askBroker(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
+	dialing, cancel := context.WithTimeout(ctx, toolDialTimeout)
+	defer cancel()
+	c, err := peer.Dial(dialing, peer.Options{Addr: addr, ClientID: "gregor-recover", Dial: w.clientPort.dial})
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Do(ctx, req)
+}
+
 // runElection runs gregor recover --bootstrap-server --execute for one partition.
 func (w *world) runElection(name partitionName) error {
 	w.logf("run gregor recover for %v", name)
 	plan, err := recovery.PrepareElections(w.failed, recovery.ElectionOptions{
 		Bootstrap: w.bootstrap.list(),
-		Ask:       recovery.AskOver(w.clientPort.dial),
+		Ask:       w.askBroker,
 		Topic:     name.topic,
 		Partition: &name.index,
 	})
