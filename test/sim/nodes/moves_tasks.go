@@ -174,9 +174,20 @@ func (w *moveWorld) awaitDown(machines ...*machine) {
 // is not nil, that broker may stay down.
 func (w *moveWorld) awaitOthers(one *machine) {
 	w.await("the cluster does not serve", func() error {
-		for _, m := range without(w.brokers(), one) {
+		others := without(w.brokers(), one)
+		for _, m := range others {
 			if b := w.image().Broker(m.id); !m.hasStarted() || b.Fenced {
 				return fmt.Errorf("%v is fenced, or has not started", m)
+			}
+		}
+		// A tool may ask any broker, and the news of an unfencing reaches some a little later.
+		for _, m := range others {
+			v, err := w.client.describe(m.brokerAddress())
+			if err != nil {
+				return err
+			}
+			if slices.ContainsFunc(others, func(other *machine) bool { return v.brokers[other.id] == "" }) {
+				return fmt.Errorf("%v lists only the brokers %v", m, v.brokers)
 			}
 		}
 		v, err := w.anyView()

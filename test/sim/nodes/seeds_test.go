@@ -296,6 +296,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 93860207377, Options{})
 	// False alarm: unlike gregor recover, the simulated operator dialled a dead broker forever.
 	checkSeed(t, 363916394844, Options{LastCopy: true})
+	// False alarm: the operator ran a tool before each broker had heard of an unfencing.
+	checkSeed(t, 654458895072, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) Result {
