@@ -49,4 +49,10 @@ func TestThePlaceholderStandsInForAPermissionThatIsNotValidHere(t *testing.T) {
 	if err != nil || len(r.Warnings) != 2 || !slices.Equal(steps, want) {
 		t.Errorf("got the steps %q, the error %v and the warnings %q; want the steps %q", steps, err, r.Warnings, want)
 	}
+
+	ofGroup := *permissions[0]
+	ofGroup.ResourceType = int8(kmsg.ACLResourceTypeGroup)
+	if got := r.standInsFor([]entry{ofGroup}); len(got) != 1 || resourceOf(got[0]) != resourceOf(ofGroup) {
+		t.Errorf("the placeholders for the permission of a group are %+v", got)
+	}
 }

@@ -98,3 +98,24 @@ func TestADeadBrokerDoesNotHoldUpTheGroupsOfOthers(t *testing.T) {
 		})
 	}
 }
+
+// Every second attempt fails, so no pass shows that all groups were found.
+func TestGroupsThatNeverSettleAreAnError(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		attempts := 0
+		broker := request.Func(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+			attempts++
+			if attempts%2 == 1 {
+				return &kmsg.ListGroupsResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code}, nil
+			}
+			return req.ResponseKind(), nil
+		})
+		o := &Operator{Client: func(int32) kmsg.Requestor { return broker }, Out: io.Discard}
+		limits := offsetLimits{}
+		limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
+		err := o.rewindGroups(t.Context(), []int32{1}, limits, "dr")
+		if err == nil || err.Error() != "groups keep changing their coordinators" {
+			t.Errorf("the error is %v after %d attempts", err, attempts)
+		}
+	})
+}
