@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
@@ -73,19 +74,30 @@ func TestRecordsThatComeBackAfterACrashHaveTheirEpoch(t *testing.T) {
 }
 
 func TestDamageInDeletedRecordsThatComeBackLeavesTheLogOnline(t *testing.T) {
-	f := newFixture(t)
-	l := f.open()
-	kit.MustGet(l.AppendLeader(logtest.Batch("a", "b"), 4, Client))
-	kit.Must(t, l.Roll())
-	kit.Must(t, l.Flush(2))
-	l.SetHighWatermark(2)
-	kit.MustGet(l.DeleteRecordsBefore(2))
-	l.Maintenance().Abandon()
-	logtest.FlipByte(t, l.fs, logfile.SegmentPath(l.dir, 0, logfile.LogSuffix), 66)
-	f.opts.RecoveryPoint = 2
-	l = f.open()
-	kit.MustGet(l.AppendLeader(logtest.Batch("c"), 5, Client))
-	if l.EndOffset() != 3 {
-		t.Errorf("the log ends at %d, want 3", l.EndOffset())
+	for name, damage := range map[string]func(t *testing.T, fs vfs.FS, segment string){
+		"a flipped byte": func(t *testing.T, fs vfs.FS, segment string) {
+			logtest.FlipByte(t, fs, segment, 66)
+		},
+		"an old format": func(t *testing.T, fs vfs.FS, segment string) {
+			kit.Must(t, vfs.WriteFile(fs, segment, oldMessage(), vfs.Synced))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			l := f.open()
+			kit.MustGet(l.AppendLeader(logtest.Batch("a", "b"), 4, Client))
+			kit.Must(t, l.Roll())
+			kit.Must(t, l.Flush(2))
+			l.SetHighWatermark(2)
+			kit.MustGet(l.DeleteRecordsBefore(2))
+			l.Maintenance().Abandon()
+			damage(t, l.fs, logfile.SegmentPath(l.dir, 0, logfile.LogSuffix))
+			f.opts.RecoveryPoint = 2
+			l = f.open()
+			kit.MustGet(l.AppendLeader(logtest.Batch("c"), 5, Client))
+			if l.EndOffset() != 3 {
+				t.Errorf("the log ends at %d, want 3", l.EndOffset())
+			}
+		})
 	}
 }

@@ -211,15 +211,20 @@ func TestTopicIDIsStoredAndChecked(t *testing.T) {
 	logtest.ExpectError(t, err, logfile.ErrInconsistent)
 }
 
-// Recovery must tell a message in an old format from a torn write. An old message makes recovery
-// fail and leaves the file unchanged, even if the message is shorter than a batch header. A torn
-// batch is truncated, even if its zeroed magic byte looks like format 0.
-func TestOldFormatIsNotATornTail(t *testing.T) {
+// oldMessage returns a message of format 0 at offset 0.
+func oldMessage() []byte {
 	old := binary.BigEndian.AppendUint64(nil, 0)
 	body := []byte{0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1, 'x'} // magic, attributes, null key, value
 	old = binary.BigEndian.AppendUint32(old, uint32(4+len(body)))
 	old = binary.BigEndian.AppendUint32(old, crc32.ChecksumIEEE(body))
-	old = append(old, body...)
+	return append(old, body...)
+}
+
+// Recovery must tell a message in an old format from a torn write. An old message makes recovery
+// fail and leaves the file unchanged, even if the message is shorter than a batch header. A torn
+// batch is truncated, even if its zeroed magic byte looks like format 0.
+func TestOldFormatIsNotATornTail(t *testing.T) {
+	old := oldMessage()
 	torn := append(bytes.Clone(logtest.Batch("a")[:16]), make([]byte, 200)...)
 
 	for name, c := range map[string]struct {
