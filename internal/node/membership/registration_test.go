@@ -174,7 +174,7 @@ func TestAStartingBrokerWaitsForZooKeeperToComeBack(t *testing.T) {
 		g, board := startingRegistration(t, &fencingController{})
 		defer g.Close(t.Context())
 		back := time.Now().Add(time.Minute)
-		// The connection is lost just before the first heartbeat, which so asks to be fenced.
+		// The connection is lost just before the first heartbeat. That heartbeat asks to be fenced.
 		var looks atomic.Int32
 		g.lostZooKeeper = func() bool { return looks.Add(1) > 1 && time.Now().Before(back) }
 		started := make(chan error, 1)
