@@ -3,7 +3,7 @@
 GO          ?= go
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ERRCHECK    ?= github.com/kisielk/errcheck@v1.30.0
-GOVULNCHECK ?= golang.org/x/vuln/cmd/govulncheck@v1.10.0
+GOVULNCHECK ?= golang.org/x/vuln/cmd/govulncheck@v1.11.0
 SOAK        ?= 20m
 FUZZTIME    ?= 5s
 CRASHES     ?= 10

@@ -2,7 +2,7 @@ package main
 
 import "time"
 
-// limitPauses keeps a timer running, which works around a race in the runtime of Go 1.26.
+// limitPauses keeps a timer running, which works around a race in the runtime of Go 1.27.
 //
 // If a goroutine enters a blocking system call just as the garbage collector stops the world, the
 // collector may miss that goroutine. The whole process then stands still until the call returns, a

@@ -3,6 +3,7 @@ package schemas
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,8 +11,6 @@ import (
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/decide"
 	"gregor/internal/registry/subjects"
-
-	"github.com/go-json-experiment/json"
 )
 
 const deleteHere = "delete that version permanently in this cluster's registry"

@@ -6,11 +6,10 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/natural"
-
-	"github.com/google/uuid"
 )
 
 // uuidType is a UUID in 16 bytes. A UUID in a string needs no conversion.
@@ -28,9 +27,8 @@ func (uuidType) decode(d *decoder, n *node, _ int) bool {
 func (uuidType) reads(v *jsontree.Value) bool { return isTyped(v) }
 
 func (uuidType) encode(e *encoder, _ *node, v *jsontree.Value) error {
-	// Parse alone takes any two characters around a UUID for braces.
-	id, err := uuid.Parse(v.Text)
-	if err != nil || uuid.Validate(v.Text) != nil {
+	id, err := uuid.Parse(strings.ToLower(v.Text)) // Parse takes "urn:uuid:" only in lower case.
+	if err != nil {
 		return mismatchf(`%.100q is not a UUID such as "123e4567-e89b-12d3-a456-426614174000"`, v.Text)
 	}
 	e.out = append(e.out, id[:]...)

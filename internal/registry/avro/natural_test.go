@@ -130,6 +130,7 @@ func TestOtherSpellingsOfAValueAreRead(t *testing.T) {
 		{longAs("timestamp-millis"), varint(1_706_711_400_000), `"2024-01-31T16:30:00+02:00"`},
 		{longAs("timestamp-millis"), varint(1_706_711_400_500), `"2024-01-31 14:30:00.5"`},
 		{fixedUUID, "0123456789abcde\xff", `"303132333435363738396162636465FF"`},
+		{fixedUUID, "0123456789abcde\xff", `"URN:UUID:30313233-3435-3637-3839-6162636465FF"`},
 		{duration, "\x0e\x00\x00\x00\x07\x00\x00\x00\xf4\x01\x00\x00", `"P1Y2M1WT0.5S"`},
 	} {
 		c.wantEncoded(t, mustParse(t, record("R", c.typ)).EncodeNatural)

@@ -1,11 +1,10 @@
 package decide
 
 import (
+	"encoding/json/v2"
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
 
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"

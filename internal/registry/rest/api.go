@@ -3,12 +3,11 @@ package rest
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"log/slog"
 	"net/http"
 	"runtime"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"gregor/internal/base/memory"
 	"gregor/internal/registry"

@@ -3,13 +3,12 @@ package rest
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/registry/decide"
 )

@@ -1,11 +1,10 @@
 package rest
 
 import (
+	"encoding/json/jsontext"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/registry"
 	"gregor/internal/registry/decide"

@@ -1,9 +1,8 @@
 package subjects
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // fullBatchBytes is the size at which a large change is split into several batches. It is well

@@ -3,12 +3,11 @@ package subjects
 import (
 	"crypto/md5"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"

@@ -18,6 +18,10 @@ type runtimeChange struct {
 	old, new string // a text, and the replacement for all of its occurrences
 }
 
+// hashOfOneWord does the work of hashKey for keys of 32 and 64 bits, which the runtime hashes
+// without the Hasher of their type.
+const hashOfOneWord = "if holdsAddress(typ.Key) { hash = m.seed } else if memHashAESImplemented &&"
+
 // runtimeChanges are patches that make Go's runtime deterministic, so that two runs of a seed are
 // identical. The program under test is not changed. The patched runtime only chooses orders of
 // execution that the standard runtime could choose too.
@@ -61,8 +65,7 @@ func synctestRun(f func()) {
 	if bubble := getg().bubble; bubble != nil {
 		return scramble(uint64(bubble.now))
 	}`},
-	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(scramble(uint64(i + 1)))"},
-	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = scramble(uint64(i + 1))"},
+	{"internal/runtime/maps/runtime_alg.go", "bootstrapRand()", "uint64(i+1) * 0x9e3779b97f4a7c15"},
 
 	// These patches make the iteration order deterministic for maps whose keys contain pointers.
 	// Such maps cannot be avoided: a context keeps its children in one.
@@ -72,8 +75,8 @@ func synctestRun(f func()) {
 	// hashes are equal, so the maximum table size is raised too.
 	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/runtime_fast32.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/runtime_fast64.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/runtime_fast32.go", "if memHashAESImplemented &&", hashOfOneWord},
+	{"internal/runtime/maps/runtime_fast64.go", "if memHashAESImplemented &&", hashOfOneWord},
 	{"internal/runtime/maps/table.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/table.go", "const maxTableCapacity = 1024", `const maxTableCapacity = 8192
 

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"strconv"
 	"unicode/utf8"
 
 	"gregor/internal/admin/records/scan"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Line appends a record to dst as one JSON object, without a line ending. Wherever the JSON alone
