@@ -6,12 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 func TestGroupLocksAreExclusiveAndFair(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var locks groupLocks
 		unlock := locks.lock(t.Context(), "g")
 		locks.lock(t.Context(), "other")()

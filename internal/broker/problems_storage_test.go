@@ -2,19 +2,19 @@ package broker
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 	"gregor/test/kit/problems"
 )
 
 // A broker has failed to create __consumer_offsets, and reports a health problem. Another broker
 // then creates the topic. The problem must clear, even if no client asks the first broker again.
 func TestMissingTopicOfACoordinatorIsNoProblemOnceItExists(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		image := metadata.NewImage("c")
 		b := &Broker{node: node{image: func() *metadata.Image { return image }}}
 		for range 2 {

@@ -58,7 +58,7 @@ func searchFor(q *searchQueue, partitions int, timeout time.Duration) <-chan sea
 // between the requests, and refuses a third. A request that times out keeps the results of its
 // finished lookups.
 func TestSearchQueueIsFairAndBounded(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := &searchQueue{limits: func() (int, int) { return 2, 2 }}
 		q.start = func(f func()) bool {
 			go f()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/cli/tool"
-	"gregor/test/kit"
 )
 
 // After an interrupt, a tool must exit within seconds, even if it ignores its context and is
@@ -21,7 +21,7 @@ func TestBlockedToolEnds(t *testing.T) {
 		"migrate":      {tool.Interrupted, 16 * time.Second},
 		"server-start": {0, time.Hour},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			unread, pipe := io.Pipe()
 			defer unread.Close()
 			time.AfterFunc(time.Hour, func() { unread.Close() })

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -213,7 +214,7 @@ func TestOtherNodeGetsReferencesButNoTemplates(t *testing.T) {
 }
 
 func TestSilentFileBlocksItsListenerAndDelaysNoUpdate(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "secrets")
 		kit.Must(t, os.WriteFile(path, []byte("admin=secret"), 0o600))
 		l := securedLive(t)

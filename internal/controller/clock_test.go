@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/test/kit"
 )
 
 // A jump of the wall clock neither fences a broker nor extends its session. Timestamps in the
 // metadata log do follow the wall clock.
 func TestSessionIgnoresStepsOfTheWallClock(t *testing.T) {
 	for _, step := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			values, _, err := config.ParseBroker(map[string]string{"node.id": "1", "broker.session.timeout.ms": "9000"})
 			if err != nil {
 				t.Fatal(err)

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,7 +20,7 @@ import (
 // metadata publishers must get only the delta from the previous image. The delta must not include
 // records of an unfinished metadata transaction.
 func TestSnapshotIsPublishedAsADelta(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		for _, name := range []string{"stays", "goes"} {
@@ -76,7 +75,7 @@ func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 // The active controller dies in the middle of a metadata transaction. The next one must abort the
 // transaction, and never publish its records.
 func TestOpenTransactionIsAborted(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		p := &publications{c: c}
@@ -106,7 +105,7 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 // The test also checks that the OnActive callback runs when the node becomes the active controller.
 // The node uses it to find out which brokers still run.
 func TestDeadBrokerIsFencedAtOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		active := 0
 		j.depose()
@@ -177,7 +176,7 @@ func (j *quorumJournal) ChangeVoters(_ context.Context, c journal.VoterChange) e
 // Clients upgrade kraft.version with UpdateFeatures, like any other feature. But the controller
 // passes the upgrade to the Raft layer, which stores that version itself (KIP-853).
 func TestUpdateFeaturesUpgradesTheQuorum(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{
 			"node.id": "1", "process.roles": "controller",
 			"listeners": "CONTROLLER://localhost:9093", "controller.listener.names": "CONTROLLER",
@@ -228,7 +227,7 @@ func TestUpdateFeaturesUpgradesTheQuorum(t *testing.T) {
 
 // A controller that was busy handles waiting heartbeats before it checks timeouts.
 func TestQueuedHeartbeatsPrecedeTimeouts(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{"broker.session.timeout.ms": "9000"})
 		registerOne(t, c)
 		written := len(j.batches)

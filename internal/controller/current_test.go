@@ -2,10 +2,10 @@ package controller
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/config"
 	"gregor/internal/protocol/logreport"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -43,7 +43,7 @@ func TestOnlyVoterNamesItsOffsetWithoutWriting(t *testing.T) {
 }
 
 func TestNoHeartbeatWaitsForTheProof(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: registerOne(t, c)}
 		logreport.AskForMetadataEnd(&beat.UnknownTags)

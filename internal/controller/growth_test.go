@@ -3,11 +3,11 @@ package controller
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -69,7 +69,7 @@ func TestEachTopicOfARequestHasItsOwnSettings(t *testing.T) {
 }
 
 func TestTheActiveControllerHoldsEachTopicOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := shell(t, nil)
 		registerOne(t, c)
 		do[*kmsg.CreateTopicsResponse](t, c, createRequest("t"))

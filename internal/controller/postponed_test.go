@@ -8,7 +8,6 @@ import (
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/logreport"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +19,7 @@ import (
 func TestUncleanElectionWaitsForReports(t *testing.T) {
 	for _, ending := range []string{"report", "timeout", "failover"} {
 		t.Run(ending, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c, j := shellOn(t, nil, journalInRecovery())
 				answer := make(chan kmsg.Response, 1)
 				c.Do(t.Context(), Caller{}, uncleanElection(), func(r kmsg.Response) { answer <- r })
@@ -53,7 +52,7 @@ func TestUncleanElectionWaitsForReports(t *testing.T) {
 // states that the brokers reported. Its responses must carry a new Tenure value, which makes the
 // brokers report again.
 func TestTenureChangesWithinAnEpoch(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shellOn(t, nil, journalInRecovery())
 		tenure := func() int64 {
 			answer := make(chan kmsg.Response, 1)

@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -43,7 +42,7 @@ func heartbeatOf(epoch int64) *kmsg.BrokerHeartbeatRequest {
 }
 
 func TestControllerWorksWhileItsBrokerHangs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1000"})
 		epoch := registerOne(t, c)
 		p := hangBroker(t, c)
@@ -74,7 +73,7 @@ func TestControllerWorksWhileItsBrokerHangs(t *testing.T) {
 }
 
 func TestAfterPublishedWaitsForTheBrokerUpToALimit(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := shell(t, nil)
 		registerOne(t, c)
 		p := hangBroker(t, c)
@@ -91,7 +90,7 @@ func TestAfterPublishedWaitsForTheBrokerUpToALimit(t *testing.T) {
 }
 
 func TestSlowCommitEndsNoSession(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		epoch := registerOne(t, c)
 		j.hold()
@@ -111,7 +110,7 @@ func TestSlowCommitEndsNoSession(t *testing.T) {
 }
 
 func TestBrokerSeesTheDeletionBeforeARestoreOfTheSameID(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := shell(t, nil)
 		registerOne(t, c)
 		do[*kmsg.CreateTopicsResponse](t, c, createRequest("a"))

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 	"gregor/test/kit/problems"
 )
 
@@ -35,7 +35,7 @@ func TestFailedSnapshotIsAProblemUntilOneIsWrittenOrAnotherNodeWritesThem(t *tes
 }
 
 func TestFailedSnapshotIsRepeatedWithoutAFurtherChange(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shellOn(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1"},
 			&memJournal{unsaved: errors.New("no space left")})
 		time.Sleep(time.Minute)

@@ -14,7 +14,6 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -193,7 +192,7 @@ func (p *publications) Publish(delta *metadata.Delta, image *metadata.Image) {
 // The controller replies to a request only after its records are committed and published. A request
 // that writes nothing must wait too, if its result depends on uncommitted records.
 func TestReplyWaitsForCommit(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		p := &publications{c: c}
@@ -223,7 +222,7 @@ func TestReplyWaitsForCommit(t *testing.T) {
 // A controller that loses its leadership must drop its uncommitted changes, and answer their
 // requests with NOT_CONTROLLER.
 func TestDeposedControllerDropsUncommittedChanges(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		j.hold()
@@ -251,7 +250,7 @@ func TestDeposedControllerDropsUncommittedChanges(t *testing.T) {
 
 // A broker that sends no heartbeats is fenced when its session expires, without any other event.
 func TestExpiredSessionFencesTheBroker(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := shell(t, map[string]string{"broker.session.timeout.ms": "9000"})
 		registerOne(t, c)
 		time.Sleep(8 * time.Second)
@@ -284,7 +283,7 @@ func TestNegativeSessionTimeoutLetsTheControllerRest(t *testing.T) {
 // A snapshot of the full metadata must be written whenever the log has grown by
 // metadata.log.max.record.bytes.between.snapshots.
 func TestSnapshotIsWrittenAfterEnoughBytes(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{
 			"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.log.max.snapshot.interval.ms": "0",
 		})
@@ -319,7 +318,7 @@ func TestSnapshotIsWrittenAfterEnoughBytes(t *testing.T) {
 // Records between BeginTransaction and EndTransaction are published in one step, or not at all
 // (KIP-868).
 func TestMetadataTransactionIsPublishedAtomically(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		p := &publications{c: c}
 		if err := c.AddPublisher(t.Context(), p); err != nil {
@@ -355,7 +354,7 @@ func TestMetadataTransactionIsPublishedAtomically(t *testing.T) {
 
 // An inconsistent record stops the controller, which reports the error.
 func TestInconsistentLogIsFatal(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var failed error
 		c, j := shell(t, nil)
 		c.o.OnFail = func(err error) { failed = err }
@@ -377,7 +376,7 @@ func TestInconsistentLogIsFatal(t *testing.T) {
 // A log written by Apache Kafka has features that this program does not support. Their levels are
 // lowered, so that brokers can register.
 func TestUnsupportedFeatureLevelsAreLowered(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := []metadata.Record{
 			&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: 30},
 			&metadata.FeatureLevelRecord{Name: "of.the.future", FeatureLevel: 2},

@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/controller/journal"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,7 +16,7 @@ import (
 // voters, which writes a batch in between, and a failed leadership transfer, which does not.
 func TestControllerThatLeadsAnewInItsEpochWritesNothingFromBefore(t *testing.T) {
 	for _, changesVoters := range []bool{true, false} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, j := shell(t, nil)
 			registerOne(t, c)
 			busy := make(chan struct{})

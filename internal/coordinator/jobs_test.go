@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
-	"gregor/test/kit"
 )
 
 // step is the event type of the scripted state machine. The machine handles an event by calling it.
@@ -48,7 +47,7 @@ type scriptedShard struct {
 }
 
 func withScriptedShard(t *testing.T, f func(s *scriptedShard)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &scriptedShard{t: t, log: &memoryLog{}}
 		s.Runtime = NewRuntime(Options[step, int]{
 			New:            func(int32) Machine[step, int] { return &scripted{} },

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 )
 
 // asked tracks a submitted request, and holds its reply once that arrives.
@@ -29,7 +28,7 @@ type bench struct {
 // The helper "in" runs a test in a synctest bubble with a fake clock. This also detects leaked
 // goroutines, because the bubble cannot end while one is running.
 func in(t *testing.T, f func(b *bench)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &bench{t, NewRuntime(Options[ask, int]{
 			New:            newSum,
 			MaxBatchBytes:  func() int { return 4096 },
@@ -343,7 +342,7 @@ func TestOnlyDivisibleDecisionsSpanBatches(t *testing.T) {
 }
 
 func TestCloseEndsAllGoroutines(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := NewRuntime(Options[ask, int]{
 			New: newSum, MaxBatchBytes: func() int { return 4096 }, WriteTimeoutMs: func() int64 { return 5000 },
 		})

@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 )
 
 func (b *bench) mark(m Marker) *asked {
@@ -90,7 +89,7 @@ func TestFailedTransactionalAppendLoadsAgain(t *testing.T) {
 }
 
 func TestOutboxWaitsForTheCommitAndForgetsWhatIsLost(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var sent []int
 		b := &bench{t, NewRuntime(Options[ask, int]{
 			New:            newSum,

@@ -2,15 +2,15 @@ package node
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/test/kit"
 	"gregor/test/kit/problems"
 )
 
 func TestHangingDiskDelaysOnlyTheFirstQuestion(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var s diskSearch
 		defer s.close()
 		results := make(chan []setAside, 1)

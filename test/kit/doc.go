@@ -7,7 +7,7 @@
 // Tests run in two modes. The gate is the repeatable run that every change must pass. The soak
 // (`make soak`) uses random seeds and larger sizes, and enforces time limits. A test gets these
 // values from [Seed], [Size] and [AtMost]. It must pass on a busy machine, so it waits with
-// [Eventually], or on the simulated clock of a [Bubble].
+// [Eventually], or on the simulated clock of [testing/synctest].
 //
 // To start a node inside the test's process, use package gregor. The kit cannot do that, because
 // the tests of the node's components import the kit.

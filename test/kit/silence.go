@@ -9,7 +9,7 @@ import (
 )
 
 // Silence makes this process a running server for which a file, or each file of a directory, has
-// stopped answering. It must be called in a [Bubble].
+// stopped answering. It must be called in a bubble of [testing/synctest].
 func Silence(t *testing.T, path string) (answerAgain func()) {
 	t.Cleanup(userfile.LimitWaits())
 	answers := make(chan struct{})

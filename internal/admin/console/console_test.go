@@ -105,7 +105,7 @@ func (stalledResponse) Write([]byte) (int, error) {
 
 func TestAStalledBrowserDoesNotDelayTheStop(t *testing.T) {
 	for path, accept := range map[string]string{"/login": "text/html", "/": "text/event-stream", "/static/console.css": ""} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, r := newConsole(t, "PLAIN"), httptest.NewRequest("GET", path, nil)
 			r.Header.Set("Accept", accept)
 			var serving sync.WaitGroup
@@ -148,7 +148,7 @@ func TestALoginLeadsOnlyToPagesOfTheConsole(t *testing.T) {
 }
 
 func TestSlotStaysOccupiedForAsLongAsItsWorkTook(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, began := make(slots, 1), time.Now()
 		for range 2 {
 			s.run(t.Context(), workCooldown, func() { <-time.After(100 * time.Millisecond) })
@@ -177,7 +177,7 @@ func TestALogoutForgetsTheSearchesOfThatSession(t *testing.T) {
 }
 
 func TestSessionsAreBounded(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		all := sessions{searches: search.New(t.Context())}
 		defer all.close()
 		login := func(user string) string {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -104,7 +105,7 @@ func TestOffCostsNothing(t *testing.T) {
 // The audit log's destination is unavailable, and some clients generate a flood of events. The
 // flood must not push other clients' events out of the queue. Every dropped event must be counted.
 func TestFloodsDoNotPushOutOthers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		defer func(old [lanes]int) { laneBytes = old }(laneBytes)
 		laneBytes = [lanes]int{changes: 64 << 10, refusals: 16 << 10, logins: 16 << 10, failedLogins: 16 << 10}
 		l, _ := openLog(t)
@@ -143,7 +144,7 @@ func TestFloodsDoNotPushOutOthers(t *testing.T) {
 }
 
 func TestOnlyCheapEventsHaveARate(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, _ := openLog(t)
 		for range eventsPerMinute + 5 {
 			l.Change(deletion("admin", Success, "t"), false)
@@ -163,7 +164,7 @@ func TestOnlyCheapEventsHaveARate(t *testing.T) {
 }
 
 func TestLargeChangeIsSplitWithTheChangedResourcesFirst(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, _ := openLog(t)
 		e := deletion("ann", Denied, slices.Repeat([]string{"made-up"}, 1000)...)
 		e.Resources = append(e.Resources, Resource{Type: "topic", Name: "payments", Result: Success})
@@ -187,7 +188,7 @@ func TestLargeChangeIsSplitWithTheChangedResourcesFirst(t *testing.T) {
 }
 
 func TestEventsWaitForABrokenDestination(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, out := openLog(t)
 		to := &memory{broken: true, maxBytes: 400}
 		l.OpenTopic(to)
@@ -206,7 +207,7 @@ func TestEventsWaitForABrokenDestination(t *testing.T) {
 }
 
 func TestStopLogsTheChangesThatCannotBeWritten(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, out := openLog(t)
 		l.OpenTopic(&memory{broken: true})
 		l.Change(deletion("ann", Success, "payments"), false)
@@ -223,7 +224,7 @@ func TestStopLogsTheChangesThatCannotBeWritten(t *testing.T) {
 // The audit topic is unavailable during shutdown. The audit log may use at most half of the
 // shutdown timeout. The node needs the rest to hand over its partitions and to answer its clients.
 func TestUnavailableTopicLeavesTheStopItsTime(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, _ := openLog(t)
 		defer l.Close()
 		l.OpenTopic(&memory{broken: true})
@@ -266,7 +267,7 @@ func FuzzLine(f *testing.F) {
 }
 
 func TestDestinationThatFailsIsAProblem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, _ := openLog(t)
 		defer l.Close()
 		to := &memory{broken: true}

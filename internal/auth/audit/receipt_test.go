@@ -3,15 +3,14 @@ package audit
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 // The audit topic is briefly unavailable. The response to an admin request must wait until the
 // request's audit event has been stored there.
 func TestConfirmedChangeIsStored(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, out := openLog(t)
 		defer l.Close()
 		to := &memory{broken: true}
@@ -32,7 +31,7 @@ func TestConfirmedChangeIsStored(t *testing.T) {
 // server log. Only the first request waits for the topic.
 func TestConfirmedChangeIsLoggedIfTheDestinationFails(t *testing.T) {
 	for name, to := range map[string]*memory{"broken": {broken: true}, "too small": {maxBytes: 100}} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l, out := openLog(t)
 			defer l.Close()
 			l.OpenTopic(to)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
@@ -159,7 +160,7 @@ func FuzzAcceptor(f *testing.F) {
 }
 
 func TestLastKeysOutlastASilentKeytabButNotADeletedOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a := kit.MustGet(newAcceptor(t, "*", 0))
 		logIn := func(service string) error {
 			_, err := play(annWith(t, "right", service, realm, time.Hour), a.Begin(), func([]byte) {})

@@ -5,12 +5,12 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/clock"
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -31,7 +31,7 @@ func acceptAll(conn net.Conn, delay time.Duration) {
 
 func TestEachStepOfALoginGetsTheWholeSilenceLimit(t *testing.T) {
 	for delay, succeeds := range map[time.Duration]bool{900 * time.Millisecond: true, 1100 * time.Millisecond: false} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			go acceptAll(far, delay)
 			ctx, cancel := clock.WithSilenceLimit(t.Context(), time.Second)

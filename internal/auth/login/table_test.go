@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
@@ -17,7 +18,7 @@ import (
 const moduleOfAnn = "org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="
 
 func TestLoginsOutlastAMissingFileAndThenFollowIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "jaas.conf")
 		write := func(password string) {
 			kit.Must(t, os.WriteFile(path, []byte("KafkaServer {"+moduleOfAnn+password+"; "+sasl.OAuthModule+" required; };"), 0o600))

@@ -87,7 +87,7 @@ func accepts(t *testing.T, c *Checker, p provider) bool {
 }
 
 func TestKeysAreFetchedAtTheStartWithGrowingPauses(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, server := newProvider(t, "one"), &falseServer{}
 		c := server.started(t, nil, nil)
 		pass(30 * time.Second)
@@ -115,7 +115,7 @@ func TestKeysAreFetchedAtTheStartWithGrowingPauses(t *testing.T) {
 }
 
 func TestRemovedKeysStopWorkingAndFailuresKeepTheLast(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		first, second, server := newProvider(t, "one"), newProvider(t, "two"), &falseServer{}
 		server.set(first.keys(), false)
 		c := server.started(t, nil, nil)
@@ -142,7 +142,7 @@ func TestRemovedKeysStopWorkingAndFailuresKeepTheLast(t *testing.T) {
 }
 
 func TestUnknownKeysAreLookedForButNotOften(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		first, second, stranger, server := newProvider(t, "one"), newProvider(t, "two"), newProvider(t, "three"), &falseServer{}
 		server.set(first.keys(), false)
 		c := server.started(t, nil, nil)
@@ -166,7 +166,7 @@ func TestUnknownKeysAreLookedForButNotOften(t *testing.T) {
 }
 
 func TestProviderThatHangsStallsOnlyUnknownKeys(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		known, stranger, server := newProvider(t, "one"), newProvider(t, "two"), &falseServer{}
 		server.set(known.keys(), false)
 		c := server.started(t, nil, nil)
@@ -190,7 +190,7 @@ func TestProviderThatHangsStallsOnlyUnknownKeys(t *testing.T) {
 }
 
 func TestSkippedKeyIsNamedOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, good := ecKey(t, elliptic.P256())
 		server := &falseServer{}
 		server.set(setOf(good, object{"kty": "AKP", "kid": "future"}, with(good, object{"use": "enc"})), false)
@@ -303,7 +303,7 @@ func TestASecretKeyOfAServerVerifiesNothing(t *testing.T) {
 }
 
 func TestProviderThatFailsIsAProblem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, server := newProvider(t, "one"), &falseServer{}
 		c := server.started(t, nil, nil)
 		defer c.Close(nil)

@@ -6,13 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
 )
 
 func TestAProviderThatHangsLeavesTimeToLogInWithTheLastToken(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		token := newProvider(t, "one").token(t, nil)
 		s, err := NewSource(settingsOf(map[string]string{tokenURL: "http://127.0.0.1/token"}),
 			map[string]string{"clientId": "me", "clientSecret": "x"})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/revocation"
@@ -68,7 +69,7 @@ func TestFilesThatCannotBeUsedAreRefused(t *testing.T) {
 }
 
 func TestADirectoryIsFollowed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		first, second, third := newAuthority("first"), newAuthority("second"), newAuthority("third")
 		dir := t.TempDir()
 		save(t, filepath.Join(dir, "1a2b3c4d.r0"), asPEM(first.list()))
@@ -97,7 +98,7 @@ func TestADirectoryIsFollowed(t *testing.T) {
 }
 
 func TestABadFileNeverTakesARevocationBack(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann, bob := ca.issue("ann"), ca.issue("bob")
 		before := ca.list()
@@ -141,7 +142,7 @@ func TestABadFileNeverTakesARevocationBack(t *testing.T) {
 }
 
 func TestAListIsWarnedOfBeforeItExpires(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		r := newRig(t, at(tempFile(t, ca.list())))

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ocsp"
@@ -86,7 +87,7 @@ func TestAnswerDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
 }
 
 func TestListsAreAskedWhenTheResponderCannotTell(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann, bob := ca.issue("ann"), ca.issue("bob")
 		r := newRig(t, "ssl.revocation.fetch=ocsp,crl")
@@ -109,7 +110,7 @@ func TestListsAreAskedWhenTheResponderCannotTell(t *testing.T) {
 }
 
 func TestAnEarlierAnswerDoesNotTakeARevocationBack(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		r := newRig(t, askResponders, softFail)

@@ -59,7 +59,7 @@ func TestNoAddressOfARevokedAuthorityIsFetched(t *testing.T) {
 }
 
 func TestAFetchedListIsReplacedOnlyByANewerOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann, bob := ca.issue("ann"), ca.issue("bob")
 		first := ca.list()
@@ -89,7 +89,7 @@ func TestAFetchedListIsReplacedOnlyByANewerOne(t *testing.T) {
 }
 
 func TestAListOfAnotherKindDoesNotMakeRoomForAnOlderOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann, older := ca.issue("ann"), ca.list(issuedIn(-time.Hour))
 		partition, delta := ca.list(scoped(pointName(otherURL))), ca.list(withExtension(27, []byte{2, 1, 1}))
@@ -105,7 +105,7 @@ func TestAListOfAnotherKindDoesNotMakeRoomForAnOlderOne(t *testing.T) {
 }
 
 func TestASecondConnectionWaitsForTheNewList(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		r := newRig(t, fetchLists)
@@ -125,7 +125,7 @@ func TestASecondConnectionWaitsForTheNewList(t *testing.T) {
 }
 
 func TestAnUnchangedListIsNotSentAgain(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		list, written := ca.list(), time.Now()
@@ -151,7 +151,7 @@ func TestAnUnchangedListIsNotSentAgain(t *testing.T) {
 }
 
 func TestASlowServerDelaysOnlyThoseWhoNeedIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann, release := ca.issue("ann"), make(chan struct{})
 		r := newRig(t, fetchLists)
@@ -181,7 +181,7 @@ func TestASlowServerDelaysOnlyThoseWhoNeedIt(t *testing.T) {
 }
 
 func TestACallerThatGivesUpGainsNothingAndHarmsNobody(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		r := newRig(t, fetchLists, softFail)
@@ -209,7 +209,7 @@ func TestACallerThatGivesUpGainsNothingAndHarmsNobody(t *testing.T) {
 }
 
 func TestSoftFailureIsLoggedOnceAMinute(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ann := newAuthority("ca").issue("ann")
 		r := newRig(t, fetchLists, softFail)
 		for range 3 {
@@ -273,7 +273,7 @@ func TestRealServersHaveLimits(t *testing.T) {
 }
 
 func TestAWatchReportsARevocationButNoOutage(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		r := newRig(t, fetchLists)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/userfile"
@@ -15,7 +16,7 @@ import (
 )
 
 func TestUnreadableStoreIsTriedAgainAlthoughItsStampIsTheSame(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var tried attempt
 		loads := 0
 		for _, result := range []error{&fs.PathError{Err: userfile.ErrNoAnswer}, errors.New("wrong password"), nil} {
@@ -32,7 +33,7 @@ func TestUnreadableStoreIsTriedAgainAlthoughItsStampIsTheSame(t *testing.T) {
 }
 
 func TestSilentStoreKeepsItsKeysButNotALooserAdmission(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "keys.pem")
 		kit.Must(t, os.WriteFile(path, []byte(read(t, "server.pem")), 0o600))
 		settings := props("ssl.keystore.location", path, "ssl.keystore.type", "PEM")
@@ -105,7 +106,7 @@ func TestFallbackIsAllowedOnRequestExceptOnAStrictListener(t *testing.T) {
 }
 
 func TestStallDoesNotCloseAListenerWhoseChangeFailedEarlier(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		settings := maps.Clone(serverStores["PEM"])
 		server := kit.MustGet(NewServer(Properties(settings), slog.New(slog.DiscardHandler)))
 		settings["ssl.principal.mapping.rules"] = "mistyped"

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -96,7 +97,7 @@ func TestWhichCertificatesAreAProblem(t *testing.T) {
 // A certificate is about to expire, and no client connects. The monitor must still log a warning
 // once a day, and update the problems that it reports when the key store file changes.
 func TestMonitorFollowsTheStores(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		root := newAuthority(nil, "root", lasting(1000))
 		path := filepath.Join(t.TempDir(), "own.pem")
 		replace := func(text string) {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -64,7 +65,7 @@ func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
 // old certificate, both as a server and as a client. If the new certificate is just not valid yet,
 // the node switches to it once it becomes valid.
 func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		root := newAuthority(nil, "root")
 		first := newIdentity(root, "node")
 		path := filepath.Join(t.TempDir(), "node.pem")

@@ -99,7 +99,7 @@ func acceptInMemory(t *testing.T, server *tls.Server) (net.Conn, <-chan error) {
 
 func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
 	for _, side := range []string{"server", "client"} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ca := newRevokingAuthority(t)
 			serverSettings, serverPair := ca.member("server")
 			clientSettings, clientPair := ca.member("client")
@@ -139,7 +139,7 @@ func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
 // revocation is detected before or after the handover.
 func TestALateOwnerOfAConnectionLearnsOfItsRevocation(t *testing.T) {
 	for _, takenOverAfter := range []time.Duration{0, time.Minute} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ca := newRevokingAuthority(t)
 			settings, _ := ca.member("server")
 			_, ann := ca.member("ann")
@@ -171,7 +171,7 @@ func TestALateOwnerOfAConnectionLearnsOfItsRevocation(t *testing.T) {
 
 func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 	for _, version := range []uint16{gotls.VersionTLS12, gotls.VersionTLS13} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ca := newRevokingAuthority(t)
 			settings, _ := ca.member("server")
 			_, ann := ca.member("ann")
@@ -256,7 +256,7 @@ func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
 // The monitor must report an outdated certificate revocation list, and notice its renewal, even if
 // no client connects.
 func TestOutdatedListIsAProblem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a := newRevokingAuthority(t)
 		settings, _ := a.member("server")
 		quiet := slog.New(slog.DiscardHandler)

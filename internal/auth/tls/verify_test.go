@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -272,7 +273,7 @@ func writeStore(t *testing.T, path, text string) {
 // A TLS session must not be resumed if a full handshake would now reject the client's certificate.
 func TestTicketLetsNobodyInWhoIsRefusedNow(t *testing.T) {
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			root := newAuthority(nil, "root")
 			middle := newAuthority(root, "middle", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(time.Minute) })
 			settings := settingsOf(newIdentity(root, "server"), root, "jdk.certpath.disabledAlgorithms", "SHA512 denyAfter 2000-01-02")

@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/backoff"
-	"gregor/test/kit"
 )
 
 func TestPausesDoubleUpToTheLimitAndStartAgainAfterReset(t *testing.T) {
@@ -49,7 +49,7 @@ func TestRetryEndsWithSuccessAFinalErrorOrTheContext(t *testing.T) {
 		{io.ErrClosedPipe, io.ErrClosedPipe, 3 * time.Second},
 		{io.EOF, context.DeadlineExceeded, time.Minute},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			start := time.Now()

@@ -3,14 +3,14 @@ package clock_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
-	"gregor/test/kit"
 )
 
 func TestSilenceLimitCountsFromTheLastProgress(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		outer, cancelOuter := clock.WithSilenceLimit(t.Context(), time.Second)
 		defer cancelOuter()

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/test/kit"
 	"gregor/test/kit/problems"
 )
 
 func TestFailureIsAProblemWhileItRecurs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var r health.Recent
 		r.Note(health.ReplicationFailed, "t-0", "first")
 		time.Sleep(time.Minute)

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 var ann, bob = Source{Principal: "User:ann"}, Source{Principal: "User:bob"}
@@ -43,7 +41,7 @@ func limiterOf(t *testing.T, size int) (*Limiter, func() []LeftOut) {
 // next occurrence that is logged. If the line does not occur again, the count is reported
 // separately.
 func TestRepeatsAreCounted(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, reported := limiterOf(t, 5)
 		for i := range 20 {
 			if _, ok := l.Allow(ann, "read", "orders"); ok != (i == 0) {
@@ -68,7 +66,7 @@ func TestRepeatsAreCounted(t *testing.T) {
 }
 
 func TestFloodHidesOnlyItsOwnClass(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, reported := limiterOf(t, 5)
 		for i := range 2 * maxLines {
 			l.Allow(ann, "describe", strconv.Itoa(i))
@@ -90,7 +88,7 @@ func TestFloodHidesOnlyItsOwnClass(t *testing.T) {
 }
 
 func TestManyAddressesTakeBoundedMemoryAndHideNoUser(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, reported := limiterOf(t, 10)
 		const addresses, each = maxShares + 500, 8
 		counted := 0
@@ -117,7 +115,7 @@ func TestManyAddressesTakeBoundedMemoryAndHideNoUser(t *testing.T) {
 }
 
 func TestSpendRenewsEachMinute(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, _ := limiterOf(t, 4)
 		got := []bool{l.Spend(ann, "login", 3), l.Spend(ann, "login", 3), l.Spend(ann, "login", 1), l.Spend(bob, "login", 1)}
 		pass(LimitInterval)

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 func TestAnEndedContextOnlyPreventsWaiting(t *testing.T) {
@@ -26,7 +24,7 @@ func TestAnEndedContextOnlyPreventsWaiting(t *testing.T) {
 }
 
 func TestWaitersGetTheLockInOrder(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var m Mutex
 		var got []int
 		release := make(chan struct{})

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/userfile"
@@ -26,7 +27,7 @@ func askFor(t *testing.T, wait func(), wantTime time.Duration, wantErr error) {
 }
 
 func TestOnlyARunningServerGivesUpAndItWaitsOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		healthyAt := time.Now().Add(time.Hour)
 		slow := func() { time.Sleep(min(time.Until(healthyAt), 10*time.Second)) }
 		askFor(t, slow, 10*time.Second, nil)
@@ -42,7 +43,7 @@ func TestOnlyARunningServerGivesUpAndItWaitsOnce(t *testing.T) {
 }
 
 func TestReplacedMountIsFoundAndFewCallsStayBehind(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		defer userfile.LimitWaits()()
 		const year = 365 * 24 * time.Hour
 		replacedAt := time.Now().Add(year)
@@ -70,7 +71,7 @@ func TestReplacedMountIsFoundAndFewCallsStayBehind(t *testing.T) {
 }
 
 func TestSilenceIsNoAbsenceAndSparesOtherDirectories(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		silent, other := t.TempDir(), t.TempDir()
 		kit.Silence(t, silent)
 		if !userfile.MayExist(filepath.Join(silent, "file")) || userfile.MayExist(filepath.Join(other, "file")) {
@@ -80,7 +81,7 @@ func TestSilenceIsNoAbsenceAndSparesOtherDirectories(t *testing.T) {
 }
 
 func TestSlowReloadHoldsUpOneCallerBriefly(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		defer userfile.LimitWaits()()
 		var mu sync.Mutex
 		began := time.Now()

@@ -2,13 +2,12 @@ package wake
 
 import (
 	"testing"
-
-	"gregor/test/kit"
+	"testing/synctest"
 )
 
 func TestUpNeverBlocksAndLeavesOneSignal(t *testing.T) {
 	// Under testing/synctest, a call that blocks forever fails the test immediately.
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := make(chan struct{}, 1)
 		Up(c)
 		Up(c)

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/record"
@@ -155,7 +156,7 @@ func TestLargeInputWaitsWithoutAUsualSlot(t *testing.T) {
 }
 
 func TestSlowReadersAreDisconnectedOnlyWhenOthersLackMemory(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := New()
 		c.budget.limit = 1 << 20
 		disconnected := 0

@@ -2,11 +2,11 @@ package fetch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 )
 
 // A delayed fetch from a follower's abandoned connection reports an outdated offset. The next fetch
@@ -15,7 +15,7 @@ import (
 func TestLateRequestDoesNotKeepAnOldPosition(t *testing.T) {
 	const otherFollower = 3
 	for _, late := range []string{"in the old session", "for a new session", "without a session"} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t, 1, []int32{1, testFollower, otherFollower}, replica.Options{})
 			old := f.send(followerBody(0, initialEpoch, 0, 0)).session
 			f.produce(0)
@@ -41,7 +41,7 @@ func TestLateRequestDoesNotKeepAnOldPosition(t *testing.T) {
 }
 
 func TestFollowerGetsFewerThanItsMinBytesAfterTheWait(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
 		body := followerBody(f.send(followerBody(0, initialEpoch, 0, 0)).session, 1, time.Second)
 		body.MinBytes = 1000
@@ -51,7 +51,7 @@ func TestFollowerGetsFewerThanItsMinBytesAfterTheWait(t *testing.T) {
 }
 
 func TestSessionThatAFollowerHasLeftEnds(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
 		left := f.send(followerBody(0, initialEpoch, 0, 0)).session
 		f.send(followerBody(left, 1, 0))
@@ -67,7 +67,7 @@ func TestSessionThatAFollowerHasLeftEnds(t *testing.T) {
 // without sending its offset again. This happens if the follower's backoff ends before it builds
 // its next request. The leader must then use the offset from the failed request.
 func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		replicas := []int32{1, testFollower}
 		f := newFixture(t, 1, replicas, replica.Options{})
 		session := f.send(followerBody(0, initialEpoch, 0, 0)).session
@@ -94,7 +94,7 @@ func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
 // follower is at offset 2 again.
 func TestLateRequestDoesNotRaiseAPosition(t *testing.T) {
 	for _, late := range []string{"in the old session", "that names no partition", "for a new session", "without a session"} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			const otherFollower = 3
 			f := newFixture(t, 1, []int32{1, testFollower, otherFollower}, replica.Options{})
 			f.produce(0)
@@ -126,7 +126,7 @@ func TestLateRequestDoesNotRaiseAPosition(t *testing.T) {
 }
 
 func TestOnlyTheFollowerClosesItsSession(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
 		session := f.send(followerBody(0, initialEpoch, 0, 0)).session
 		ofConsumer := fetchBody(0, 0)

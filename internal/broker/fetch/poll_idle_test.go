@@ -2,11 +2,11 @@ package fetch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/storage/replica"
 	"gregor/internal/storage/replica/fetcher"
-	"gregor/test/kit"
 )
 
 // A follower can allow the leader to hold its Fetch beyond the usual maximum wait while nothing
@@ -18,7 +18,7 @@ func TestIdleWaitDelaysNoChange(t *testing.T) {
 		maxWait       = 500 * time.Millisecond
 		idleWait      = 10 * time.Second
 	)
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower, otherFollower}, replica.Options{})
 		session := f.send(followerBody(0, initialEpoch, 0, 0)).session
 		var epoch int32

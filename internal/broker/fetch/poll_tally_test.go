@@ -9,7 +9,6 @@ import (
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,7 +22,7 @@ func forEachSender(t *testing.T, segmentBytes int, test func(f *fixture, ask fun
 	for _, sender := range []string{"consumer", "read_committed", "follower"} {
 		for _, inSession := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, session %v", sender, inSession), func(t *testing.T) {
-				kit.Bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					replicas := []int32{1}
 					if sender == "follower" {
 						replicas = append(replicas, testFollower)
@@ -107,7 +106,7 @@ func TestOnlyTheLastSegmentIsWorthWaitingFor(t *testing.T) {
 }
 
 func TestMinBytesCountOnlyStableRecordsForReadCommitted(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})
 		f.produceMany(0, 2)
 		b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: 7}})

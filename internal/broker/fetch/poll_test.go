@@ -2,17 +2,17 @@ package fetch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 )
 
 // A connection closes, or starts to shut down, just as its fetch begins to wait for records. The
 // fetch must complete exactly once, and must not stay registered with the partitions.
 func TestPollEndsDuringItsRegistration(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 2, []int32{1, testFollower}, replica.Options{})
 		for _, follower := range []bool{false, true} {
 			for _, want := range []string{"", "dropped"} {
@@ -40,7 +40,7 @@ func TestPollEndsDuringItsRegistration(t *testing.T) {
 // must not include the partitions that the newer request asks for. The follower ignores the older
 // response, and the leader would not resend that data until it gets a new fetch offset.
 func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
 		id := f.send(followerBody(0, 0, 0, 0)).session
 		begin := func(epoch int32, offsets ...int64) *Call {

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 )
 
 // localStart is the first local offset of a partition that has a remote part.
@@ -88,7 +87,7 @@ func oneBatch() []byte {
 // withTier runs a test on three partitions. Partitions 0 and 1 have records in the remote store,
 // and partition 2 is empty. Afterwards it checks for leaked resources.
 func withTier(t *testing.T, replicas []int32, test func(*fixture, *testTier)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		tier := &testTier{atHand: map[int32]bool{}, waiting: map[*func()]bool{}}
 		config := replica.TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}
 		config.Log.Tiering = log.Tiering{Enabled: true, LocalRetentionMs: -1, LocalRetentionBytes: -1}

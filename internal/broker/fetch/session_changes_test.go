@@ -83,7 +83,7 @@ func (f *fixture) visits(do func()) int64 {
 }
 
 func TestSessionVisitsOnlyWhatHasChanged(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 100, []int32{1}, replica.Options{Nearest: func() bool { return true }})
 		c := newConsumer(f, 100, testVersion)
 		c.full.IsolationLevel = 1
@@ -106,7 +106,7 @@ func TestSessionVisitsOnlyWhatHasChanged(t *testing.T) {
 
 func TestBacklogIsServedInTurnWithoutVisitingAllOfIt(t *testing.T) {
 	const partitions = 60
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, partitions, []int32{1}, replica.Options{})
 		c := newConsumer(f, partitions, testVersion)
 		c.full.MaxBytes = 1
@@ -123,7 +123,7 @@ func TestBacklogIsServedInTurnWithoutVisitingAllOfIt(t *testing.T) {
 }
 
 func TestUnusedSessionsGiveUpTheirWatches(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 2, []int32{1}, replica.Options{})
 		f.sessions.slots = 1
 		c := newConsumer(f, 2, testVersion)
@@ -147,7 +147,7 @@ func TestUnusedSessionsGiveUpTheirWatches(t *testing.T) {
 // no fetch waiting, the session stops watching that partition. The long poll must still count both
 // batches toward MinBytes, and wake up at the third.
 func TestLongPollWatchesWhatHasChangedBeforeIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})
 		body := newConsumer(f, 1, testVersion).next(time.Minute)
 		body.MinBytes = int32(3 * len(oneBatch()))
@@ -162,7 +162,7 @@ func TestLongPollWatchesWhatHasChangedBeforeIt(t *testing.T) {
 }
 
 func TestPermissionThatEndsDuringALongPollYieldsNoRecords(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})
 		r := f.send(newConsumer(f, 1, testVersion).next(time.Minute))
 		r.denied = true
@@ -175,7 +175,7 @@ func TestPermissionThatEndsDuringALongPollYieldsNoRecords(t *testing.T) {
 // clock, so time passes only if a long poll misses an append and sleeps.
 func TestSessionMissesNoConcurrentAppend(t *testing.T) {
 	const partitions, records = 3, 200
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, partitions, []int32{1}, replica.Options{})
 		c := newConsumer(f, partitions, testVersion)
 		var producers sync.WaitGroup
@@ -199,7 +199,7 @@ func TestSessionMissesNoConcurrentAppend(t *testing.T) {
 
 func TestIdlePartitionsAllocateNothingWithoutASession(t *testing.T) {
 	const partitions = 200
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, partitions, []int32{1}, replica.Options{})
 		f.sessions.slots = 0
 		body := fetchBody(time.Millisecond, make([]int64, partitions)...)
@@ -227,7 +227,7 @@ type history struct {
 // the response to a full fetch.
 func TestSessionAgreesWithFullFetches(t *testing.T) {
 	for seed := range kit.Seeds(12) {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			config := replica.TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}
 			config.Log.RetentionBytes = 0
 			f := newFixture(t, historyPartitions, []int32{1, testFollower}, replica.Options{

@@ -9,7 +9,6 @@ import (
 	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -33,7 +32,7 @@ func openStream(t *testing.T) (f *fixture, session int32, waiting []*testRequest
 }
 
 func TestStreamBelongsToOneConnection(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, session, waiting := openStream(t)
 		f.produce(0)
 		confirmation := streamBody(session, 4, fetchstream.Confirm, 1)
@@ -51,7 +50,7 @@ func TestStreamBelongsToOneConnection(t *testing.T) {
 }
 
 func TestRefusalEndsTheWaitingRequestsOfAStream(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, session, waiting := openStream(t)
 		f.sendOn(&testRequest{denied: true}, streamBody(session, 4, fetchstream.Confirm, 0))
 		f.produce(0)
@@ -67,7 +66,7 @@ func TestNothingWaitsBehindTheRequestsOfAStream(t *testing.T) {
 		"a shutdown":      func(last *testRequest) { last.draining() },
 		"a closed socket": func(last *testRequest) { last.closed() },
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			_, _, waiting := openStream(t)
 			happen(waiting[2])
 			for i, r := range waiting {
@@ -81,7 +80,7 @@ func TestNothingWaitsBehindTheRequestsOfAStream(t *testing.T) {
 }
 
 func TestStreamKeepsNoMoreRequestsThanItsDepth(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, session, waiting := openStream(t)
 		for epoch := int32(4); epoch <= 6; epoch++ {
 			waiting = append(waiting, f.send(streamBody(session, epoch, fetchstream.Confirm)))

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log/logtest"
 	"gregor/internal/storage/replica"
 	"gregor/internal/storage/replica/fetcher"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,7 +63,7 @@ func TestCommitTakesOneRoundTripUnderAnyLoad(t *testing.T) {
 		producers int
 		most      float64
 	}{{farAway, 1, 1.001}, {farAway, 50, 1.05}, {farAway, 500, 1.05}, {10 * farAway, 50, 1.05}, {2 * time.Millisecond, 50, 1.15}} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newPair(t, pairOptions{roundTrip: c.roundTrip, partitions: 20})
 			before, _ := p.traffic()
 			trips := p.trips(p.meanCommit(c.producers, c.roundTrip, 20*c.roundTrip))
@@ -78,7 +78,7 @@ func TestCommitTakesOneRoundTripUnderAnyLoad(t *testing.T) {
 }
 
 func TestLeaderWithoutStreamsGetsKafkasExchange(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: farAway, partitions: 20, lacksStreams: true})
 		before, _ := p.traffic()
 		trips := p.trips(p.meanCommit(50, farAway, 20*farAway))
@@ -90,7 +90,7 @@ func TestLeaderWithoutStreamsGetsKafkasExchange(t *testing.T) {
 
 // On a short link, a record costs one response, and its high watermark none.
 func TestNearFollowerKeepsOneRequestWaiting(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: 100 * time.Microsecond})
 		before, _ := p.traffic()
 		for range 100 {
@@ -108,7 +108,7 @@ func TestFollowerLearnsOfACommitAtOnce(t *testing.T) {
 		{roundTrip: farAway},
 		{roundTrip: 100 * time.Microsecond, leader: replica.Options{Nearest: func() bool { return true }}},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newPair(t, o)
 			for offset := range int64(5) {
 				p.write(0, smallBatch)
@@ -123,7 +123,7 @@ func TestFollowerLearnsOfACommitAtOnce(t *testing.T) {
 }
 
 func TestIdleStreamIsQuiet(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		config := fetcher.DefaultConfig()
 		config.WaitIsDefault = true
 		p := newPair(t, pairOptions{roundTrip: farAway, follower: replica.Options{Fetching: func() fetcher.Config { return config }}})
@@ -142,7 +142,7 @@ func TestIdleStreamIsQuiet(t *testing.T) {
 func TestCopyFillsTheWindowAndNoMore(t *testing.T) {
 	const batches = 200
 	for _, partitions := range []int32{1, 20} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newPair(t, pairOptions{roundTrip: farAway, partitions: partitions, follower: smallLimits()})
 			for i := range int32(batches) {
 				p.write(i%partitions, largeBatch)
@@ -164,7 +164,7 @@ func TestCopyFillsTheWindowAndNoMore(t *testing.T) {
 
 // Under steady writes, each position that a follower sends is a round trip behind the leader.
 func TestFollowerStaysInSyncUnderSteadyWrites(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var proposals atomic.Int32
 		p := newPair(t, pairOptions{roundTrip: farAway, leader: replica.Options{
 			LagTime: func() time.Duration { return time.Second },
@@ -183,7 +183,7 @@ func TestFollowerStaysInSyncUnderSteadyWrites(t *testing.T) {
 }
 
 func TestSentRecordsAreNotCommitted(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: farAway})
 		for range 100 {
 			p.write(0, smallBatch)
@@ -205,7 +205,7 @@ func TestFollowerOmitsNothingAfterAnAnswerThatItDidNotAppend(t *testing.T) {
 		"out of range":  func(a *kmsg.FetchResponseTopicPartition) { a.ErrorCode = kerr.OffsetOutOfRange.Code },
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				p := newPair(t, pairOptions{roundTrip: farAway, follower: smallLimits()})
 				answers := 0
 				p.tamperWith(func(resp *kmsg.FetchResponse) {
@@ -231,7 +231,7 @@ func TestFollowerOmitsNothingAfterAnAnswerThatItDidNotAppend(t *testing.T) {
 }
 
 func TestStreamSurvivesALostConnectionInTheMiddleOfAWindow(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: farAway, follower: smallLimits()})
 		for range 100 {
 			p.write(0, largeBatch)
@@ -250,7 +250,7 @@ func TestStreamSurvivesALostConnectionInTheMiddleOfAWindow(t *testing.T) {
 
 func TestFlushedTopicIsConfirmedAfterItsSyncAndDelaysNoOther(t *testing.T) {
 	const syncTime = 100 * time.Millisecond
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: farAway, partitions: 2})
 		p.commit(0, smallBatch)
 		p.commit(1, smallBatch)
@@ -301,7 +301,7 @@ func TestThrottlesHoldInAStream(t *testing.T) {
 		onLeader         bool
 	}{"leader": {20, true}, "leader, tight": {1, true}, "follower": {50, false}, "follower, tight": {2, false}} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				rate := c.batchesPerSecond * len(largeBatch)
 				o := pairOptions{roundTrip: farAway, isr: []int32{1}, follower: smallLimits()}
 				rates := replica.DefaultRates()
@@ -349,7 +349,7 @@ func TestFollowerDoesNotWaitForTheSyncsOfAnotherPartition(t *testing.T) {
 		"restart within a batch": func(p *pair) { p.skipTo(2) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				p := newPair(t, pairOptions{roundTrip: farAway, partitions: 2})
 				p.commit(0, smallBatch)
 				p.commit(1, smallBatch)
@@ -387,7 +387,7 @@ func (p *pair) skipTo(start int64) {
 // Compaction leaves gaps between batches and at the ends of segments. They must neither be taken
 // for omitted records, nor interrupt the stream.
 func TestStreamCrossesTheGapsOfACompactedLog(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := pairOptions{roundTrip: farAway, follower: smallLimits()}
 		o.leader.TopicConfig = topicWith(func(c *replica.TopicConfig) { c.Log.SegmentBytes = 3 * len(largeBatch) })
 		p := newPair(t, o)
@@ -412,7 +412,7 @@ func TestStreamCrossesTheGapsOfACompactedLog(t *testing.T) {
 func TestFollowerConfirmsANewLogStartAtOnceUnlessItMustSaveIt(t *testing.T) {
 	const syncTime = 10 * farAway
 	for _, isTiered := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newPair(t, pairOptions{roundTrip: farAway})
 			p.commit(0, smallBatch)
 			p.commit(0, smallBatch)

@@ -4,19 +4,19 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/replica"
 	"gregor/internal/storage/replica/fetcher"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestWaitingRequestsGetTheFollowersNewBrokerEpoch(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var epoch atomic.Int64
 		epoch.Store(followerEpoch)
 		p := newPair(t, pairOptions{roundTrip: farAway, follower: replica.Options{BrokerEpoch: epoch.Load}})
@@ -35,7 +35,7 @@ func TestWaitingRequestsGetTheFollowersNewBrokerEpoch(t *testing.T) {
 
 func TestEachFlushIsConfirmedAtOnce(t *testing.T) {
 	const syncTime = 5 * time.Millisecond
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		flushing := replica.Options{TopicConfig: topicWith(func(c *replica.TopicConfig) { c.Log.FlushMessages = 1 })}
 		p := newPair(t, pairOptions{roundTrip: farAway, partitions: 5, follower: flushing})
 		for i := range p.partitions {
@@ -67,7 +67,7 @@ func closedThrottle() replica.Options {
 }
 
 func TestThrottledPartitionIsNotReadForEachResponse(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, pairOptions{roundTrip: farAway, partitions: 51, isr: []int32{1}, leader: closedThrottle()})
 		p.publish(&metadata.PartitionChangeRecord{TopicID: testTopicID, Leader: -2, ISR: []int32{1, testFollower}, LeaderRecoveryState: -1})
 		p.commit(0, largeBatch)
@@ -86,7 +86,7 @@ func TestThrottledPartitionIsNotReadForEachResponse(t *testing.T) {
 
 func TestAppendToAThrottledPartitionCausesNoResponse(t *testing.T) {
 	for _, lacksStreams := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newPair(t, pairOptions{roundTrip: farAway, isr: []int32{1}, leader: closedThrottle(), lacksStreams: lacksStreams})
 			p.publish(&metadata.FenceBrokerRecord{ID: testFollower, Epoch: followerEpoch})
 			p.write(0, largeBatch)
@@ -107,7 +107,7 @@ func TestAppendToAThrottledPartitionCausesNoResponse(t *testing.T) {
 func TestThrottleCountsOnlyRecordsThatAreSent(t *testing.T) {
 	const limit, seconds = 10_000, 60
 	for _, lacksStreams := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rates := replica.DefaultRates()
 			rates.Leader = limit
 			o := pairOptions{roundTrip: farAway, isr: []int32{1}, leader: closedThrottle(), lacksStreams: lacksStreams}
@@ -133,7 +133,7 @@ func TestThrottleCountsOnlyRecordsThatAreSent(t *testing.T) {
 
 // The follower lacks a segment, and the leader's throttle answers without records.
 func TestFollowerWithAHoleWaitsQuietlyForAThrottle(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := pairOptions{roundTrip: 100 * time.Microsecond, partitions: 2, leader: closedThrottle()}
 		o.follower.TopicConfig = topicWith(func(c *replica.TopicConfig) { c.Log.SegmentBytes = len(largeBatch) })
 		p := newPair(t, o)

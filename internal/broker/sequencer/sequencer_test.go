@@ -5,13 +5,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -53,7 +53,7 @@ func TestFailedAppendSaysWhetherItMayBeStored(t *testing.T) {
 		"two batches":     {schemas, Request{valid.Head, slices.Concat(batch, batch)}, Outcome{kerr.InvalidRequest.Code, false}},
 		"an unknown step": {schemas, Request{Head{Step: 9}, batch}, Outcome{kerr.InvalidRequest.Code, false}},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := New("_schemas", func(metadata.UUID) (Partition, error) { return c.partition, nil })
 			if got := s.Serve(t.Context(), &c.req); got.Outcome != c.want {
 				t.Errorf("%s: the answer is %+v, want %+v", name, got, c.want)
@@ -64,7 +64,7 @@ func TestFailedAppendSaysWhetherItMayBeStored(t *testing.T) {
 
 func TestTurnsThatNobodyUsesDelayAWriterOnlyBriefly(t *testing.T) {
 	const writersTimeout = 2 * time.Second
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := New("_schemas", nil)
 		began := time.Now()
 		var writers sync.WaitGroup

@@ -12,7 +12,6 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -101,7 +100,7 @@ func (b *askedBroker) write(version int16, partitions []int32) error {
 
 func TestRecordsWithoutAcknowledgementsGoOnlyToTheirLeader(t *testing.T) {
 	for _, version := range []int16{3, 8, 9, 12, 13} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newAskedBroker(t, 1, 1, 2, -1)
 			b.produce(version, []int32{0}, nil, "Metadata", "Produce")
 			b.produce(version, []int32{0, 1}, nil, "Produce")
@@ -115,7 +114,7 @@ func TestRecordsWithoutAcknowledgementsGoOnlyToTheirLeader(t *testing.T) {
 }
 
 func TestAfterAPauseTheBrokerIsAskedAgain(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newAskedBroker(t, 1)
 		b.produce(13, []int32{0}, nil, "Metadata", "Produce")
 		for range 5 {
@@ -130,7 +129,7 @@ func TestAfterAPauseTheBrokerIsAskedAgain(t *testing.T) {
 
 // Under a quota, a question would wait behind the earlier records, and hold up the later ones.
 func TestAPauseAfterManyRecordsBringsNoQuestion(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newAskedBroker(t, 1)
 		b.records = make([]byte, 100_000)
 		b.produce(13, []int32{0}, nil, "Metadata", "Produce")
@@ -146,7 +145,7 @@ func TestAPauseAfterManyRecordsBringsNoQuestion(t *testing.T) {
 
 // An error would make the library reconnect, and later records would overtake earlier ones.
 func TestRecordsStayOnTheirConnectionIfAnAnswerIsLate(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newAskedBroker(t, 1, 2)
 		b.produce(13, []int32{0}, nil, "Metadata", "Produce")
 		b.leaders[1] = 1
@@ -160,14 +159,14 @@ func TestRecordsStayOnTheirConnectionIfAnAnswerIsLate(t *testing.T) {
 }
 
 func TestTheLeadersOfAVeryLargeTopicAreFound(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newAskedBroker(t, slices.Repeat([]int32{1}, maxObservedBytes/10)...)
 		b.produce(13, []int32{100_000}, nil, "Metadata", "Produce")
 	})
 }
 
 func TestASilentBrokerGetsNoRecordsWithoutAcknowledgements(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		if err := newAskedBroker(t).write(13, []int32{0}); err == nil || !strings.Contains(err.Error(), "did not answer within 1s") {
 			t.Errorf("got the error %v, want the timeout", err)
 		}

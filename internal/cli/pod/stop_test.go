@@ -5,10 +5,10 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
-	"gregor/test/kit"
 )
 
 func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
@@ -26,7 +26,7 @@ func TestPodWaitsAsLongAsThatHelps(t *testing.T) {
 		"the quorum is lost": {map[int]verdict{0: cannotTell}, false, 60},
 		"uninstalled":        {map[int]verdict{0: needed}, true, 60},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit*time.Second)
 			defer cancel()
 			began := time.Now()
@@ -59,7 +59,7 @@ func (n slowNode) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // A refusal that the hook does not wait for would count as "cannot tell", and so free the pod.
 func TestHookOutlastsTheSlowestClaimButNotAHungNode(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for delay, want := range map[time.Duration]int{14 * time.Second: http.StatusConflict, patience: 0} {
 			if status, _, err := send(t.Context(), slowNode(delay), http.MethodPut, "http://localhost/may-stop", nil); status != want {
 				t.Errorf("an answer after %v gives %d and %v, want %d", delay, status, err, want)

@@ -6,12 +6,10 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 func TestCtrlCInterruptsWhileNobodyReadsALine(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		interrupted := false
 		k := newKeyboard(iotest.OneByteReader(strings.NewReader("ls /\r\x03more")), func() { interrupted = true })
 		synctest.Wait()

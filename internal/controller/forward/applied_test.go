@@ -3,10 +3,10 @@ package forward
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/controller"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,7 +14,7 @@ import (
 // A client gets its response once its own broker has applied the change, so that it can use the
 // change there. A broker that is far behind delays the response only for a limited time.
 func TestResponseWaitsUntilTheChangeIsApplied(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("c", func(_ controller.Caller, req kmsg.Request, _ bool) kmsg.Response { return req.ResponseKind() }).offset = 7
 		w.leader.Store(2)

@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/controller"
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -249,7 +248,7 @@ func by(t *testing.T, resp kmsg.Response) int32 {
 }
 
 func TestClientRequestsGoInAnEnvelope(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		for v := int16(2); v <= 7; v++ {
 			w.add("c", func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response {
@@ -270,7 +269,7 @@ func TestClientRequestsGoInAnEnvelope(t *testing.T) {
 }
 
 func TestOwnRequestsGoAsTheyAre(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("c", func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response {
 			if inside {
@@ -301,7 +300,7 @@ func (l *local) Do(_ context.Context, from controller.Caller, req kmsg.Request, 
 }
 
 func TestLocalControllerIsRetriedUntilActive(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, l := newWorld(t), &local{}
 		f := w.forwarder(l)
 		w.leader.Store(1)
@@ -324,7 +323,7 @@ func TestRequestInFlightGoesToTheNextLeader(t *testing.T) {
 	for name, first := range map[string]func(controller.Caller, kmsg.Request, bool) kmsg.Response{"refuses": refusing, "hangs": hanging} {
 		for _, req := range []kmsg.Request{createTopic(7, 20_000), kmsg.NewPtrBrokerHeartbeatRequest()} {
 			t.Run(name+" "+kmsg.NameForKey(req.Key()), func(t *testing.T) {
-				kit.Bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					w := newWorld(t)
 					w.add("c", first)
 					w.add("d", created(3))
@@ -352,7 +351,7 @@ func TestRequestInFlightGoesToTheNextLeader(t *testing.T) {
 // The dial to the active controller hangs. When another controller is elected, the request must go
 // there at once.
 func TestHungDialDoesNotDelayTheNextLeader(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("d", created(3))
 		f := w.forwarder(nil)
@@ -368,7 +367,7 @@ func TestHungDialDoesNotDelayTheNextLeader(t *testing.T) {
 }
 
 func TestRequestIsRetriedAfterABrokenConnection(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		old := w.add("c", hanging)
 		w.add("d", created(3))
@@ -411,7 +410,7 @@ func TestUnansweredRequestTimesOut(t *testing.T) {
 		{"a leader that answers for another request", 7, 5000, 5 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
 				w.add("c", refusing)
 				w.add("d", hanging)
@@ -438,7 +437,7 @@ func TestUnansweredRequestTimesOut(t *testing.T) {
 
 // A forwarded request must stop waiting for a controller when its context ends.
 func TestCancelledRequestStopsWaiting(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		f := w.forwarder(nil)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -454,7 +453,7 @@ func TestCancelledRequestStopsWaiting(t *testing.T) {
 }
 
 func TestCloseAnswersAll(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, leader := range []int32{-1, 2, 3} {
 			w := newWorld(t)
 			w.add("c", hanging)

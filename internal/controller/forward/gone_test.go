@@ -3,10 +3,10 @@ package forward
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/controller"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +16,7 @@ import (
 // broken connection to a running controller is not reported as an exit.
 func TestExitOfTheControllerIsReported(t *testing.T) {
 	for _, waiting := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			gone := make(chan int32, 1000)
 			f := New(Options{

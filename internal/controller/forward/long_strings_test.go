@@ -3,9 +3,9 @@ package forward
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +13,7 @@ import (
 
 // A request that cannot be encoded is refused with the reason, and is not retried.
 func TestRequestWithLongStringIsRefused(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("c", created(2))
 		w.leader.Store(2)

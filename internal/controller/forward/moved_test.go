@@ -4,15 +4,14 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 // The active controller changes its address. Requests must be forwarded to the new address, even if
 // another controller answers at the old one.
 func TestMovedLeaderIsAskedAtItsNewAddress(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("old", refusing)
 		w.add("new", created(2))
@@ -32,7 +31,7 @@ func TestMovedLeaderIsAskedAtItsNewAddress(t *testing.T) {
 }
 
 func TestNameOfTheLeaderIsLookedUpAgain(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("old", refusing)
 		w.add("new", created(2))
@@ -53,7 +52,7 @@ func TestNameOfTheLeaderIsLookedUpAgain(t *testing.T) {
 }
 
 func TestAddressThatLeadsToAnotherClusterIsGivenUp(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("learned", created(9)).isAnotherNode = true
 		w.add("stored", created(2))

@@ -2,10 +2,10 @@ package forward
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/controller"
 	"gregor/internal/protocol/logreport"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,7 +14,7 @@ import (
 // A controller that has not offered ReportLogs never gets it, because it would close the connection
 // that the heartbeats use.
 func TestReportLogsIsNotSentToAnOlderController(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		old := w.add("c", func(_ controller.Caller, req kmsg.Request, _ bool) kmsg.Response { return req.ResponseKind() })
 		w.leader.Store(2)

@@ -2,15 +2,14 @@ package forward
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 // A controller that has just restarted does not offer its APIs yet. That must not be reported as
 // UNSUPPORTED_VERSION, because a broker exits if its registration gets this error.
 func TestRequestWaitsForAControllerThatIsStarting(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		controller := w.add("c", created(2))
 		controller.starting = true

@@ -50,7 +50,7 @@ func answer[Q any, R any](t *testing.T, ask func(Caller, Q, func(R)), version in
 }
 
 func TestServiceServesOnlyThePartitionsThatItLeads(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(3)
@@ -130,7 +130,7 @@ func TestServiceServesOnlyThePartitionsThatItLeads(t *testing.T) {
 }
 
 func TestServiceAsksForARetryWhileLoading(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)
@@ -166,7 +166,7 @@ func TestServiceAsksForARetryWhileLoading(t *testing.T) {
 }
 
 func TestServiceReportsFailedAppends(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)
@@ -190,7 +190,7 @@ func TestServiceReportsFailedAppends(t *testing.T) {
 // A JoinGroup that is waiting for other members must fail with NOT_COORDINATOR when the coordinator
 // shuts down.
 func TestServiceEndsWaitingRequests(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		s.SetPartitions(1)
 		s.Elected(0, 1, &endlessLog{})
@@ -211,7 +211,7 @@ func TestServiceEndsWaitingRequests(t *testing.T) {
 // If a request names the same group or partition many times, the response must not repeat its data.
 // Otherwise a short request could cause a huge response.
 func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)
@@ -258,7 +258,7 @@ func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 //   - There are so many protocols that a quadratic algorithm would block the coordinator for
 //     minutes.
 func TestServiceRefusesOversizedJoins(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)

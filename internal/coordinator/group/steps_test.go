@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
-	"gregor/test/kit"
 )
 
 // manyGroups is so many groups that an operation on all of them takes at least three steps of the
@@ -211,7 +211,7 @@ func TestLeaveOfManyMembersWritesFewLogLines(t *testing.T) {
 }
 
 func TestMemberMayOfferOnlySoManyProtocols(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		req := benchJoin("")

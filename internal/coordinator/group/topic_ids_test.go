@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +14,6 @@ import (
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 )
 
 func TestOffsetWithoutTopicIDFollowsItsTopicThroughAFailover(t *testing.T) {
@@ -228,7 +228,7 @@ func (l *fullLog) Append(epoch int32, b []byte) (int64, error) {
 }
 
 func TestOffsetsCanBeFetchedWhileTheirTopicIDsCannotBeStored(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newTrashWorld()
 		w.create("t", idOf("t"))
 		s := NewService(Options{Config: w.m.config})
@@ -250,7 +250,7 @@ func TestOffsetsCanBeFetchedWhileTheirTopicIDsCannotBeStored(t *testing.T) {
 }
 
 func TestTheOwnerOfAnOffsetIsLookedUpByThePartitionAndEpochOfItsBatch(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newTrashWorld()
 		w.create("t", idOf("t"))
 		lookups := make(chan string, 1)

@@ -21,7 +21,6 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -62,7 +61,7 @@ type fixture struct {
 // withBroker runs a test with a new fixture, in a synctest bubble. The bubble also catches leaked
 // goroutines.
 func withBroker(t *testing.T, test func(f *fixture)) {
-	kit.Bubble(t, func(t *testing.T) { test(newFixture(t)) })
+	synctest.Test(t, func(t *testing.T) { test(newFixture(t)) })
 }
 
 func newFixture(t *testing.T) *fixture {

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 )
 
 // countingLog is a fake log that tracks offsets but stores no records. Appends stay uncommitted
@@ -82,7 +81,7 @@ func startService(t *testing.T) (*Service, *countingLog) {
 // A share state update is written while the periodic snapshot records are still uncommitted. Later
 // pruning must remove that update from the log too, and must then stop writing snapshots.
 func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, l := startService(t)
 		write := func(op Op, start int64) {
 			t.Helper()
@@ -107,7 +106,7 @@ func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 }
 
 func TestPruningWritesManySnapshotsInSteps(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, l := startService(t)
 		const n = 2*snapshotsPerStep + 2
 		for p := range int32(n) {

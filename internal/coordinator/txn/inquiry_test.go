@@ -2,13 +2,13 @@ package txn
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
-	"gregor/test/kit"
 )
 
 // oneRecordLog is an empty log that takes one record, and commits it when the test says so.
@@ -31,7 +31,7 @@ func (l oneRecordLog) OnCommitted(f func(int64)) {
 }
 
 func TestASlowShardDoesNotWithholdTheRulingsOfTheOthers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ids := make(chan int64, 1)
 		s := NewService(Options{Config: DefaultConfig, ProducerID: func(done func(int64, error)) { done(<-ids, nil) }})
 		defer s.Close()

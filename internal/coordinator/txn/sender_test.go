@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -131,7 +130,7 @@ type senderTest struct {
 }
 
 func send(t *testing.T, f func(s *senderTest)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &senderTest{brokers: &brokers{t: t, leaders: map[ident.TopicPartition]int32{}}}
 		s.sender = newSender(s.brokers, coordinator.SystemClock{},
 			slog.New(slog.DiscardHandler), func(_ int32, e *markersWritten, done func(error)) {

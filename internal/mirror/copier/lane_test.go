@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/mirror/copier"
@@ -35,7 +36,7 @@ func TestOtherPartitionsDoNotDelayNewRecords(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t, copier.Settings{})
 				live := s.addLive()
 				disturb(s)
@@ -48,7 +49,7 @@ func TestOtherPartitionsDoNotDelayNewRecords(t *testing.T) {
 }
 
 func TestASmallPartitionLeavesTheBacklogThatItHasCaughtUpIn(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{Rate: 500_000})
 		large := s.add("large", 32, 150, 0)
 		small := s.add("small", 1, 3, 0)[0]
@@ -61,7 +62,7 @@ func TestASmallPartitionLeavesTheBacklogThatItHasCaughtUpIn(t *testing.T) {
 }
 
 func TestAPartitionThatFallsBehindABitDoesNotJoinTheBacklog(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		live := s.addLive()
 		tiered := s.add("tiered", 16, 500, 3*time.Second)
@@ -74,7 +75,7 @@ func TestAPartitionThatFallsBehindABitDoesNotJoinTheBacklog(t *testing.T) {
 }
 
 func TestABacklogIsReadSideBySideAndItsStreamsEndAfterwards(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		const slow = time.Second
 		// One after the other, the reads of 1 MB would take 48 s.
@@ -91,7 +92,7 @@ func TestABacklogIsReadSideBySideAndItsStreamsEndAfterwards(t *testing.T) {
 }
 
 func TestTheReadsOfABacklogGrowOnALongLink(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		s.awaitCopies(s.add("large", 1, 5000, 0)...)
 		s.locked(func() {
@@ -103,7 +104,7 @@ func TestTheReadsOfABacklogGrowOnALongLink(t *testing.T) {
 }
 
 func TestReadsShrinkIfATieredSourceGivesThemUp(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		tiered := s.add("tiered", 1, 5000, 0)[0]
 		s.locked(func() { tiered.storeBytes = 5 << 20 })
@@ -114,7 +115,7 @@ func TestReadsShrinkIfATieredSourceGivesThemUp(t *testing.T) {
 }
 
 func TestASourceThatHoldsBackItsBatchesIsAnError(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		live := s.addLive()
 		tiered := s.add("tiered", 1, 500, 0)[0]
@@ -134,7 +135,7 @@ func TestASourceThatHoldsBackItsBatchesIsAnError(t *testing.T) {
 }
 
 func TestABacklogCrossesASlowLinkWithoutTimeouts(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		s.locked(func() { s.bytesPerSecond = 250_000 })
 		s.awaitCopies(s.add("large", 32, 100, 0)...)
@@ -147,7 +148,7 @@ func TestABacklogCrossesASlowLinkWithoutTimeouts(t *testing.T) {
 }
 
 func TestIdlePartitionsCostTwoEmptyReadsASecondAndStayUpToDate(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		idle := s.add("idle", 100, 0, 0)
 		time.Sleep(10 * time.Second)
@@ -178,7 +179,7 @@ func (s *site) wantRate(want float64) {
 func TestTheRateLimitHoldsAndChanges(t *testing.T) {
 	for name, partitions := range map[string]int{"one partition": 1, "many partitions": 40} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t, copier.Settings{})
 				var large []*siteLog
 				for _, rate := range []int64{1_000_000, 200_000, 500_000} {
@@ -199,7 +200,7 @@ func TestTheRateLimitHoldsAndChanges(t *testing.T) {
 }
 
 func TestNewRecordsPassABacklogUnderARateLimit(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{Rate: 1_000_000})
 		live := s.addLive()
 		large := s.add("large", 20, 200, 0)
@@ -210,7 +211,7 @@ func TestNewRecordsPassABacklogUnderARateLimit(t *testing.T) {
 }
 
 func TestNewRecordsPassABacklogUnderARateLimitAfterABurst(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{Rate: 2_000_000})
 		live := s.addLive()
 		large := s.add("large", 32, 200, 0)
@@ -225,7 +226,7 @@ func TestNewRecordsPassABacklogUnderARateLimitAfterABurst(t *testing.T) {
 }
 
 func TestTheRateLimitHoldsForPartitionsThatSeemUpToDate(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const rate = 100_000
 		s := newSite(t, copier.Settings{Rate: rate})
 		live := s.addLive()
@@ -239,7 +240,7 @@ func TestTheRateLimitHoldsForPartitionsThatSeemUpToDate(t *testing.T) {
 }
 
 func TestAStreamPausesAsLongAsTheSourceAsks(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const pause = 10 * time.Second
 		s := newSite(t, copier.Settings{})
 		live := s.addLive()
@@ -253,7 +254,7 @@ func TestAStreamPausesAsLongAsTheSourceAsks(t *testing.T) {
 }
 
 func TestAPartitionWaitsForItsFollowersWhileOthersGoOn(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		logs := s.add("live", 2, 1, 0)
 		time.Sleep(3 * time.Second)

@@ -3,15 +3,15 @@ package copier_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/mirror/copier"
 	"gregor/internal/protocol/request"
-	"gregor/test/kit"
 )
 
 func TestAPartitionFollowsItsLeaderAtTheSource(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		live := s.addLive()
 		s.locked(func() { live.server = 2 })
@@ -29,7 +29,7 @@ func TestAnErrorIsShownAndRetriedUntilItEnds(t *testing.T) {
 		isShownAtFirst bool
 	}{"lasting": {refused, true}, "transient": {request.Transient(refused), false}} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t, copier.Settings{})
 				live := s.addLive()
 				s.locked(func() { live.err = c.err })
@@ -53,7 +53,7 @@ func TestAnErrorIsShownAndRetriedUntilItEnds(t *testing.T) {
 }
 
 func TestAPausedCopierLearnsTheLagAndCopiesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		live := s.addLive()
 		s.configure(copier.Settings{IsPaused: true})
@@ -72,7 +72,7 @@ func TestAPausedCopierLearnsTheLagAndCopiesNothing(t *testing.T) {
 }
 
 func TestAResignedPartitionIsNotReadAndItsNextLeaderGoesOn(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, copier.Settings{})
 		live := s.addLive()
 		s.Resign(live.key)

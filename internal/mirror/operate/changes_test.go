@@ -5,12 +5,12 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,7 +68,7 @@ func TestAChangeGetsPastBrokersThatAreSilentOrLateOrAway(t *testing.T) {
 		"all brokers restart":         {firstKnows: 7, away: 10 * time.Second, within: 20 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
 				cluster := &revisedMirror{firstKnows: c.firstKnows, back: began.Add(c.away)}
 				o := &Operator{Client: cluster.to, Out: io.Discard}

@@ -6,11 +6,11 @@ import (
 	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,7 +56,7 @@ func (c *movingGroup) to(broker int32) kmsg.Requestor {
 }
 
 func TestAGroupIsMovedBackWhileItChangesItsCoordinator(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cluster := &movingGroup{coordinator: 1, offset: 9}
 		o := &Operator{Client: cluster.to, Out: io.Discard}
 		limits := offsetLimits{}
@@ -70,7 +70,7 @@ func TestAGroupIsMovedBackWhileItChangesItsCoordinator(t *testing.T) {
 // Broker 1 has just died, and broker 2 is still loading the group that it has taken over.
 func TestADeadBrokerDoesNotHoldUpTheGroupsOfOthers(t *testing.T) {
 	for _, isSilent := range []bool{true, false} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			cluster := &movingGroup{coordinator: 2, offset: 9}
 			loaded := time.Now().Add(100 * time.Millisecond)
 			to := func(broker int32) kmsg.Requestor {
@@ -101,7 +101,7 @@ func TestADeadBrokerDoesNotHoldUpTheGroupsOfOthers(t *testing.T) {
 
 // Every second attempt fails, so no pass shows that all groups were found.
 func TestGroupsThatNeverSettleAreAnError(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		attempts := 0
 		broker := request.Func(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 			attempts++

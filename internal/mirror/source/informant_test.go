@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/mirror/copier"
@@ -77,7 +78,7 @@ func TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong(t *testing.T) 
 		{stale: []int32{1}}, {stale: []int32{1, 2, 3}}, {stale: []int32{1}, gone: 3}, {stale: []int32{1, 2, 3, 4}, isGregor: true},
 	} {
 		t.Run(fmt.Sprint(s), func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				cluster := s.connect(t)
 				for i := range 10 {
 					got := cluster.Locate(t.Context(), []copier.Key{{Topic: "orders"}})[0]
@@ -92,7 +93,7 @@ func TestABrokerThatIsCutOffFromItsControllerIsNotBelievedForLong(t *testing.T) 
 }
 
 func TestAFailedRequestDoesNotLeadBackToTheBrokerThatIsCutOff(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cluster := splitSource{stale: []int32{1}}.connect(t)
 		keys := []copier.Key{{Topic: "orders"}}
 		cluster.Locate(t.Context(), keys)
@@ -113,7 +114,7 @@ func TestAFailedRequestDoesNotLeadBackToTheBrokerThatIsCutOff(t *testing.T) {
 }
 
 func TestTheEndOfALogComesFromItsNewestLeader(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ends := kit.MustGet(splitSource{stale: []int32{1}}.connect(t).Ends(t.Context(), []copier.Key{{Topic: "orders"}}))
 		if ends[0].Offset != 5 || ends[0].Error != "" {
 			t.Errorf("got %+v, want the end at broker 5", ends[0])

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/mirror/copier"
@@ -155,7 +156,7 @@ func aboutPartition(change func(*kmsg.FetchResponseTopicPartition)) func(*kmsg.F
 }
 
 func TestAStreamSendsOnlyChangesInItsSession(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := kit.MustGet(openScripted(t, 17))
 		b.read(setting(ordersAt(0, 5), ordersAt(1, 6)), "0/0 0@5 1@6", inSession(7))
 		if b.fetch.IsolationLevel != source.Uncommitted || b.fetch.ReplicaState.ID != -1 {
@@ -173,7 +174,7 @@ func TestAStreamSendsOnlyChangesInItsSession(t *testing.T) {
 }
 
 func TestAPartitionThatIsDroppedAndAddedAtOnceBeginsASession(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := kit.MustGet(openScripted(t, 17))
 		b.read(setting(ordersAt(0, 5), ordersAt(1, 6)), "0/0 0@5 1@6", inSession(7))
 		b.read(copier.Request{Drop: []copier.Key{ordersKey(1)}, Set: []copier.Position{ordersAt(1, 6)}}, "7/0 0@5 1@6", inSession(8))
@@ -183,7 +184,7 @@ func TestAPartitionThatIsDroppedAndAddedAtOnceBeginsASession(t *testing.T) {
 
 func TestAStreamSendsAllPositionsWithoutASession(t *testing.T) {
 	for _, lost := range []*kerr.Error{kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := kit.MustGet(openScripted(t, 17))
 			b.read(setting(ordersAt(0, 5), ordersAt(1, 6)), "0/0 0@5 1@6", inSession(7))
 			resp := b.read(setting(ordersAt(0, 7)), "7/1 0@7", func(resp *kmsg.FetchResponse) { resp.ErrorCode = lost.Code })
@@ -198,7 +199,7 @@ func TestAStreamSendsAllPositionsWithoutASession(t *testing.T) {
 }
 
 func TestAStreamPassesOnTheThrottlingOfTheSource(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := kit.MustGet(openScripted(t, 17))
 		for millis, want := range map[int32]time.Duration{0: 0, 250: 250 * time.Millisecond, 3_600_000: time.Minute} {
 			resp := b.read(setting(ordersAt(0, 5)), "0/0 0@5", func(resp *kmsg.FetchResponse) { resp.ThrottleMillis = millis })
@@ -211,7 +212,7 @@ func TestAStreamPassesOnTheThrottlingOfTheSource(t *testing.T) {
 
 func TestAStreamReadsWithEachVersionOfFetch(t *testing.T) {
 	for version := int16(5); version <= 17; version++ {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := kit.MustGet(openScripted(t, version))
 			want := "0/0 0@5"
 			if version < 7 {
@@ -234,7 +235,7 @@ func TestAStreamReadsWithEachVersionOfFetch(t *testing.T) {
 }
 
 func TestAStreamNamesItsTopicsIfOneHasNoID(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := kit.MustGet(openScripted(t, 17))
 		b.read(setting(ordersAt(0, 5)), "0/0 0@5", inSession(7))
 		old := copier.Position{Key: copier.Key{Topic: "old", Partition: 1}, Offset: 6}
@@ -246,7 +247,7 @@ func TestAStreamNamesItsTopicsIfOneHasNoID(t *testing.T) {
 }
 
 func TestASourceWithoutLogStartOffsetsIsRefused(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		if _, err := openScripted(t, 4); err == nil || !strings.Contains(err.Error(), "older than Kafka 0.11") {
 			t.Errorf("got the error %v, want one that names the oldest release", err)
 		}
@@ -255,7 +256,7 @@ func TestASourceWithoutLogStartOffsetsIsRefused(t *testing.T) {
 
 func TestAStreamExplainsWhyAPartitionHasNoBatches(t *testing.T) {
 	type answer = kmsg.FetchResponseTopicPartition
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := kit.MustGet(openScripted(t, 17))
 		part := func(change func(*answer)) copier.Part {
 			return b.read(setting(ordersAt(0, 5)), "0/0 0@5", aboutPartition(change)).Parts[0]
@@ -284,7 +285,7 @@ func TestAStreamExplainsWhyAPartitionHasNoBatches(t *testing.T) {
 }
 
 func TestALookAsksForOffsetsAndFetchesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := kit.MustGet(openScripted(t, 17))
 		parts := b.read(copier.Request{Look: []copier.Key{ordersKey(3)}}, "none", nil).Parts
 		if len(parts) != 1 || parts[0].Key != ordersKey(3) || parts[0].Start != scriptedStart || parts[0].End != scriptedEnd {

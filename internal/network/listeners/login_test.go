@@ -2,13 +2,14 @@ package listeners
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/config"
 	"gregor/test/kit"
 )
 
 func TestNodeKeepsItsCredentialsWhileTheirFileIsSilent(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newProtectedPair(t, jaasSection("", `username="a" password="p"`))
 		current := p.set.followNodeLogin(config.Listener{Name: "IN"})
 		answerAgain := kit.Silence(t, p.jaas)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -71,7 +72,7 @@ func TestMissingJAASFileNeitherClosesNorOpensTheOuterListener(t *testing.T) {
 		{jaasFiles.equal, jaasFiles.stricterInside},
 		{jaasFiles.stricterInside, jaasFiles.equal},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newProtectedPair(t, c.before)
 			kit.Must(t, os.Remove(p.jaas))
 			p.changeRetention()

@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"gregor/internal/network/peer"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestResponsesInAnyOrderReachTheirRequestsOnlyIfAskedFor(t *testing.T) {
 	for anyOrder, want := range map[bool][]int32{true: {2, 4, 0, 3}, false: nil} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, r := connect(t, peer.Options{AnyOrder: anyOrder})
 			var got, correlations []int32
 			for i := range int32(5) {
@@ -39,7 +38,7 @@ func TestResponsesInAnyOrderReachTheirRequestsOnlyIfAskedFor(t *testing.T) {
 }
 
 func TestUnansweredRequestTimesOutWhileOthersAreAnswered(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{AnyOrder: true, Timeout: 10 * time.Second})
 		began := time.Now()
 		c.Send(heartbeatOf(0), func(kmsg.Response, error) {})

@@ -112,7 +112,7 @@ func heartbeatOf(id int32) *kmsg.BrokerHeartbeatRequest {
 }
 
 func TestDoUsesTheHighestCommonVersion(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{ClientID: "raft"})
 		go func() {
 			req := kmsg.NewPtrFetchRequest()
@@ -138,7 +138,7 @@ func TestDoUsesTheHighestCommonVersion(t *testing.T) {
 }
 
 func TestSendIsPipelinedAndInOrder(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		const n = 100
 		var got []int32
@@ -201,7 +201,7 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 		{"silence", func(*peer.Conn, *remote) { time.Sleep(31 * time.Second) }, peer.ErrTimeout},
 	} {
 		t.Run(end.name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c, r := connect(t, peer.Options{})
 				told := make(chan error, 10)
 				for i := range int32(3) {
@@ -233,7 +233,7 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 // The timeout restarts with each response. So the connection stays open while the peer answers
 // slowly, and fails only when the peer stops answering.
 func TestTimeoutCountsFromTheLastResponse(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{Timeout: 10 * time.Second})
 		began := time.Now()
 		told := make(chan error, 10)
@@ -259,7 +259,7 @@ func TestTimeoutCountsFromTheLastResponse(t *testing.T) {
 
 // A connection with no pending requests must not time out.
 func TestIdleConnectionStays(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{Timeout: 10 * time.Second})
 		time.Sleep(time.Hour)
 		go r.heartbeat()
@@ -271,7 +271,7 @@ func TestIdleConnectionStays(t *testing.T) {
 
 // If the peer stops reading, Send must neither block nor queue requests without limit.
 func TestPeerThatDoesNotReadBlocksNoSender(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := connect(t, peer.Options{})
 		req := kmsg.NewPtrMetadataRequest()
 		topic := kmsg.NewMetadataRequestTopic()
@@ -392,7 +392,7 @@ func TestPartialWritesKeepRequestsInOrder(t *testing.T) {
 }
 
 func TestDoGivesUpWithItsContext(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -408,7 +408,7 @@ func TestDoGivesUpWithItsContext(t *testing.T) {
 }
 
 func TestFetchedKeepsItsRecordsUntilRelease(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		records := []byte("some bytes of a batch")
 		go func() {
@@ -440,7 +440,7 @@ func TestFetchedKeepsItsRecordsUntilRelease(t *testing.T) {
 
 // If an old peer answers ApiVersions with UNSUPPORTED_VERSION, Dial must retry with version 0.
 func TestDialFallsBackToApiVersionsZero(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		r := &remote{t, far}
@@ -471,7 +471,7 @@ func TestDialFallsBackToApiVersionsZero(t *testing.T) {
 }
 
 func TestDialGivesUp(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -503,7 +503,7 @@ func TestRefusedConnectionIsRecognized(t *testing.T) {
 // A short response that claims to have billions of fields must be rejected without using much
 // memory or time.
 func TestResponseWithFalseCountsCostsLittle(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		go func() {
 			_, correlation := r.read(kmsg.NewPtrFetchRequest())
@@ -537,7 +537,7 @@ func FuzzResponse(f *testing.F) {
 	f.Add(uint8(1), []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0})
 	f.Add(uint8(2), []byte{0, 0, 0, 0, 0, 1, 1, 0, 0, 1, 1})
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, r := connect(t, peer.Options{})
 			req := []kmsg.Request{kmsg.NewPtrFetchRequest(), kmsg.NewPtrBrokerHeartbeatRequest(), kmsg.NewPtrMetadataRequest()}[which%3]
 			there := kmsg.RequestForKey(req.Key())

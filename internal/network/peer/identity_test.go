@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/network/peer"
@@ -48,7 +49,7 @@ func TestConnectionToAnUnconfirmedPeerEndsWhenItsNameHasMoved(t *testing.T) {
 		"DNS is down":           {answers: [][]net.IP{nil}},
 		"peer can be asked":     {answers: [][]net.IP{{other}}, canTell: true},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			offered := versions()
 			offered.UnknownTags.Set(peer.GregorTag, nil)
 			if c.canTell {
@@ -84,7 +85,7 @@ func TestOlderPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
 		"another cluster": {offered, noObjection, &kmsg.FetchResponse{Version: 12, ErrorCode: kerr.InconsistentClusterID.Code}},
 		"another node":    {offered, &kmsg.ApiVersionsResponse{Version: 5, ErrorCode: kerr.RebootstrapRequired.Code}},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			conn, err := peer.DialNode(t.Context(), "ours", 1, scriptedPeer(t, responses...))
 			if err == nil {
 				conn.Close()

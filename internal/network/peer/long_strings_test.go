@@ -4,17 +4,17 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A request that cannot be encoded fails, and the connection serves the next request.
 func TestRequestWithLongStringFailsAlone(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: new(strings.Repeat("x", wire.MaxStringBytes+1))}}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"gregor/internal/network/peer"
-	"gregor/test/kit"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +15,7 @@ import (
 // A connection re-authenticates shortly before its SASL session expires. Requests sent meanwhile
 // must wait and keep their order. They fail if the login fails.
 func TestSessionIsRenewed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		r := &remote{t, far}
 		serve := func(req kmsg.Request) {

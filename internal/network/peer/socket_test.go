@@ -6,9 +6,8 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 // If a connection attempt gets no answer, as after a lost SYN, the dialer starts another attempt in
@@ -26,7 +25,7 @@ func TestDialTriesAgainBesideALostAttempt(t *testing.T) {
 		{"all are lost", 100, false, 5 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				near, far := net.Pipe()
 				defer near.Close()
 				defer far.Close()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
@@ -199,7 +200,7 @@ func TestServerSurvivesRandomBytes(t *testing.T) {
 func TestIdleTimeoutCanBeTurnedOff(t *testing.T) {
 	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
 	kit.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		answer := func(_ context.Context, r *Request) { r.Reply(r.Body.ResponseKind()) }
 		s := New(Options{Config: config.NewLive(ts.live.Load()), APIs: NewTable(API{Key: kmsg.Produce, Min: 3, Max: 13, Serve: answer})})
 		defer s.Close(t.Context())
@@ -225,7 +226,7 @@ func TestConnectionIsNotIdleWhileItsResponseIsWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		waiting := make(chan *Request, 1)
 		wait := func(_ context.Context, r *Request) { waiting <- r }
 		s := New(Options{Config: config.NewLive(values), APIs: NewTable(API{Key: kmsg.Metadata, Min: 0, Max: 13, Serve: wait})})
@@ -255,7 +256,7 @@ func TestOnlyARequestOfAnotherAPIHurriesTheWaitingOnes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var waiting []*Request
 		wait := func(_ context.Context, r *Request) {
 			waiting = append(waiting, r)

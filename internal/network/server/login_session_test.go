@@ -3,10 +3,10 @@ package server
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,7 +38,7 @@ func TestSessionEndsWithItsCredential(t *testing.T) {
 		{time.Hour, time.Minute, time.Minute},
 		{time.Minute, time.Hour, time.Minute},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rules := limitedLogin{reauth: test.reauth, valid: test.valid}
 			c := &Conn{server: &Server{login: func(string) Login { return rules }}, login: &loginState{timeout: time.NewTimer(time.Hour)}}
 			if _, err := c.BeginLogin(sasl.Plain, false); err != nil {

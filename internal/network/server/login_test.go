@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/test/kit"
 )
 
 // onlyAlice lets alice in with PLAIN.
@@ -83,7 +83,7 @@ func (p pipes) Accept() (net.Conn, error) {
 
 // A client that never logs in cannot keep its connection.
 func TestStalledLoginIsDisconnected(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
 		if err != nil {
 			t.Fatal(err)

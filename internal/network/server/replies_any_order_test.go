@@ -3,8 +3,6 @@ package server
 import (
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 func anyOrderQueue() *replyQueue {
@@ -47,7 +45,7 @@ func TestUnansweredRequestsAreLimitedInAnyOrder(t *testing.T) {
 }
 
 func TestShutdownAndCloseReachRequestsInAnyOrder(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := anyOrderQueue()
 		poll, join := q.add(false), q.add(true)
 		q.uncork()
@@ -73,7 +71,7 @@ func TestShutdownAndCloseReachRequestsInAnyOrder(t *testing.T) {
 }
 
 func TestAwaitTurnWaitsOnlyForEarlierRequestsInAnyOrder(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := anyOrderQueue()
 		earlier, own, _ := q.add(false), q.add(false), q.add(false)
 		q.uncork()

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 )
 
 func queue() *replyQueue {
@@ -129,7 +128,7 @@ func TestSecondResponsePanics(t *testing.T) {
 
 // waitUntilClosed does not return while another goroutine is still writing responses.
 func TestWaitUntilClosedWaitsForTheWriter(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := queue()
 		q.finish(q.add(false), reply("1"))
 		q.uncork()

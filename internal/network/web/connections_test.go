@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/metrics"
-	"gregor/test/kit"
 )
 
 // remote is a fake connection from the given IP address.
@@ -105,7 +104,7 @@ func (s stuck) ServeHTTP(http.ResponseWriter, *http.Request) { <-s }
 func (s stuck) Close()                                       {}
 
 func TestHealthChecksPassTheLimitOfRequests(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &Server{o: Options{
 			Metrics: func(context.Context, *metrics.Page) {},
 			Health:  func() error { return nil },

@@ -7,13 +7,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 // The waits for locks are recorded only while a request asks for them, and for one request at once.
 func TestMutexProfileRecordsOnlyWhileAsked(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &Server{o: Options{Logs: func() []byte { return nil }}}
 		answers := make(chan *httptest.ResponseRecorder, 2)
 		ask := func() {

@@ -8,14 +8,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 // A request that exceeds the concurrency limit is aborted before it reaches the handler. Once a
 // running request finishes, a new request is served again.
 func TestRequestsAtOnceAreLimited(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		finish := make(chan struct{})
 		var served atomic.Int32
 		handler := limitRequests(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {

@@ -2,8 +2,7 @@ package interbroker
 
 import (
 	"testing"
-
-	"gregor/test/kit"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -19,7 +18,7 @@ func (b *brokerWithSilentFollowers) WriteTxnMarkers(req *kmsg.WriteTxnMarkersReq
 }
 
 func TestADoubtWaitsForTheAppendOfItsMarkerButNotForTheFollowers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &brokerWithSilentFollowers{}
 		transactions := Transactions{broker: func() LocalBroker { return b }}
 		transactions.writeMarker(kmsg.WriteTxnMarkersRequestMarker{})

@@ -2,11 +2,11 @@ package interbroker
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 )
 
 func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
@@ -33,7 +33,7 @@ func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
 				to <- txn.Answer{Complete: broker == answers}
 			}
 		}
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			h := hear(make([]txn.Doubt, 2), e.image, ask)
 			trashed := txn.Doubt{FromTrash: true, MayBeSkipped: true}
 			recovered := txn.Doubt{MayBeSkipped: true}

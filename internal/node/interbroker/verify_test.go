@@ -19,7 +19,6 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,7 +115,7 @@ func verifyAt(t *testing.T, c *fakeCoordinator, settings map[string]string) func
 }
 
 func TestWaitingForMarkersHoldsUpNobodyElse(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		markers, writeMarkers := context.WithCancel(t.Context())
 		defer writeMarkers()
 		verify := verifyAt(t, &fakeCoordinator{answer: func(id string) int16 {
@@ -143,7 +142,7 @@ func TestWaitingForMarkersHoldsUpNobodyElse(t *testing.T) {
 }
 
 func TestVerificationsShareRequestsToApacheKafka(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &fakeCoordinator{isApache: true, commit: time.Second, answer: func(id string) int16 {
 			if id == "fenced" {
 				return kerr.ProducerFenced.Code
@@ -180,7 +179,7 @@ func TestCoordinatorThatNeverWaitsIsAskedAgainForALimitedTime(t *testing.T) {
 		{map[string]string{"add.partitions.to.txn.retry.backoff.max.ms": "100"}, 5},
 		{map[string]string{"add.partitions.to.txn.retry.backoff.max.ms": "0"}, 1},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := &fakeCoordinator{isApache: true, answer: func(string) int16 { return kerr.ConcurrentTransactions.Code }}
 			err := <-verifyAt(t, c, tc.settings)("ending", "t")
 			if err != kerr.ConcurrentTransactions || c.requests.Load() != tc.want {

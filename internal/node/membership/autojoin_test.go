@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
@@ -33,7 +34,7 @@ func TestControllerJoinsOnlyIfTheLateStepOfItsStartSucceeds(t *testing.T) {
 	static, _, err := config.ParseBroker(map[string]string{"log.dirs": t.TempDir(), "controller.quorum.auto.join.enable": "true"})
 	kit.Must(t, err)
 	for _, result := range []error{nil, errors.New("the trust store is missing")} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log := &joiningJournal{leaderAt: time.Now().Add(time.Second)}
 			m := &Member{o: Options{Live: config.NewLive(static), Fail: func(error) {}}, ctx: t.Context()}
 			m.journal.Store(new(journal.Journal(log)))

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 )
 
 func barrierAt(offset int64) Barrier {
@@ -17,7 +16,7 @@ func barrierAt(offset int64) Barrier {
 }
 
 func TestCallersShareOnlyABarrierThatBeganAfterTheirCalls(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		writes := int64(0)
 		b := &barriers{write: func(context.Context, int64) (Barrier, error) {
@@ -43,7 +42,7 @@ func TestCallersShareOnlyABarrierThatBeganAfterTheirCalls(t *testing.T) {
 }
 
 func TestCallerGivesUpBehindABarrierThatHangs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &barriers{write: func(ctx context.Context, _ int64) (Barrier, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()

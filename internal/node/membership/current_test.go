@@ -4,13 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/logreport"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,7 +54,7 @@ func TestOnlyABrokerInServiceWithAllMetadataIsCurrent(t *testing.T) {
 		{tellingController{barrier: 10}, false},
 		{tellingController{}, false},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			image := imageOf(9)
 			none := func() [][16]byte { return nil }
 			g := &Registration{

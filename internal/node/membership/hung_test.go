@@ -2,10 +2,10 @@ package membership
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -19,7 +19,7 @@ func (d twoDisks) Full() [][16]byte      { return nil }
 func (d twoDisks) AnyWorks() bool        { return d < 2 }
 
 func TestBrokerAsksForTheFenceIfNothingElseHelpsAgainstAHungDisk(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := &Registration{live: config.NewLive(values(t, nil))}
 		for i, step := range []struct {
 			hung      twoDisks

@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
 	"gregor/internal/controller"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,7 +30,7 @@ func (c denyingController) Do(_ context.Context, _ controller.Caller, _ kmsg.Req
 // A broker that is not authorized to register must retry until
 // initial.broker.registration.timeout.ms expires. Its error must then mention super.users.
 func TestDeniedRegistrationIsRepeated(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		register := func(denied time.Duration) error {
 			g := &Registration{
 				to: denyingController{time.Now().Add(denied)}, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler),

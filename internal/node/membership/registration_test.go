@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
@@ -56,7 +57,7 @@ func registrationWith(t *testing.T, to *forgetfulController, image func() *metad
 // id. The controller accepts the heartbeats anyway. So the broker must notice the mismatch itself,
 // and register again.
 func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		other := &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}}
 		var image atomic.Pointer[metadata.Image]
 		image.Store(imageOf(101, other))
@@ -83,7 +84,7 @@ func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 // rejected heartbeat is not enough, because the controller may have been restored from an old
 // backup.
 func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var image atomic.Pointer[metadata.Image]
 		image.Store(clusterWith(nil).image())
 		to, out := &forgetfulController{}, &kit.Buffer{}
@@ -108,7 +109,7 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 }
 
 func TestRefusedHeartbeatDoesNotDelayTheNextOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		to, out := &forgetfulController{}, &kit.Buffer{}
 		g := registrationWith(t, to, clusterWith(nil).image, out)
 		g.live = config.NewLive(values(t, map[string]string{"broker.heartbeat.interval.ms": "200"}))
@@ -148,7 +149,7 @@ func startingRegistration(t *testing.T, to *fencingController) (*Registration, *
 // A broker that is still fenced during startup reports the health problem node_waiting. It reports
 // broker_fenced only if it is fenced again after it has served.
 func TestFencedBrokerIsAProblem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		to := &fencingController{}
 		g, board := startingRegistration(t, to)
 		defer g.Close(t.Context())
@@ -170,7 +171,7 @@ func TestFencedBrokerIsAProblem(t *testing.T) {
 }
 
 func TestAStartingBrokerWaitsForZooKeeperToComeBack(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g, board := startingRegistration(t, &fencingController{})
 		defer g.Close(t.Context())
 		back := time.Now().Add(time.Minute)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
@@ -70,7 +71,7 @@ func (s *standingScene) expectAfter(t *testing.T, wait time.Duration, inService,
 }
 
 func TestBrokerWhoseMetadataStandsStillAsksToBeFenced(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startStanding(t)
 		s.stalled.Store(&Stall{})
 		s.expectAfter(t, 5*time.Second, true, false)
@@ -86,7 +87,7 @@ func TestBrokerWhoseMetadataStandsStillAsksToBeFenced(t *testing.T) {
 }
 
 func TestBrokerWithoutAControllerServesUntilNewerMetadataSaysThatItIsFenced(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startStanding(t)
 		s.otherOffset.Store(10)
 		s.silent.Store(true)
@@ -102,7 +103,7 @@ func TestBrokerWithoutAControllerServesUntilNewerMetadataSaysThatItIsFenced(t *t
 }
 
 func TestHeartbeatsDoNotWaitForAHungPublisher(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := startStanding(t)
 		s.awaited.Store(11)
 		wake.Up(s.soon)
@@ -111,7 +112,7 @@ func TestHeartbeatsDoNotWaitForAHungPublisher(t *testing.T) {
 }
 
 func TestNodeStateIsWrittenDespiteAHungDirectory(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		disk, resume := killedBroker(t), make(chan struct{})
 		defer close(resume)
 		k := startStateWriter(t, &vfs.Fault{FS: disk, Hook: func(_ vfs.Op, name string) error {

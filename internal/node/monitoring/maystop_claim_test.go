@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -14,7 +15,7 @@ import (
 // time.
 func TestOnlyNodesThatCanBeSparedTogetherAreGranted(t *testing.T) {
 	for seed := range uint64(200) {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var intents [5]stopIntent
 			var granted atomic.Int32
 			var nodes sync.WaitGroup
@@ -52,7 +53,7 @@ func TestOnlyNodesThatCanBeSparedTogetherAreGranted(t *testing.T) {
 }
 
 func TestGrantOutlastsALaterRefusalButExpires(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var intent stopIntent
 		for _, cost := range []string{"", "the quorum"} {
 			kit.MustGet(intent.claim(func() (string, error) { return cost, nil }))

@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
@@ -77,7 +78,7 @@ func TestOneProbeTellsWhetherTheQuorumNeedsANode(t *testing.T) {
 
 func TestLaggingMetadataGetsASecondToCatchUp(t *testing.T) {
 	for lag, isStale := range map[time.Duration]bool{0: false, time.Second / 2: false, 2 * time.Second: true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			_, fresh := firstOfThree(t, ids{1}, ids{1})
 			began := time.Now()
 			committed := func() *metadata.Image {

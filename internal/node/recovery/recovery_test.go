@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
@@ -412,7 +413,7 @@ func TestAControllerThatCannotBeAskedIsNotTakenForStopped(t *testing.T) {
 		}, "No answer from node 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d := newDisk(t)
 				d.node("/1", ownCluster, 1)
 				o := d.options()

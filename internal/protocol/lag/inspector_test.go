@@ -12,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/record"
-
-	"gregor/test/kit"
 )
 
 // fakeLog has records without useful timestamps.
@@ -67,7 +65,7 @@ func TestCompactedGapsAreNoLag(t *testing.T) {
 }
 
 func TestOnlyTheStartOfALongBacklogIsReadAndOnlyOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log fakeLog
 		for offset := range int64(10_000) {
 			log.batches = append(log.batches, batchAt(offset))
@@ -82,7 +80,7 @@ func TestOnlyTheStartOfALongBacklogIsReadAndOnlyOnce(t *testing.T) {
 }
 
 func TestRemoteRecordsAreReadOnceOrNotAtAll(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for end, want := range map[int64]int{1: 1, maxRemoteOffsets + 1: 0} {
 			log := &fakeLog{batches: []record.Batch{batchAt(0)}}
 			p := log.endingAt(end)
@@ -99,7 +97,7 @@ func TestRemoteRecordsAreReadOnceOrNotAtAll(t *testing.T) {
 }
 
 func TestAHungDiskMakesOnlyItsOwnLagUnknown(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		slow := &fakeLog{batches: []record.Batch{batchAt(0)}, delay: 30 * time.Second}
 		hung := slow.endingAt(1)
 		hung.Device = "hung"
@@ -132,7 +130,7 @@ func TestOneUnreadableOffsetMayBeAMarker(t *testing.T) {
 }
 
 func TestRecordsSinceTheAssignmentAreFoundWithoutTimestamps(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := (&fakeLog{batches: []record.Batch{batchAt(0, 1), batchAt(2, 3, 4)}}).endingAt(5)
 		q := Question{Offset: Unknown, SinceMs: time.Now().UnixMilli() + 1500, Count: true}
 		var in Inspector
@@ -162,7 +160,7 @@ func withinASecond(t *testing.T, in *Inspector, inquiries ...Inquiry) Lag {
 }
 
 func TestAKnownRecordWaitsUntilASlowDiskShowsThatItIsGone(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var in Inspector
 		count(t, &in, (&fakeLog{batches: []record.Batch{batchAt(0)}}).endingAt(1), 0)
 		compacted := (&fakeLog{delay: 3 * time.Minute}).endingAt(1)
@@ -200,7 +198,7 @@ func TestAFutureTimestampDoesNotMakeARecordYoungerThanTheAssignment(t *testing.T
 }
 
 func TestAForeignLeaderIsSearchedAsFarAsTheTimeAllows(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			delay     time.Duration
 			end, want int64
@@ -217,7 +215,7 @@ func TestAForeignLeaderIsSearchedAsFarAsTheTimeAllows(t *testing.T) {
 }
 
 func TestOnlyAFewLargeCallsRunAtATime(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var in Inspector
 		hung := Inquiry{Partition: (&fakeLog{delay: time.Hour}).endingAt(1)}
 		ctx, cancel := context.WithCancel(t.Context())

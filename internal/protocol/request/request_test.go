@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -81,7 +81,7 @@ func TestFetchReturnsTheResultsInTheOrderOfTheRequest(t *testing.T) {
 }
 
 func TestAThrottledFetchEndsWithItsContext(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		to := respondWith(&kmsg.FetchResponse{ThrottleMillis: 7000})
@@ -101,7 +101,7 @@ func TestEnsureTopicAcceptsAnExistingTopic(t *testing.T) {
 }
 
 func TestASilentControllerCausesATransientError(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var respond func(kmsg.Response)
 		silent := Controller(func(_ context.Context, _ kmsg.Request, done func(kmsg.Response)) { respond = done })
 		if _, err := DescribeQuorum(t.Context(), WithTimeout(silent, time.Second), ErrorOf); !IsTransient(err) {

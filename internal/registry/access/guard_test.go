@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -14,7 +15,7 @@ import (
 )
 
 func TestRegistryOpensWhenItsJAASFileIsReadableAgain(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "jaas.conf")
 		kit.Must(t, os.WriteFile(path, []byte("KafkaServer {"), 0o600))
 		v := valuesOf(t, "listeners=PLAINTEXT://:9092,SASL_PLAINTEXT://:9093 java.security.auth.login.config="+kit.FileURL(path))
@@ -35,7 +36,7 @@ func TestRegistryOpensWhenItsJAASFileIsReadableAgain(t *testing.T) {
 }
 
 func TestRegistryHasTheLoginsOfItsListenerWhileTheJAASFileIsSilent(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "jaas.conf")
 		live := config.NewLive(valuesOf(t,
 			"listeners=PLAINTEXT://:9092,SASL_PLAINTEXT://:9093 java.security.auth.login.config="+kit.FileURL(path)))

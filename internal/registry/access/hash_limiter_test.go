@@ -9,12 +9,11 @@ import (
 	"time"
 
 	"gregor/internal/auth/login"
-	"gregor/test/kit"
 )
 
 func TestWrongPasswordsAreThrottledAndDoNotDelayOtherClients(t *testing.T) {
 	const guesses, cost = 100, 5 * time.Millisecond
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		all := newHashLimiter(1)
 		var checked atomic.Int32
 		wrong := func() error {

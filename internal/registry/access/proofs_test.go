@@ -3,13 +3,12 @@ package access
 import (
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 func TestCachedLoginExpiresAndNeedsTheSameCredentialsAddressAndConditions(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		all := newProofs()
 		expect := func(what string, key proofKey, under conditions, wantCheck bool) {
 			checked := false

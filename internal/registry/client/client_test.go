@@ -8,9 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 // network is a fake transport that records the requests. The name of each host selects its
@@ -75,7 +74,7 @@ func TestFailuresAreExplainedWithoutThePassword(t *testing.T) {
 		{"moved", "moved moved", "redirects"},
 		{"website", "website website", "not that of a schema registry"},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, n := clientOf(t, test.hosts)
 			_, err := c.Versions(t.Context(), "s", false)
 			if err == nil || !strings.Contains(err.Error(), test.want) ||

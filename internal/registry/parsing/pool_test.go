@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/registry/schema"
-	"gregor/test/kit"
 )
 
 // counting is a fake schema format that counts its parses and comparisons.
@@ -61,7 +61,7 @@ func TestParsingIsPaidFromTheBudget(t *testing.T) {
 }
 
 func TestBusyProcessorsRefuseNewWorkButNotKnownAnswers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		pool := NewPool(new(counting).parse, 1)
 		known, unknown := open(t, pool.NewJob(t.Context()), "known"), open(t, pool.NewJob(t.Context()), "unknown")
 		if _, err := known.Text(false); err != nil {

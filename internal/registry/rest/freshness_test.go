@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/registry"
 	"gregor/internal/registry/rest"
 	"gregor/internal/registry/subjects"
-	"gregor/test/kit"
 )
 
 // lagging is a schema store whose cached state is stale. Setting the err field simulates a store
@@ -102,7 +102,7 @@ func (e electing) Current(ctx context.Context) (*subjects.State, error) {
 }
 
 func TestOnlyRequestsThatNeedALeaderWaitForAnElection(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader := newLagging(t, nil)
 		store := electing{leader, make(chan struct{})}
 		time.AfterFunc(4*time.Second, func() { close(store.elected) })

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/registry/client"
@@ -72,7 +73,7 @@ func TestNaturalJSONIsUsedOnlyOnRequest(t *testing.T) {
 }
 
 func TestUnknownIDIsRememberedBriefly(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var registered client.Version
 		s, registry := serdeOn(t, func(string) client.Version { return registered })
 		cancelled, cancel := context.WithCancel(t.Context())
@@ -112,7 +113,7 @@ func TestSerdesShareTheBytesOfACacheButNoEntries(t *testing.T) {
 }
 
 func TestOnlyNewSchemasWaitForTheParsingOfAnother(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, _ := serdeOn(t, func(string) client.Version { return avro(`"int"`) })
 		other := s.cache.NewSerde(s.client)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

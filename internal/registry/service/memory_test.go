@@ -7,8 +7,6 @@ import (
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 // stalled is a client that neither sends nor reads until the channel is closed.
@@ -45,7 +43,7 @@ func TestSlowClientsHoldUpOnlyLargeTransfers(t *testing.T) {
 		}
 		return all
 	}
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		until := make(chan struct{})
 		for range sharedBytes/len(large) + 5 {
 			client := stalled{httptest.NewRecorder(), until}

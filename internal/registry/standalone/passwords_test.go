@@ -5,13 +5,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
 )
 
 func TestUsersOutlastASilentPasswordFile(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &passwordFile{path: filepath.Join(t.TempDir(), "passwords"), log: slog.New(slog.DiscardHandler)}
 		kit.Must(t, os.WriteFile(f.path, []byte("ann: secret"), 0o600))
 		kit.Must(t, f.read())

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -65,7 +66,7 @@ func (g guarded) expect(request string, want int, headers ...string) http.Header
 }
 
 func TestALoginNeedsTheCurrentPasswordAndARole(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := withLogins(t, "authentication.roles=admin,root authentication.skip.paths=/,/schemas/*")
 		for login, want := range map[string]int{
 			"plain:changeme": served, "obscured:password": served, "hashed:password": served, "guest:guest": 403, "nobody:nobody": 403,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
@@ -49,7 +50,7 @@ func (f *foreignCluster) answer(_ context.Context, req kmsg.Request) (kmsg.Respo
 }
 
 func TestClientWaitsForJoiningBrokersAndDoesNotWriteThroughApacheKafka(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cluster := &foreignCluster{t: t, began: time.Now()}
 		broker := request.Func(cluster.answer)
 		c := NewClient(ClientOptions{

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -21,7 +22,6 @@ import (
 	"gregor/internal/registry/subjects"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -58,7 +58,7 @@ type cluster struct {
 }
 
 func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, image: metadata.NewImage("c"), frozen: map[int32]*metadata.Image{}, policy: "compact"}
 		c.sequencer = sequencer.New(testTopic, func(metadata.UUID) (sequencer.Partition, error) { return c, nil })
 		c.addTopic(ident.OffsetsTopic)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/wake"
@@ -246,7 +247,7 @@ func (q *throttler) Request(context.Context, kmsg.Request) (kmsg.Response, error
 }
 
 func TestReadWaitsForAQuota(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		got, err := Remote{Reads: new(throttler)}.Read(t.Context(), Leadership{}, Position{})
 		if string(got) != "batches" || time.Since(began) != 30*time.Second {

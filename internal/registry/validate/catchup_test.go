@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 func answeredRounds(t *testing.T) (*rounds, chan<- error) {
@@ -35,7 +33,7 @@ func startWaiting(t *testing.T, r *rounds, callers int) <-chan error {
 }
 
 func TestCallersShareARoundThatBeginsAfterThem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, answers := answeredRounds(t)
 		first := startWaiting(t, r, 1)
 		later := startWaiting(t, r, 50)
@@ -50,7 +48,7 @@ func TestCallersShareARoundThatBeginsAfterThem(t *testing.T) {
 }
 
 func TestNobodyWaitsInAnOutageWhichEndsByItself(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, answers := answeredRounds(t)
 		if err := r.await(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("got %v, want a timeout", err)
@@ -69,7 +67,7 @@ func TestNobodyWaitsInAnOutageWhichEndsByItself(t *testing.T) {
 }
 
 func TestRoundsArePaced(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int32
 		r := newRounds(func(context.Context) error {
 			asked.Add(1)

@@ -8,11 +8,10 @@ import (
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"
-	"gregor/test/kit"
 )
 
 func TestSchemasAreParsedOnceAndInTurnWhileCachedOnesDoNotWait(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		state, c := exampleState(t), newParsedSchemas()
 		use := func(id int32) {
 			if p := c.of(state, state.FirstUse(subjects.DefaultContext, id)); p.schema == nil {

@@ -14,7 +14,6 @@ import (
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logio"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // faulty wraps the fixture's file system in a vfs.Fault. The caller sets its Hook to inject errors.
@@ -98,7 +97,7 @@ func TestIOErrorTakesTheLogOffline(t *testing.T) {
 
 // Appends that arrive during an fsync must share the next fsync, instead of making one each.
 func TestConcurrentAppendsShareOneSync(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		fault := f.faulty()
 		f.opts.Config.FlushMessages = 1
@@ -167,7 +166,7 @@ func TestFlushedAppendsSurviveAPowerFailure(t *testing.T) {
 // The log is truncated while an fsync is in progress. When the fsync returns, the log must not
 // treat the truncated offsets as flushed.
 func TestFlushDoesNotPublishTruncatedRecords(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		fault := f.faulty()
 		l := f.open()

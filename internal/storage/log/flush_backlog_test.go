@@ -2,17 +2,17 @@ package log
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // If many rolled segments are waiting to be flushed, they are synced concurrently. Syncing them one
 // by one would delay a shutdown, which waits for the flush.
 func TestBacklogOfSegmentsIsSyncedTogether(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const segments, syncTime = 500, 10 * time.Millisecond
 		f := newFixture(t)
 		f.opts.Config.SegmentBytes = len(logtest.Batch("a"))

@@ -9,13 +9,12 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // Appends share an fsync (group commit). If the previous flush covered n appends, the next flush
 // waits until n appends are pending. That wait is limited to the duration of the previous flush.
 func TestFlushWaitsBrieflyForAsManyAppendsAsBefore(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const took = 200 * time.Microsecond
 		f := newFixture(t)
 		f.opts.Config.FlushMessages = 1

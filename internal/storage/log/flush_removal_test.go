@@ -10,13 +10,12 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/log/logfile"
-	"gregor/test/kit"
 )
 
 // Retention is deleting a segment that was never synced, and the rename of its file blocks. A flush
 // runs meanwhile. Once the flush has returned, the flushed records must survive a power failure.
 func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.opts.Config.RetentionBytes = 0
 		mem := f.fs.(*vfstest.Mem)

@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // The test changes the log's settings while a flush is blocked, and keeps appending. A read must
@@ -23,7 +22,7 @@ func TestReadsStayCorrectIfSettingsChangeDuringAFlush(t *testing.T) {
 		"preallocate is taken back and segments roll": func(c *Config) { c.Preallocate, c.SegmentBytes = false, size },
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t)
 				f.opts.Config.Preallocate, f.opts.Config.SegmentBytes = true, 100*size
 				gate := f.gated()

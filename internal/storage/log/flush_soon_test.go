@@ -10,7 +10,6 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // gated sets flush.messages=1, and makes each fsync of a segment block until the test sends its
@@ -30,7 +29,7 @@ func (f *fixture) gated() (gate chan error) {
 // One goroutine appends many batches without waiting for the disk. The batches share the next
 // fsync, and become visible to readers only after it.
 func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		l := f.open()
@@ -86,7 +85,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 }
 
 func TestTruncatedAppendsStopWaitingForTheirFlush(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		l := f.open()
@@ -111,7 +110,7 @@ func TestTruncatedAppendsStopWaitingForTheirFlush(t *testing.T) {
 
 // After a failed fsync, pending appends stop waiting, and new appends are refused.
 func TestFailedSyncReleasesPendingAppends(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		l := f.open()
@@ -132,7 +131,7 @@ func TestFailedSyncReleasesPendingAppends(t *testing.T) {
 
 // A periodic flush may cover pending appends before their own flush begins.
 func TestCallbackComesIfAnotherCallerHasFlushed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.opts.Config.FlushMessages = 1
 		l := f.open()
@@ -162,7 +161,7 @@ func TestCallbackComesIfAnotherCallerHasFlushed(t *testing.T) {
 // With flush.messages=3, the append that reaches three unflushed records does not wait for the
 // disk, but stays hidden. No acknowledgement can therefore pass the flush.
 func TestAppendThatReachesFlushMessagesIsHiddenUntilItsFlush(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		f.opts.Config.FlushMessages = 3
@@ -191,7 +190,7 @@ func TestAppendThatReachesFlushMessagesIsHiddenUntilItsFlush(t *testing.T) {
 }
 
 func TestPendingFlushWaitsForAFreeThread(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.opts.Config.FlushMessages = 1
 		threads := make(chan struct{}, 1)
@@ -216,7 +215,7 @@ func TestPendingFlushWaitsForAFreeThread(t *testing.T) {
 // is rebuilt meanwhile must have them, or retention would take the segment for older than it is.
 func TestRebuiltIndexHasTheRecordsThatWaitForTheirFlush(t *testing.T) {
 	for _, segments := range []int{1, 2} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t)
 			gate := f.gated()
 			f.opts.Config.SegmentBytes = len(logtest.Batch("x")) // Each batch gets its own segment.

@@ -9,13 +9,12 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // A node has more replicas than its limit of open files. It must sync and close the files of idle
 // logs. If all logs are busy, they take turns at having their files open.
 func TestIdleFilesAreClosed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const n, limit = 50, 20
 		fsys := vfstest.NewMem(nil)
 		d, err := logdirs.Open(logdirs.Options{

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/log/logfile"
-	"gregor/test/kit"
 )
 
 // withDeletedRecords returns a log of five segments with two records each, after l.Flush(synced)
@@ -84,7 +83,7 @@ func TestPowerFailureWhileALogIsEmptiedLeavesNoHole(t *testing.T) {
 }
 
 func TestFlushDoesNotWaitForTheDeletionOfSyncedSegments(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		disk := f.faulty()
 		l := f.withDeletedRecords(6, 8)
@@ -111,7 +110,7 @@ func TestFlushDoesNotWaitForTheDeletionOfSyncedSegments(t *testing.T) {
 }
 
 func TestDeletionWithoutDescriptorsLeavesNoSegmentBehind(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		disk := f.faulty()
 		l := f.withDeletedRecords(10, 8)

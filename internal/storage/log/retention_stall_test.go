@@ -9,11 +9,10 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 func TestAppendsDoNotWaitForRetention(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.opts.Config.RetentionBytes = 0
 		disk := f.faulty()

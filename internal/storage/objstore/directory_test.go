@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -205,7 +206,7 @@ func (h hangingFS) Stat(name string) (fs.FileInfo, error) {
 }
 
 func TestCallsEndWithTheirContextWhileTheFileSystemHangs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		mem := vfstest.NewMem(nil)
 		kit.Must(t, mem.MkdirAll("/bucket"))
 		kit.Must(t, put(t.Context(), open(t, mem, "/bucket"), "k", "old"))

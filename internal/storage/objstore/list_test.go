@@ -4,10 +4,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
-	"gregor/test/kit"
 )
 
 func TestListingGoesOnAfterItsLastKey(t *testing.T) {
@@ -24,7 +24,7 @@ func TestListingGoesOnAfterItsLastKey(t *testing.T) {
 		{"the store is down", func(int) bool { return true }, storetest.ErrDown, storetest.ErrDown, "", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				store := storetest.NewMemory()
 				store.SetPageSize(1)
 				for key := range strings.SplitSeq("abcdefgh", "") {

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 func TestAppendAndWaitEndsWithTheCommitOrTheContextAndLeavesNoWaiter(t *testing.T) {
@@ -20,7 +18,7 @@ func TestAppendAndWaitEndsWithTheCommitOrTheContextAndLeavesNoWaiter(t *testing.
 		{"the context ends", func(*world) {}, context.DeadlineExceeded},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, 1, 2)
 				w.topic("t", 1, 2)
 				p := w.partition(1, "t")

@@ -8,13 +8,12 @@ import (
 
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
-	"gregor/test/kit"
 )
 
 // withLeaderBehind runs a test with a partition leader whose background disk work is blocked until
 // the test calls catchUp.
 func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp func())) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := openFixtureOn(t, vfstest.NewMem(nil), "/a", "c")
 		defer f.manager.Close()
 		f.manager.o.DiskTimeout = time.Second

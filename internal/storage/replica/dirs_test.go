@@ -19,7 +19,6 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/log/producer"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -47,7 +46,7 @@ type manyDirs struct {
 // withDirs runs a test with a new manyDirs fixture in a synctest bubble, and closes the fixture
 // afterwards.
 func withDirs(t *testing.T, do func(d *manyDirs)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &manyDirs{t: t, mem: vfstest.NewMem(nil), told: make(map[ident.TopicIDPartition]metadata.UUID)}
 		d.fault = &vfs.Fault{FS: d.mem, Hook: func(op vfs.Op, name string) error {
 			if dir := d.fails.Load(); dir != nil && strings.HasPrefix(name, *dir) {

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/replica/fetcher"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -78,7 +77,7 @@ func (c *idleLeader) LacksTiering() bool { return false }
 func (c *idleLeader) Close()             { c.closed.Store(true) }
 
 func TestIdleFetcherLearnsOfANewBrokerEpochAndOfADeletedTopic(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 2)
 		var conn idleLeader
 		var epoch atomic.Int64

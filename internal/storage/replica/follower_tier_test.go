@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -13,7 +14,6 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica/fetcher"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -165,7 +165,7 @@ func TestFollowerKeepsItsLogUntilItCanContinue(t *testing.T) {
 				t.Errorf("got the problems %q, want one with %q", problems, c.problem)
 			}
 		}
-		t.Run(name, func(t *testing.T) { kit.Bubble(t, test) })
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 	}
 }
 
@@ -203,7 +203,7 @@ func (r servedRemote) Close() { close(r.requests) }
 func TestStoreThatHangsDelaysNoOtherPartitionAndNoStop(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		t.Run(fmt.Sprint("it answers in the end: ", answers), func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, _ := offloadedWorld(t)
 				w.tier.arrived = make(chan struct{})
 				w.addBroker(2, "/d")

@@ -14,7 +14,6 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica/fetcher"
-	"gregor/test/kit"
 	"gregor/test/kit/problems"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -140,7 +139,7 @@ func (w *world) runFor(seconds int, eachSecond func()) {
 }
 
 func TestRejectedChangeOfAnISRIsAProblem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 2)
 		w.topic("t", 1, 2)
 		w.produce(1, "t", AcksLeader, nil, "a")
@@ -156,7 +155,7 @@ func TestRejectedChangeOfAnISRIsAProblem(t *testing.T) {
 
 func TestFollowerThatCannotAppendIsAProblemUntilItCanOrLeads(t *testing.T) {
 	for _, leads := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 1, 2)
 			w.topic("t", 1, 2)
 			follower := w.brokers[2]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -12,7 +13,6 @@ import (
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -27,7 +27,7 @@ func offloadedWorld(t *testing.T) (*world, *Partition) {
 }
 
 func TestReadBelowTheLocalStartNeverWaits(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, p := offloadedWorld(t)
 		w.wantRecords(1, 0, 9)
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -12,7 +13,6 @@ import (
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
-	"gregor/test/kit"
 )
 
 var (
@@ -84,7 +84,7 @@ func TestAGroupThatCannotBeReadKeepsItsOffsets(t *testing.T) {
 }
 
 func TestABrokerThatLeadsNothingYetKeepsItsBackup(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		board := &health.Board{}
 		var refusal error

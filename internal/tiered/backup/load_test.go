@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner"
-	"gregor/test/kit"
 )
 
 // storeWithFaultyReads returns a store with one file for each broker. Its reads cycle through the
@@ -37,7 +37,7 @@ func storeWithFaultyReads(t *testing.T, brokers int32, faults ...storetest.Fault
 }
 
 func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const brokers = 30
 		// The failed requests must not count as signs of damage.
 		faults := []storetest.Fault{{Err: storetest.ErrThrottled}, {Cut: true}, {Corrupt: true}, {}}
@@ -62,7 +62,7 @@ func TestTriesForOneObjectDoNotMultiply(t *testing.T) {
 		"missing":   {storetest.Fault{Err: objstore.ErrNotFound}, 1, nil},
 		"damaged":   {storetest.Fault{Corrupt: true}, readTries, nil},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			store := storeWithFaultyReads(t, 1, c.fault)
 			_, _, err := Read(t.Context(), store, "")
 			if reads := store.Count(storetest.OpGet); reads != c.reads || !errors.Is(err, c.err) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
@@ -80,7 +81,7 @@ func (r release) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 
 func TestNoOrphanIsDeletedUnlessAWriterAnswersOrAllBrokersAreOlder(t *testing.T) {
 	for older, want := range []error{owner.ErrSilent, owner.ErrSilent, nil} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			store := storetest.NewMemory()
 			_, err := owner.Replace(t.Context(), store, "", owner.Claim{},
 				owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})

@@ -12,14 +12,13 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func inCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
-	kit.Bubble(t, func(t *testing.T) { test(t, newCluster(t)) })
+	synctest.Test(t, func(t *testing.T) { test(t, newCluster(t)) })
 }
 
 // afterRetries sleeps longer than the maximum retry backoff, so that all pending retries run.

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner/ownertest"
-	"gregor/test/kit"
 )
 
 func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		withTopic := func(id byte) Cluster { return Cluster{ID: "same", MetadataTopic: metadata.UUID{id}} }
 		cluster := withTopic(1)
@@ -47,7 +47,7 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 // store. When a rolling restart enables tiered storage, that broker may restart last. Until then,
 // the other brokers must report a health problem only if a topic needs the store.
 func TestAPrefixThatAnotherBrokerMustClaimIsAProblemOnlyWhenATopicNeedsIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var needed atomic.Bool
 		g := New(Options{
 			Store:    storetest.NewMemory(),

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner/ownertest"
-	"gregor/test/kit"
 )
 
 // site is one of the clusters that share a bucket: the original, or a clone made from its disks.
@@ -33,7 +33,7 @@ type broker struct {
 // withOriginal runs a test with a cluster that owns the bucket. Its broker 1 has been running for a
 // minute, and is allowed to write to the bucket.
 func withOriginal(t *testing.T, test func(t *testing.T, original *site, one broker)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		original := &site{t: t, host: "original", store: storetest.NewMemory()}
 		one := original.start(1)
 		one.wantAfter(time.Minute, nil)

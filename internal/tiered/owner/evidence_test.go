@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -17,7 +18,6 @@ import (
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
-	"gregor/test/kit"
 )
 
 type stateCatalog struct{ catalog.State }
@@ -124,7 +124,7 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 		{name: "the owner, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{second, first}},
 		{name: "a new cluster, and it is the turn of another broker", want: ErrNotYet},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newScene(t)
 			for i := range c.inCatalog {
 				s.record(i, c.copiedBy)
@@ -150,7 +150,7 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 
 // withSegment runs a test on a stopped cluster that has uploaded one segment to the remote store.
 func withSegment(t *testing.T, test func(t *testing.T, s *scene)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newScene(t)
 		s.record(0, 1)
 		s.upload(0)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -41,7 +42,7 @@ func wantProblem(t *testing.T, g *Guard, kind health.Kind, detail string) {
 }
 
 func TestOneOfTwoClustersGetsAFreePrefix(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		store.SetLatency(time.Second)
 		guards := []*Guard{guardOf(store, first, 0), guardOf(store, second, 0)}
@@ -66,7 +67,7 @@ func TestAClaimWhoseAnswerIsLostCounts(t *testing.T) {
 }
 
 func TestAFormerOwnerStopsWithinTheLeaseOfTheClaim(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		err := guardOf(store, first, time.Second).Allow(t.Context())
 		claim, _ := Read(t.Context(), store, "p/")
@@ -90,7 +91,7 @@ func TestAFormerOwnerStopsWithinTheLeaseOfTheClaim(t *testing.T) {
 }
 
 func TestNothingIsAllowedWithoutAReadableClaim(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		g := guardOf(store, first, 0)
 		if err := g.Allow(t.Context()); err != nil {
@@ -111,7 +112,7 @@ func TestNothingIsAllowedWithoutAReadableClaim(t *testing.T) {
 }
 
 func TestTheCheckAtTheStartNamesTheCauseUntilItPasses(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		store.SetFaults(func(r storetest.Request) storetest.Fault {
 			if len(r.Keys) > 0 {
@@ -155,7 +156,7 @@ func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
 }
 
 func TestTheCheckAtTheStartNamesAStoreWithoutConditions(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for want, store := range []objstore.Store{storetest.NewMemory(), withoutConditions{Memory: storetest.NewMemory()}} {
 			var logged kit.Buffer
 			g := guardOf(store, first, 0)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -21,7 +22,6 @@ import (
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
-	"gregor/test/kit"
 )
 
 // world is the test fixture. It has a Reader, an in-memory remote store and the remote segment
@@ -46,7 +46,7 @@ type setup struct {
 
 func run(t *testing.T, s setup, test func(w *world)) {
 	t.Helper()
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, store: storetest.NewMemory(), board: &health.Board{}, plugin: s.plugin}
 		w.bucket = layout.New(w.store, s.layout)
 		s.reader.Bucket = w.bucket

@@ -4,20 +4,20 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/owner/ownertest"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func TestOnlyAForcedClaimReplacesTheClustersOwnWriters(t *testing.T) {
 	for _, force := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := placeOfNewCluster(storetest.NewMemory())
 			go owner.New(owner.Options{
 				Store:      p.store,

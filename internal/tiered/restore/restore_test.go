@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
@@ -21,7 +22,6 @@ import (
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/owner/ownertest"
-	"gregor/test/kit"
 )
 
 func segment(first, last int64, epoch int32) tiered.Segment {
@@ -147,7 +147,7 @@ func placeOfNewCluster(store objstore.Store) place {
 }
 
 func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		old := owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}
 		guard := owner.New(owner.Options{Store: store, Cluster: func() owner.Cluster { return old }, Tokens: &ownertest.Tokens{}})
@@ -169,7 +169,7 @@ func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
 }
 
 func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := storetest.NewMemory()
 		old := func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: 1}} }
 		writer := backup.NewWriter(backup.Options{

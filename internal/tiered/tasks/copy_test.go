@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -20,11 +21,11 @@ var copyPoints = []string{"before Add", "after Add", "before Upload", "after Upl
 
 // inBubble runs a subtest on a simulated clock.
 func inBubble(t *testing.T, name string, test func(*testing.T)) {
-	t.Run(name, func(t *testing.T) { kit.Bubble(t, test) })
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
 func TestSegmentIsCopiedSoonAfterItIsSealedAndCommitted(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		produce(1, 2, leader, follower)
 		leader.append(1, segmentRecords)
@@ -50,7 +51,7 @@ func TestSegmentIsCopiedSoonAfterItIsSealedAndCommitted(t *testing.T) {
 }
 
 func TestNothingCountsAsCopiedBeforeTheCatalogHasCommittedIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		release := leader.b.holdAt("before CopyFinished")
 		produce(1, 1, leader, follower)
@@ -142,7 +143,7 @@ func TestUploadIsCleanedUpAfterEachFaultOfTheStore(t *testing.T) {
 }
 
 func TestCopyWhoseLastRecordIsInDoubtIsNotDeleted(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		leader.b.failAt("before CopyFinished", errFailing)
 		produce(1, 1, leader, follower)
@@ -185,7 +186,7 @@ func TestFormerLeaderThatStillUploadsLeavesNoObject(t *testing.T) {
 }
 
 func TestBrokerThatStopsLeadingCancelsItsUploadAndCleansUp(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		leader.b.holdAt("after Upload")
 		produce(1, 1, leader)
@@ -199,7 +200,7 @@ func TestBrokerThatStopsLeadingCancelsItsUploadAndCleansUp(t *testing.T) {
 }
 
 func TestNewLeaderGoesOnInTheMiddleOfItsOwnSegment(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		produce(1, 2, leader)
 		follower.append(1, 15)
@@ -216,7 +217,7 @@ func TestNewLeaderGoesOnInTheMiddleOfItsOwnSegment(t *testing.T) {
 }
 
 func TestNewLeaderCountsMoreAsCopiedWhenItsHighWatermarkRises(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, leader, follower := newPair(t)
 		produce(1, 2, leader)
 		follower.append(1, 20)
@@ -233,7 +234,7 @@ func TestNewLeaderCountsMoreAsCopiedWhenItsHighWatermarkRises(t *testing.T) {
 }
 
 func TestLongOutageOfTheStoreCostsFewRecords(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const partitions = 100
 		c := newCluster(t)
 		b := c.addBroker(func(o *Options) { o.Copiers = func() int { return 1 } })
@@ -263,7 +264,7 @@ func TestLongOutageOfTheStoreCostsFewRecords(t *testing.T) {
 }
 
 func TestIdleBrokerMakesNoRequest(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		produce(1, 3, leader, follower)
 		pass(soon)
@@ -287,7 +288,7 @@ func TestIdleBrokerMakesNoRequest(t *testing.T) {
 }
 
 func TestCopiesTakeTurnsWithinTheSizeOfTheirPool(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var size, running, most atomic.Int32
 		size.Store(2)
@@ -322,7 +323,7 @@ func TestCopiesTakeTurnsWithinTheSizeOfTheirPool(t *testing.T) {
 }
 
 func TestQuotaHoldsForSegmentsLargerThanItsWindow(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var limit atomic.Int64
 		r := c.addBroker(func(o *Options) { o.CopyBytesPerSecond = limit.Load }).addReplica(orders)
@@ -346,7 +347,7 @@ func TestQuotaHoldsForSegmentsLargerThanItsWindow(t *testing.T) {
 }
 
 func TestUploadsObeyTheirRateLimit(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		const bytesPerSecond = 50
 		r := c.addBroker(func(o *Options) { o.UploadBytesPerSecond = bytesPerSecond }).addReplica(orders)
@@ -360,7 +361,7 @@ func TestUploadsObeyTheirRateLimit(t *testing.T) {
 }
 
 func TestDelayedCopyIsMadeWhenItsTimeHasCome(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		leader.configure(func(c *log.Config) {
 			c.Tiering.CopyLagMs = 5 * 60_000
@@ -376,7 +377,7 @@ func TestDelayedCopyIsMadeWhenItsTimeHasCome(t *testing.T) {
 }
 
 func TestClusterThatLosesItsPrefixDuringAnUploadWritesNoObject(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		leader.b.setHook(func(_ context.Context, point string) error {
 			if point == "before Upload" {
@@ -394,7 +395,7 @@ func TestClusterThatLosesItsPrefixDuringAnUploadWritesNoObject(t *testing.T) {
 }
 
 func TestBrokerWithAnotherStoreKeepsItsSegmentsAndDoesNotGoOn(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		leader := c.addBroker().addReplica(orders)
 		other := storetest.NewMemory()
@@ -426,7 +427,7 @@ func TestBrokerWithAnotherStoreKeepsItsSegmentsAndDoesNotGoOn(t *testing.T) {
 }
 
 func TestTooMuchCustomMetadataStopsTheCopies(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		b := c.addBroker(func(o *Options) { o.MaxCustomBytes = 8 })
 		b.bucket = layout.New(b.store, layout.Options{Prefix: "p/", CustomFields: []layout.CustomField{layout.ObjectKey}})
@@ -443,7 +444,7 @@ func TestTooMuchCustomMetadataStopsTheCopies(t *testing.T) {
 }
 
 func TestRecordsCountAsCopiedOnlyWhileTheCatalogIsLoaded(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		follower.b.failAt("View", errFailing)
 		produce(1, 1, leader, follower)
@@ -460,7 +461,7 @@ func TestRecordsCountAsCopiedOnlyWhileTheCatalogIsLoaded(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForAStoreThatHangs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		leader.b.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Hang: true} })
 		produce(1, 1, leader)
@@ -475,7 +476,7 @@ func TestCloseDoesNotWaitForAStoreThatHangs(t *testing.T) {
 }
 
 func TestOldUploadsAreAbortedOnlyByTheOwner(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		var ages []time.Duration
 		b := c.addBroker(func(o *Options) {

@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
@@ -12,7 +13,6 @@ import (
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
-	"gregor/test/kit"
 )
 
 var deletePoints = []string{
@@ -47,7 +47,7 @@ func switchOff(c *log.Config) {
 }
 
 func TestRetentionRaisesTheStartBeforeItDeletes(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		release := leader.b.holdAt("before DeleteStarted")
 		leader.configure(expireOld)
@@ -71,7 +71,7 @@ func TestRetentionRaisesTheStartBeforeItDeletes(t *testing.T) {
 }
 
 func TestRetentionBySizeCountsRemoteAndLocalBytesOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		produce(1, 2, leader)
 		leader.configure(func(c *log.Config) { c.RetentionBytes = 4 * leader.segmentBytes() })
@@ -84,7 +84,7 @@ func TestRetentionBySizeCountsRemoteAndLocalBytesOnce(t *testing.T) {
 }
 
 func TestDeletedRecordsLeaveTheStoreSoon(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		leader.check(leader.RaiseStart(15, 1))
 		pass(soon)
@@ -137,7 +137,7 @@ func TestDeletionIsRetriedAfterAFailureAtEachStep(t *testing.T) {
 }
 
 func TestRetriesInAnOutageOfTheStoreDoNotAskTheController(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, leader, _ := newRemotePair(t)
 		leader.b.failAt("Allow", errFailing)
 		leader.configure(expireOld)
@@ -193,7 +193,7 @@ func TestFormerLeaderWithOldSettingsDeletesNothing(t *testing.T) {
 }
 
 func TestLeaderWithAnEpochBelowThatInTheStoreCopiesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		leader.b.stop()
 		rebuilt := c.addBroker().addReplica(orders)
@@ -208,7 +208,7 @@ func TestLeaderWithAnEpochBelowThatInTheStoreCopiesNothing(t *testing.T) {
 }
 
 func TestEmptyReplicaThatIsElectedUncleanlyKeepsTheOnlyCopy(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		leader.b.stop()
 		follower.b.stop()
@@ -228,7 +228,7 @@ func TestEmptyReplicaThatIsElectedUncleanlyKeepsTheOnlyCopy(t *testing.T) {
 }
 
 func TestGapThatNobodyHasDeletedStopsRetention(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		// Rebuild the remote segment metadata without the first segment, as if its entries had been
 		// lost.
@@ -252,7 +252,7 @@ func TestGapThatNobodyHasDeletedStopsRetention(t *testing.T) {
 }
 
 func TestDisabledCopyingKeepsAndExpiresTheRemoteSegments(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		leader.configure(func(c *log.Config) { c.Tiering.CopyDisabled = true })
 		produce(1, 1, leader)
@@ -268,7 +268,7 @@ func TestDisabledCopyingKeepsAndExpiresTheRemoteSegments(t *testing.T) {
 }
 
 func TestSwitchingOffAndOnAgainKeepsTheLocalRecords(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		produce(1, 2, leader, follower)
 		pass(soon)
@@ -317,7 +317,7 @@ func (c *cluster) deleteTopic(seenBy ...*broker) {
 }
 
 func TestDeletedTopicIsRemovedByOneBroker(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		before := c.records
 		c.deleteTopic(leader.b, follower.b)
@@ -352,7 +352,7 @@ func TestATopicDeletionSurvivesABrokerCrashAtEachStep(t *testing.T) {
 }
 
 func TestDeletionOfATopicOutlastsAnOutageAndARestart(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		follower.b.stop()
 		leader.b.holdAt("Allow")
@@ -368,7 +368,7 @@ func TestDeletionOfATopicOutlastsAnOutageAndARestart(t *testing.T) {
 }
 
 func TestTopicThatTheMetadataMerelyLacksKeepsItsSegments(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		c.removeTopic(orders.TopicID)
 		pass(24 * time.Hour)
@@ -378,7 +378,7 @@ func TestTopicThatTheMetadataMerelyLacksKeepsItsSegments(t *testing.T) {
 }
 
 func TestTopicThatExistsAgainKeepsItsSegments(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		leader.check(leader.b.MarkDeleted(t.Context(), orders))
 		pass(5 * time.Minute)
@@ -387,7 +387,7 @@ func TestTopicThatExistsAgainKeepsItsSegments(t *testing.T) {
 }
 
 func TestTopicThatAReadingClusterDeletesIsKeptAfterItsTakeover(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		brokers := []*broker{leader.b, follower.b}
 		for _, b := range brokers {
@@ -432,7 +432,7 @@ func TestCopyThatEndsAfterItsTopicWasDeletedIsRemoved(t *testing.T) {
 }
 
 func TestForgottenDeletionIsFinishedWithoutALeader(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		leader.setRole(Role{Epoch: 2})
 		follower.b.holdAt("before Delete")
@@ -447,7 +447,7 @@ func TestForgottenDeletionIsFinishedWithoutALeader(t *testing.T) {
 }
 
 func TestManySegmentsAreDeletedInBatches(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		b := c.addBroker()
 		for i := range int64(3*deletionBatch + 1) {
@@ -466,7 +466,7 @@ func TestManySegmentsAreDeletedInBatches(t *testing.T) {
 }
 
 func TestDeletionEndsAlthoughNoWholeBatchGetsThrough(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		produce(1, 20, leader, follower)
 		pass(soon)
@@ -484,7 +484,7 @@ func TestDeletionEndsAlthoughNoWholeBatchGetsThrough(t *testing.T) {
 }
 
 func TestDeletionOfATopicIsRecordedWhileAllExpirersHang(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		b := c.addBroker(func(o *Options) { o.Expirers = func() int { return 1 } })
 		for i := range int32(5) {
@@ -509,7 +509,7 @@ func TestDeletionOfATopicIsRecordedWhileAllExpirersHang(t *testing.T) {
 // A cluster deletes a topic while it does not own the remote store's prefix, as after a recovery
 // drill. A moment later it becomes the owner. It must not delete the topic's remote segments then.
 func TestNoBrokerRemembersADeletionFromBeforeItsClusterOwnedThePrefix(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		leader.b.failAt("Allow", owner.ErrNotOwner)
 		follower.b.failAt("Allow", owner.ErrNotOwner)

@@ -6,19 +6,19 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
-	"gregor/test/kit"
 )
 
 // A broker is restored from a backup, so its metadata lists a remote segment that has since been
 // deleted from the store. The broker must upload that segment again.
 func TestRestoredBrokerCopiesAgainWhatTheStoreHasDeletedSince(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		b := c.addBroker()
 		restored := b.addReplica(orders)
@@ -44,7 +44,7 @@ func TestRestoredBrokerCopiesAgainWhatTheStoreHasDeletedSince(t *testing.T) {
 }
 
 func TestSwitchingOnDuringTheDeletionKeepsTheLocalRecords(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newRemotePair(t)
 		produce(1, 2, leader)
 		pass(soon)
@@ -120,7 +120,7 @@ func TestFailuresThatARestartOfAnotherBrokerCausesAreReportedOnlyIfTheyLast(t *t
 }
 
 func TestEmptySegmentThatKafkaHasCompactedDoesNotStopTheCopies(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		b := c.addBroker()
 		r := b.addReplica(orders)

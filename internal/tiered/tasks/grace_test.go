@@ -3,11 +3,11 @@ package tasks
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
-	"gregor/test/kit"
 )
 
 // restartKnowing restarts a broker with a stub for Options.LateDeletions. The stub returns the
@@ -55,7 +55,7 @@ func TestLateDeletionOfALeaderThatWritesNoNoticeLosesNothing(t *testing.T) {
 
 func TestLocalRetentionDoesNotWaitWhereNoDeletionCanLackItsNotice(t *testing.T) {
 	for _, late := range []LateDeletions{{OldReplica: true}, {MayHaveBeenOff: true}} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			_, leader, _ := newPair(t)
 			produce(1, 1, leader)
 			pass(soon)

@@ -4,15 +4,15 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/owner"
-	"gregor/test/kit"
 )
 
 func TestDeletionThatNoBrokerHasSeenCountsOnlyUnderTheClustersOwnClaim(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		claimed := time.Now()
 		c, leader, follower := newRemotePair(t)
 		follower.b.stop()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/tiered"
-	"gregor/test/kit"
 )
 
 // newTwentyOne returns a broker that leads partitions 0 to 20 of one topic. Partition 0, which the
@@ -39,7 +39,7 @@ func (c partlyOffline) Sync(ctx context.Context, id tiered.Partition) error {
 }
 
 func TestPartitionOfTheCatalogWithoutALeaderHoldsUpNoOther(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, b := newTwentyOne(t, func(o *Options) { o.Catalog = partlyOffline{o.Catalog.(*broker)} })
 		others, healthy := b.replicas[:20], b.replicas[20]
 		produce(1, 2, others...)
@@ -69,7 +69,7 @@ func (c partlyReadOnly) Add(ctx context.Context, s tiered.Segment) error {
 }
 
 func TestCopiesThatTheCatalogRefusesUseNoQuota(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var limit atomic.Int64
 		c, b := newTwentyOne(t, func(o *Options) {
 			o.Catalog = partlyReadOnly{o.Catalog.(*broker)}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
@@ -16,7 +17,6 @@ import (
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
-	"gregor/test/kit"
 )
 
 // newCopiedPair returns a leader and a follower with three segments. The segments were uploaded to
@@ -98,7 +98,7 @@ func TestARenewalSurvivesALeaderRestartAtEachStep(t *testing.T) {
 }
 
 func TestLostCopyStaysListedIfTheLeaderHasOnlyAPartOfIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, old, next := newPair(t)
 		produce(1, 3, old)
 		next.append(1, 5)
@@ -145,7 +145,7 @@ func TestNoLocalSegmentGoesWithoutTheStoreTheClaimAndTheCatalog(t *testing.T) {
 
 func TestCopyThatIsLostDuringAnyWaitForTheCatalogKeepsItsLocalSegment(t *testing.T) {
 	for lostAt := range int32(3) {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, _, follower := newCopiedPair(t)
 			var syncs atomic.Int32
 			var localStart atomic.Int64
@@ -168,7 +168,7 @@ func TestCopyThatIsLostDuringAnyWaitForTheCatalogKeepsItsLocalSegment(t *testing
 }
 
 func TestAProbeCountsOnlyForItsOwnSegment(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _, follower := newCopiedPair(t)
 		follower.b.setHook(func(_ context.Context, point string) error {
 			if point == "after Probe" {
@@ -183,7 +183,7 @@ func TestAProbeCountsOnlyForItsOwnSegment(t *testing.T) {
 }
 
 func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newCopiedPair(t)
 		c.emptyStore()
 		release := leader.b.holdAt("after Add")
@@ -202,7 +202,7 @@ func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
 }
 
 func TestUnfinishedUploadIsKeptWhileTheFinishedOneIsLost(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newCopiedPair(t)
 		c.emptyStore()
 		release := leader.b.holdAt("after Add")
@@ -221,7 +221,7 @@ func TestUnfinishedUploadIsKeptWhileTheFinishedOneIsLost(t *testing.T) {
 }
 
 func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, _, follower := newCopiedPair(t)
 		follower.b.setHook(func(ctx context.Context, point string) error {
 			if point == "Sync" {
@@ -236,7 +236,7 @@ func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 }
 
 func TestStoreThatLosesEverythingGetsNoFurtherFinishedCopies(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newCopiedPair(t)
 		leader.b.failAt("before Probe", objstore.ErrNotFound)
 		leader.trim()
@@ -247,7 +247,7 @@ func TestStoreThatLosesEverythingGetsNoFurtherFinishedCopies(t *testing.T) {
 }
 
 func TestSlowStoreDelaysLocalRetentionButDoesNotStopIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
 		leader.b.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Delay: 20 * time.Second} })
 		leader.trim()
@@ -300,7 +300,7 @@ func TestFollowerThatHasMissedASwitchReadsTheCatalogBeforeItDeletes(t *testing.T
 }
 
 func TestLoweredRetentionFreesTheDiskWhileTheStoreHangs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
 		leader.trim()
 		leader.b.holdAt("Allow")
@@ -321,7 +321,7 @@ func TestLoweredRetentionFreesTheDiskWhileTheStoreHangs(t *testing.T) {
 }
 
 func TestEndOfAnIdlePartitionIsCopiedAfterSegmentMs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		leader.configure(func(c *log.Config) { c.SegmentMs = time.Hour.Milliseconds() })
 		leader.append(1, 3)
@@ -366,7 +366,7 @@ func TestFollowerOfAOnceCompactedLogCountsOnTheCopies(t *testing.T) {
 }
 
 func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, leader, follower := newPair(t)
 		leader.lead(3)
 		// The leader's log has no records of epoch 2, as if compaction had removed them. The
@@ -392,7 +392,7 @@ func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
 }
 
 func TestFollowerThatNeverBecomesAWriterReportsIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, _, follower := newCopiedPair(t)
 		follower.b.failAt("Allow", owner.ErrWaiting)
 		follower.trim()

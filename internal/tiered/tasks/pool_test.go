@@ -4,16 +4,16 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
-	"gregor/test/kit"
 )
 
 func TestPoolLeavesAHungDiskBehind(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var freezer vfs.Freezer
 		freezer.Freeze("/hung")
 		defer freezer.Thaw()

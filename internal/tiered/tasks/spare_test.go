@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
@@ -9,7 +10,6 @@ import (
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
-	"gregor/test/kit"
 )
 
 // withInterruptedDeletion returns a leader whose records are all in the remote store. It also
@@ -71,7 +71,7 @@ func TestInterruptedDeletionSparesTheOnlyCopy(t *testing.T) {
 }
 
 func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := withInterruptedDeletion(t, func(c *cluster, _ *testReplica) {
 			for _, b := range c.brokers {
 				b.failAt("before Probe", layout.ErrNoKey)
@@ -87,7 +87,7 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 // records the segment as deleted. The first broker must still delete the objects, because its
 // upload may have finished after the other broker's deletion.
 func TestAbandonedCopyIsNotForgottenAfterAFailedProbe(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) {
 			leader.b.failAt("before Probe", storetest.ErrDown)
 		})
@@ -136,7 +136,7 @@ func TestRenewalKeepsItsCopyAlthoughTheLostOneShowsUpForAMoment(t *testing.T) {
 }
 
 func TestRenewalThatEndsAfterTheViewOfALaterLeaderIsKept(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader, follower, putBack, finish := withUnfinishedRenewal(t)
 		putBack()
 		catchUp := follower.b.holdAt("AwaitMetadata")
@@ -151,7 +151,7 @@ func TestRenewalThatEndsAfterTheViewOfALaterLeaderIsKept(t *testing.T) {
 }
 
 func TestDeposedLeaderDoesNotDeleteTheCopyThatItHasRenewed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader, _, putBack, finish := withUnfinishedRenewal(t)
 		catchUp := leader.b.holdAt("AwaitMetadata")
 		finish()

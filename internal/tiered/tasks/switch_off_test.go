@@ -3,12 +3,12 @@ package tasks
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/health"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
-	"gregor/test/kit"
 )
 
 // switchOffAndOnInVain turns tiering off and on again on the leader. The follower sees neither
@@ -35,7 +35,7 @@ func switchOffAndOnInVain(t *testing.T) (leader, follower *testReplica, arrive f
 }
 
 func TestLateDeletionAfterSwitchingOnAgainLosesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader, follower, arrive := switchOffAndOnInVain(t)
 		leader.b.stop()
 		leader.b.start(func(o *Options) { o.Now = func() time.Time { return time.Now().Add(time.Hour) } })
@@ -54,7 +54,7 @@ func TestLateDeletionAfterSwitchingOnAgainLosesNothing(t *testing.T) {
 }
 
 func TestGivenUpCopiesCountAgainIfNoDeletionArrives(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader, follower, _ := switchOffAndOnInVain(t)
 		leader.b.stop()
 		follower.b.failAt("before DeleteStarted", context.DeadlineExceeded)
@@ -73,7 +73,7 @@ func TestGivenUpCopiesCountAgainIfNoDeletionArrives(t *testing.T) {
 }
 
 func TestCatalogKeepsTheLogStartUntilItIsCopiedAnew(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader, follower, arrive := switchOffAndOnInVain(t)
 		produce(1, 1, leader, follower)
 		pass(soon)
@@ -88,7 +88,7 @@ func TestCatalogKeepsTheLogStartUntilItIsCopiedAnew(t *testing.T) {
 }
 
 func TestFollowerThatLearnsLateOfSwitchingOnCountsOnTheNewCopies(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, leader, follower := newPair(t)
 		produce(1, 2, leader, follower)
 		pass(soon)
@@ -104,7 +104,7 @@ func TestFollowerThatLearnsLateOfSwitchingOnCountsOnTheNewCopies(t *testing.T) {
 }
 
 func TestSwitchingOnDuringTheNoticeDeletesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		produce(1, 2, leader)
 		pass(soon)
@@ -128,7 +128,7 @@ func TestSwitchingOnDuringTheNoticeDeletesNothing(t *testing.T) {
 }
 
 func TestLargeDeletionEndsInAFlakyStore(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		produce(1, 2*deletionBatch, leader)
 		pass(soon)
@@ -151,7 +151,7 @@ func TestLargeDeletionEndsInAFlakyStore(t *testing.T) {
 }
 
 func TestDeletionThatAnOlderLeaderBeganKeepsTheLogStartToo(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
 		produce(1, deletionBatch+1, leader)
 		pass(soon)

@@ -3,13 +3,12 @@ package tasks
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 func TestAPurgeRemovesOnlyWhatWasDeletedUnderTheClustersOwnClaim(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, leader, follower := newRemotePair(t)
 		follower.b.stop()
 		leader.b.stop()

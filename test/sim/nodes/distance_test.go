@@ -17,11 +17,11 @@ import (
 	"sync"
 	"testing"
 	"testing/cryptotest"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -49,7 +49,7 @@ func TestDistance(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.layout.name, "-", c.roundTrip), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, *firstSeed)
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(*firstSeed, optionsFromFlags(t))
 				defer w.close()
 				d := &distantCluster{world: w, t: t, roundTrip: c.roundTrip}
@@ -69,7 +69,7 @@ func TestDistanceHidesNoCallerOfAnEmptyVoter(t *testing.T) {
 		return
 	}
 	cryptotest.SetGlobalRandom(t, *firstSeed)
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(*firstSeed, optionsFromFlags(t))
 		defer w.close()
 		d := &distantCluster{world: w, t: t, roundTrip: 300 * time.Millisecond}

@@ -3,10 +3,10 @@ package nodes
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 )
 
 // The ledger tracks acknowledged records, and decides whether the loss of one fails the simulation.
@@ -23,7 +23,7 @@ func TestOnlyDestroyingTheLastCopyExcusesARecord(t *testing.T) {
 		must(m.disk.MkdirAll(dir))
 		must(vfs.WriteFile(m.disk, dir+"/00000000000000000000.log", segment, vfs.Synced))
 	}
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Options{})
 		first, second := w.addNode("broker"), w.addNode("broker")
 		name := partitionName{"t", 0}

@@ -8,11 +8,11 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
-	"gregor/test/kit"
 )
 
 const serverAddress = "127.0.1.2:9092"
@@ -43,7 +43,7 @@ func connectPair(t *testing.T) pair {
 }
 
 func TestPeerOfKilledProcessReadsItsLastWritesAndIsThenRefused(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := connectPair(t)
 		for _, word := range []string{"one ", "two ", "three"} {
 			_, _ = io.WriteString(p.server, word)
@@ -59,7 +59,7 @@ func TestPeerOfKilledProcessReadsItsLastWritesAndIsThenRefused(t *testing.T) {
 }
 
 func TestMachineWithoutPowerIsSilent(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := connectPair(t)
 		began := time.Now()
 		p.serverPort.close(true)
@@ -75,7 +75,7 @@ func TestMachineWithoutPowerIsSilent(t *testing.T) {
 }
 
 func TestConnectionOutlivesOnlyAShortCut(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := connectPair(t)
 		p.network.setCut("127.0.1.2")
 		_, _ = io.WriteString(p.server, "x")
@@ -111,7 +111,7 @@ func TestOneWayLinkLosesOnlyItsDirection(t *testing.T) {
 		{inbound: true, byConnection: true}:  {},
 		{inbound: false, byConnection: true}: {request: true, answer: true, dial: true},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := connectPair(t)
 			link.host = p.serverPort.host
 			p.network.setOneWay(link)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -86,7 +87,7 @@ func TestTimePassesWhileAGoroutineWaitsForAMutex(t *testing.T) {
 	if ranRebuilt(t) {
 		return
 	}
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var plain sync.Mutex
 		var written, read sync.RWMutex
 		began := time.Now()

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/cryptotest"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -75,7 +76,7 @@ func simulate(t *testing.T, seed uint64, o Options) (result Result) {
 	})
 	defer watchdog.Stop()
 	cryptotest.SetGlobalRandom(t, seed)
-	kit.Bubble(t, func(*testing.T) { result = Run(seed, o) })
+	synctest.Test(t, func(*testing.T) { result = Run(seed, o) })
 	return result
 }
 

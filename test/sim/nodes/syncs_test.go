@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/clock"
@@ -79,7 +80,7 @@ func TestSerialSyncs(t *testing.T) {
 		}
 		for _, partitions := range []int{*fewest, 10 * *fewest} {
 			t.Run(fmt.Sprint(c.name, "/", partitions), func(t *testing.T) {
-				kit.Bubble(t, func(t *testing.T) { c.measure(t, partitions, apis) })
+				synctest.Test(t, func(t *testing.T) { c.measure(t, partitions, apis) })
 			})
 		}
 	}

@@ -141,7 +141,7 @@ func (f *fixture) hasProblem(text string) {
 }
 
 func TestModeThatIsOffHasNoConnection(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, 2)
 		for _, on := range []bool{false, true, false, true} {
 			f.enable(on)
@@ -154,7 +154,7 @@ func TestModeThatIsOffHasNoConnection(t *testing.T) {
 }
 
 func TestFileOfASeparateControllerCountsUnlessTheClusterSaysOtherwise(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 9, 2)
 		passed := "balance.auto.enable=true,balance.auto.dead.broker.ms=5000,balance.auto.interval.ms=0"
 		f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: config.ControllerBalancingKey, Value: &passed})
@@ -172,7 +172,7 @@ func TestFileOfASeparateControllerCountsUnlessTheClusterSaysOtherwise(t *testing
 }
 
 func TestEmptyBrokerIsNotFilledDuringAMigration(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, 2)
 		f.enabledAt2.Store(nil)
 		f.createTopic("orders", 2, 2)
@@ -187,7 +187,7 @@ func TestEmptyBrokerIsNotFilledDuringAMigration(t *testing.T) {
 }
 
 func TestBrokerSaysThatTheResponsibleOneHasTheModeOff(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, 2)
 		f.enabledAt2.Store(new("false"))
 		f.enable(true)
@@ -200,7 +200,7 @@ func TestBrokerSaysThatTheResponsibleOneHasTheModeOff(t *testing.T) {
 }
 
 func TestDeadBrokerThatCannotBeReplacedIsAProblemUntilItIsBack(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, 2)
 		f.createTopic("orders", 1, 1, 2)
 		f.enable(true)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/admin/balance/run"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -57,7 +57,7 @@ func TestRegistrationAloneDoesNotTellWhetherABrokerRuns(t *testing.T) {
 		"it serves, but this client cannot reach it": {time.Hour, time.Hour, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				cluster := observedBroker{fencedAt: time.Now().Add(c.fenced), stoppedAt: time.Now().Add(c.stopped)}
 				client := func(broker int32) kmsg.Requestor {
 					if broker == run.AnyBroker {

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestRunThatNeedsABrokerWithAShorterRetentionChangesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 2, mib)
 		f.prepare(func() { f.brokers[4]["log.retention.ms"] = "1000" })
 		j := begin(f.client, emptyThird, slow())
@@ -31,7 +31,7 @@ func TestRunThatNeedsABrokerWithAShorterRetentionChangesNothing(t *testing.T) {
 }
 
 func TestTargetThatRestartsWithAShorterRetentionGetsNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 4, 100*mib)
 		// Add an empty topic. If its reassignment began, it would finish before the balancer next
 		// checks the brokers.
@@ -58,7 +58,7 @@ func TestTargetThatRestartsWithAShorterRetentionGetsNothing(t *testing.T) {
 
 func TestBrokerWithAShorterRetentionIsNotElected(t *testing.T) {
 	for _, goal := range []plan.Goal{{Even: true}, {Fill: []int32{3}}} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 3, 6, mib)
 			f.prepare(func() {
 				f.kill(3)
@@ -76,7 +76,7 @@ func TestBrokerWithAShorterRetentionIsNotElected(t *testing.T) {
 }
 
 func TestRunWithoutAThrottleNeedsNoSettingsOfBrokers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 2, mib)
 		f.denied[Denied{Operation: toDescribeConfigs}] = true
 		o := slow()
@@ -97,7 +97,7 @@ func (b withoutSettings) Request(ctx context.Context, req kmsg.Request) (kmsg.Re
 }
 
 func TestLookFailsIfABrokerDoesNotTellItsSettings(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, mib)
 		_, err := Look(t.Context(), func(broker int32) kmsg.Requestor {
 			if broker == 4 {

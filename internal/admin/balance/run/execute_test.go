@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -69,7 +69,7 @@ func (j *job) wantSaid(t *testing.T, parts ...string) {
 func TestRunMovesAFewPartitionsAtATimeThrottledAndLeavesNothing(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		for _, lag := range []time.Duration{0, 30 * time.Millisecond, 3 * time.Second} {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f := newFake(t, 4, 6, 100*mib)
 				f.old = old
 				f.lag = lag
@@ -88,7 +88,7 @@ func TestRunMovesAFewPartitionsAtATimeThrottledAndLeavesNothing(t *testing.T) {
 }
 
 func TestProgressRisesAndTellsTheTimeLeft(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 6, 100*mib)
 		j := begin(f.client, emptyThird, slow()).end(t, nil)
 		var done int64
@@ -109,7 +109,7 @@ func TestProgressRisesAndTellsTheTimeLeft(t *testing.T) {
 }
 
 func TestProgressTellsTheTimeLeftForEmptyPartitions(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 40, 0)
 		start := time.Now()
 		j := begin(f.client, emptyThird, slow()).end(t, nil)
@@ -122,7 +122,7 @@ func TestProgressTellsTheTimeLeftForEmptyPartitions(t *testing.T) {
 }
 
 func TestNewBrokerIsFilledAndASecondRunChangesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 12, 100*mib)
 		begin(f.client, plan.Goal{Even: true}, Defaults()).end(t, nil)
 		f.wantReplicas(4, 9)
@@ -136,7 +136,7 @@ func TestNewBrokerIsFilledAndASecondRunChangesNothing(t *testing.T) {
 }
 
 func TestEvenClusterGetsItsPreferredLeaders(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 3, 6, mib)
 		f.prepare(func() {
 			f.kill(1)
@@ -151,7 +151,7 @@ func TestEvenClusterGetsItsPreferredLeaders(t *testing.T) {
 }
 
 func TestReplicationFactorGoesUpAndDown(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 4, 100*mib)
 		for _, factor := range []int{4, 2} {
 			begin(f.client, plan.Goal{Topics: []string{"t"}, ReplicationFactor: factor}, slow()).end(t, nil)
@@ -166,7 +166,7 @@ func TestReplicationFactorGoesUpAndDown(t *testing.T) {
 }
 
 func TestDirectoryIsEmptiedThrottledAndThatCanBeCancelled(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 3, 4, 100*mib)
 		f.dirs = []string{"/a", "/b"}
 		goal := plan.Goal{EmptyDirs: []plan.DirName{{Broker: 1, Path: "/a"}}}
@@ -203,7 +203,7 @@ func operatorsSettings(f *fake) []string {
 }
 
 func TestOperatorsThrottlesAreNeverRaisedAndComeBack(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 4, 100*mib)
 		before := operatorsSettings(f)
 		j := begin(f.client, emptyThird, slow())
@@ -224,7 +224,7 @@ func TestRateOfAPropertiesFileIsNotRaised(t *testing.T) {
 	// cluster-wide dynamic rate overrides the file, so if the operator has set one, the file's rate
 	// is ignored.
 	for shared, want := range map[string]int64{"": 5000000, "900000000": 10 * mib} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 2, 100*mib)
 			f.files = map[int32]settings{4: {followerRate.setting(): "5000000"}}
 			if shared != "" {
@@ -245,7 +245,7 @@ func TestRateOfAPropertiesFileIsNotRaised(t *testing.T) {
 }
 
 func TestListsForAllReplicasStay(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 2, 100*mib)
 		f.prepare(func() { f.topics["t"].settings = settings{leaderList: "*", followerList: "*"} })
 		before := f.remains()
@@ -290,7 +290,7 @@ func failing(f *fake, fail func(write int) (request, response bool)) Client {
 func forEachWrite(t *testing.T, test func(t *testing.T, f *fake, before []string, write int)) {
 	writes := 1
 	for write := 0; write <= writes; write++ {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 3, 10*mib)
 			before := operatorsSettings(f)
 			if write == 0 {
@@ -355,7 +355,7 @@ func TestRunSurvivesTheLossOfAnyRequestOrResponse(t *testing.T) {
 }
 
 func TestInterruptedMovesGoOnThrottledAndTheZeroGoalFinishesThem(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 6, 100*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(5 * time.Second)
@@ -390,7 +390,7 @@ func foreignMove(f *fake, to ...int32) []string {
 }
 
 func TestCancelStopsALiveRunAndLeavesTheMovesOfOthers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 5, 6, 100*mib)
 		before := foreignMove(f, 1, 2, 5)
 		j := begin(f.client, emptyThird, slow())
@@ -410,7 +410,7 @@ func TestCancelStopsALiveRunAndLeavesTheMovesOfOthers(t *testing.T) {
 }
 
 func TestRunStopsWhenAnotherToolCancelsOneOfItsMoves(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 6, 100*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
@@ -422,7 +422,7 @@ func TestRunStopsWhenAnotherToolCancelsOneOfItsMoves(t *testing.T) {
 }
 
 func TestBrokerIsNotEmptyBeforeTheMoveOfSomebodyElseHasEnded(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 5, 2, mib)
 		before := foreignMove(f, 1, 2, 5)
 		begin(f.client, emptyThird, slow()).end(t, nil).wantSaid(t, "Somebody else moves")
@@ -431,7 +431,7 @@ func TestBrokerIsNotEmptyBeforeTheMoveOfSomebodyElseHasEnded(t *testing.T) {
 }
 
 func TestMoveThatSomebodyReplacesIsLeftToThemWithTheirThrottle(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 5, 9, 100*mib)
 		j := begin(f.client, plan.Goal{Even: true}, Options{Throttle: 10 * mib, Parallel: 1})
 		time.Sleep(3 * time.Second)
@@ -460,7 +460,7 @@ func TestMoveThatSomebodyReplacesIsLeftToThemWithTheirThrottle(t *testing.T) {
 }
 
 func TestThrottleIsSetAgainWhenSomebodyClearsIt(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100_000*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
@@ -481,7 +481,7 @@ func TestThrottleIsSetAgainWhenSomebodyClearsIt(t *testing.T) {
 
 func TestTopicThatIsDeletedOrCreatedAgainDoesNotStopTheRun(t *testing.T) {
 	for _, again := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 4, 100*mib)
 			j := begin(f.client, plan.Goal{Empty: []int32{3}, Topics: []string{"t"}}, slow())
 			time.Sleep(3 * time.Second)
@@ -498,7 +498,7 @@ func TestTopicThatIsDeletedOrCreatedAgainDoesNotStopTheRun(t *testing.T) {
 }
 
 func TestTargetThatRestartsGetsItsReplicasAfterAll(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 4, 100*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
@@ -514,7 +514,7 @@ func TestTargetThatRestartsGetsItsReplicasAfterAll(t *testing.T) {
 }
 
 func TestTargetThatDiesIsReplacedAndKeepsNoThrottle(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 5, 6, 100*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
@@ -530,7 +530,7 @@ func TestTargetThatDiesIsReplacedAndKeepsNoThrottle(t *testing.T) {
 }
 
 func TestDeathOfTheOnlyTargetIsARefusalThatLeavesNothing(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 4, 100*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
@@ -544,7 +544,7 @@ func TestDeathOfTheOnlyTargetIsARefusalThatLeavesNothing(t *testing.T) {
 }
 
 func TestRateOfABrokerThatWasDownIsRestoredByTheNextRun(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100*mib)
 		f.prepare(func() { f.brokers[3][leaderRate.setting()] = "900000000" })
 		before := f.remains()
@@ -559,7 +559,7 @@ func TestRateOfABrokerThatWasDownIsRestoredByTheNextRun(t *testing.T) {
 }
 
 func TestMoveIsNotTakenBackIfItsNewReplicaStandsInForADeadOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100*mib)
 		f.old = true
 		j := begin(f.client, emptyThird, slow())
@@ -574,7 +574,7 @@ func TestMoveIsNotTakenBackIfItsNewReplicaStandsInForADeadOne(t *testing.T) {
 
 func TestSecondRunIsRefusedWhileTheFirstLives(t *testing.T) {
 	for _, delay := range []time.Duration{0, time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 3 * time.Second} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 6, 100*mib)
 			first := begin(f.client, emptyThird, slow())
 			time.Sleep(delay)
@@ -595,7 +595,7 @@ func TestSecondRunIsRefusedWhileTheFirstLives(t *testing.T) {
 }
 
 func TestRunThatYieldsHandsItsMovesOver(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 6, 100*mib)
 		o := slow()
 		o.Yield = true
@@ -612,7 +612,7 @@ func TestRunThatYieldsHandsItsMovesOver(t *testing.T) {
 }
 
 func TestErrorOfAllowLetsTheRunningMovesEndAndStartsNoMore(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 5, 6, 100*mib)
 		errDown := errors.New("a broker is down")
 		o := slow()
@@ -635,7 +635,7 @@ func TestMissingPermissionIsFoundBeforeAnyChange(t *testing.T) {
 	for _, missing := range []Denied{
 		{Operation: toAlter}, {Operation: toAlterConfigs}, {toAlterConfigs, "secret"}, {toDescribe, "secret"},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 2, mib)
 			f.prepare(func() { f.createTopic("secret", 1, mib) })
 			f.denied[missing] = true
@@ -649,7 +649,7 @@ func TestMissingPermissionIsFoundBeforeAnyChange(t *testing.T) {
 }
 
 func TestRunWithoutAThrottleNeedsNoPermissionForSettings(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 2, mib)
 		f.denied[Denied{Operation: toAlterConfigs}] = true
 		f.denied[Denied{toAlterConfigs, "t"}] = true
@@ -660,7 +660,7 @@ func TestRunWithoutAThrottleNeedsNoPermissionForSettings(t *testing.T) {
 
 func TestLookFailsIfADeadBrokerMayHaveATopicThatIsHidden(t *testing.T) {
 	for _, missing := range []Denied{{toDescribe, "*"}, {toDescribe, "secret"}} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 1, mib)
 			f.prepare(func() {
 				f.kill(4)
@@ -678,7 +678,7 @@ func TestLookFailsIfADeadBrokerMayHaveATopicThatIsHidden(t *testing.T) {
 }
 
 func TestLookShowsARunningMoveAsDoneAndWaitsForADeadBrokerToBeFenced(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 5, 1, mib)
 		foreignMove(f, 5, 1, 2)
 		f.lag = 9 * time.Second
@@ -698,7 +698,7 @@ func TestLookShowsARunningMoveAsDoneAndWaitsForADeadBrokerToBeFenced(t *testing.
 }
 
 func TestLooksDuringARunAskOnlyAboutWhatMoves(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 6, 100*mib)
 		begin(f.client, emptyThird, slow()).end(t, nil)
 		wholeLooks := 0
@@ -728,7 +728,7 @@ func withProducers(t *testing.T, partitions int, rate int64) *fake {
 }
 
 func TestThrottleBelowTheProducersIsHonouredAndEndsTheRunWithAdvice(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 1, 20*mib)
 		start := time.Now()
 		j := begin(f.client, emptyThird, slow()).end(t, ErrStalled)
@@ -743,7 +743,7 @@ func TestThrottleBelowTheProducersIsHonouredAndEndsTheRunWithAdvice(t *testing.T
 }
 
 func TestStallCanHaveALongerTimeoutThanABrokerThatIsDown(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 1, 20*mib)
 		o := slow()
 		o.WaitTimeout = 10 * time.Second
@@ -757,7 +757,7 @@ func TestStallCanHaveALongerTimeoutThanABrokerThatIsDown(t *testing.T) {
 }
 
 func TestAdviceAtTheEndOfAStallIsForAllPartitionsThatMovedTogether(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 2, 20*mib)
 		j := begin(f.client, emptyThird, slow()).end(t, ErrStalled)
 		_, advice, _ := strings.Cut(j.err.Error(), "--throttle ")
@@ -768,7 +768,7 @@ func TestAdviceAtTheEndOfAStallIsForAllPartitionsThatMovedTogether(t *testing.T)
 }
 
 func TestThrottleThatSufficesForOnePartitionMovesThemOneByOne(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 2, 6*mib)
 		begin(f.client, emptyThird, slow()).end(t, nil).wantSaid(t, "one partition moves at a time")
 		f.wantDone()
@@ -776,7 +776,7 @@ func TestThrottleThatSufficesForOnePartitionMovesThemOneByOne(t *testing.T) {
 }
 
 func TestDefaultThrottleRisesAboveTheProducers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 2, 60*mib)
 		begin(f.client, emptyThird, Defaults()).end(t, nil).wantSaid(t, "It is raised to")
 		f.wantDone()
@@ -784,7 +784,7 @@ func TestDefaultThrottleRisesAboveTheProducers(t *testing.T) {
 }
 
 func TestOperatorsRateBelowTheProducersIsNamedAndNotRaised(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 1, 2*mib)
 		f.prepare(func() { f.brokers[4][followerRate.setting()] = "1048576" })
 		before := f.remains()
@@ -795,7 +795,7 @@ func TestOperatorsRateBelowTheProducersIsNamedAndNotRaised(t *testing.T) {
 
 func TestRunWarnsIfAMoveInterruptsWritesWithAcksAll(t *testing.T) {
 	for minISR, warns := range map[string]bool{"3": false, "4": true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t, 4, 1, mib)
 			f.prepare(func() { f.topics["t"].settings[minISRSetting] = minISR })
 			j := begin(f.client, emptyThird, slow()).end(t, nil)

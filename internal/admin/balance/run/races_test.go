@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,7 +27,7 @@ func changingBefore(f *fake, key kmsg.Key, count int, change func()) Client {
 }
 
 func TestReplicationFactorThatChangesAfterTheLastLookIsKept(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100*mib)
 		p := f.partition("t", 0)
 		client := changingBefore(f, kmsg.AlterPartitionAssignments, 1, func() { f.reassign(p, []int32{1, 2}) })
@@ -41,7 +40,7 @@ func TestReplicationFactorThatChangesAfterTheLastLookIsKept(t *testing.T) {
 }
 
 func TestCancelSparesAReassignmentThatReplacesOursAfterItsFirstLook(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100_000*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
@@ -59,7 +58,7 @@ func TestCancelSparesAReassignmentThatReplacesOursAfterItsFirstLook(t *testing.T
 }
 
 func TestLookKnowsAReassignmentThatBeginsRightBeforeItsMetadata(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100_000*mib)
 		client := changingBefore(f, kmsg.Metadata, 2, func() { f.reassign(f.partition("t", 0), []int32{1, 2, 4}) })
 		c, err := Look(t.Context(), client)
@@ -74,7 +73,7 @@ func TestLookKnowsAReassignmentThatBeginsRightBeforeItsMetadata(t *testing.T) {
 }
 
 func TestThrottleThatArrivesAfterItsMoveIsRemoved(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 3, 100*mib)
 		o := slow()
 		o.Parallel = 1
@@ -97,7 +96,7 @@ func TestThrottleThatArrivesAfterItsMoveIsRemoved(t *testing.T) {
 // then subtracts its own entries instead of deleting the setting, which leaves an empty list. That
 // empty setting must be deleted in the end.
 func TestListThatASubtractionHasEmptiedIsRemoved(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100*mib)
 		client := changingBefore(f, kmsg.AlterPartitionAssignments, 1, func() { f.topics["t"].settings[followerList] = "" })
 		begin(client, emptyThird, slow()).end(t, nil)

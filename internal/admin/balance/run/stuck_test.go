@@ -3,10 +3,10 @@ package run
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/ident"
-	"gregor/test/kit"
 )
 
 // withStoreDown returns a fake cluster with many tiered topics whose replicas cannot move, because
@@ -29,7 +29,7 @@ func withStoreDown(t *testing.T, topics int) *fake {
 
 func TestStuckMovesGiveWayAndTheEndNamesTheirCause(t *testing.T) {
 	for _, topics := range []int{6, 30} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := withStoreDown(t, topics)
 			before := f.remains()
 			j := begin(f.client, emptyThird, slow())
@@ -52,7 +52,7 @@ func TestStuckMovesGiveWayAndTheEndNamesTheirCause(t *testing.T) {
 }
 
 func TestStuckMovesEndWhenTheirCauseDoes(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withStoreDown(t, 12)
 		before := f.remains()
 		j := begin(f.client, emptyThird, slow())
@@ -64,7 +64,7 @@ func TestStuckMovesEndWhenTheirCauseDoes(t *testing.T) {
 }
 
 func TestPartitionThatOutrunsTheThrottleDoesNotKeepTheOthersFromMoving(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := withProducers(t, 1, 20*mib)
 		f.prepare(func() { f.createTopic("u", 3, mib) })
 		begin(f.client, emptyThird, Options{Throttle: 10 * mib, Parallel: 1}).end(t, ErrStalled).wantSaid(t, "is too low")
@@ -74,7 +74,7 @@ func TestPartitionThatOutrunsTheThrottleDoesNotKeepTheOthersFromMoving(t *testin
 }
 
 func TestMoveThatThePolicyRefusesDoesNotKeepTheOthersFromMoving(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, mib)
 		f.prepare(func() {
 			f.topics["t"].settings["refused"] = "true"

@@ -14,7 +14,7 @@ import (
 )
 
 func TestOneRunAtATime(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log kit.Buffer
 		ctx, closeConsole := context.WithCancel(t.Context())
 		defer closeConsole()

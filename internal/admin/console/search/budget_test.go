@@ -26,7 +26,7 @@ func work(leftMs int) func(context.Context, *turn) error {
 
 func TestMoreReadersGetNoMoreProcessorTime(t *testing.T) {
 	for _, readers := range []int{1, 4, 10} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			budget, began := NewBudget(2), time.Now()
 			var all sync.WaitGroup
 			for range readers {
@@ -42,7 +42,7 @@ func TestMoreReadersGetNoMoreProcessorTime(t *testing.T) {
 
 func TestLongAndStalledReadersMakeWayForAnother(t *testing.T) {
 	for _, isStalled := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			budget, began := NewBudget(2), time.Now()
 			var all sync.WaitGroup
 			defer all.Wait()
@@ -70,7 +70,7 @@ func TestLongAndStalledReadersMakeWayForAnother(t *testing.T) {
 }
 
 func TestASlowBrowserUsesNoBudget(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		turn, began := &turn{budget: NewBudget(2), workingSince: time.Now()}, time.Now()
 		kit.Must(t, turn.uncharged(func() error {
 			time.Sleep(time.Minute)
@@ -90,7 +90,7 @@ func costlyStep(ctx context.Context, t *turn) error {
 }
 
 func TestACostlyFilterPaysInFullWithoutStarvingOthers(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		budget, began := NewBudget(2), time.Now()
 		var costly sync.WaitGroup
 		costly.Go(func() { _ = budget.inTurns(t.Context(), costlyStep) })
@@ -105,7 +105,7 @@ func TestACostlyFilterPaysInFullWithoutStarvingOthers(t *testing.T) {
 }
 
 func TestStoppedReadersStayWithinTheBudget(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		budget, began := NewBudget(2), time.Now()
 		for range 3 {
 			ctx, stop := context.WithCancel(t.Context())

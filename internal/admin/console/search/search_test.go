@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/records/scan"
-	"gregor/test/kit"
 )
 
 var ann, bob = Owner{Session: "ann"}, Owner{Session: "bob"}
@@ -28,7 +27,7 @@ func (c *silentCluster) Request(ctx context.Context, _ kmsg.Request) (kmsg.Respo
 }
 
 func TestASearchRunsOnlyWhileItIsWatched(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		all, cluster := New(t.Context()), &silentCluster{}
 		s := all.Add(ann, Source{Budget: all.Budget, Cluster: cluster}, &Query{Selection: scan.Selection{Partitions: []int32{0}}}, nil)
 		watch := func() {
@@ -65,7 +64,7 @@ func (leaderlessCluster) Request(context.Context, kmsg.Request) (kmsg.Response, 
 }
 
 func TestASearchDoesNotFollowAPartitionThatItHasSkipped(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		all, q := New(t.Context()), &Query{Selection: scan.Selection{Partitions: []int32{0}}, Backward: true}
 		s := all.Add(ann, Source{Budget: all.Budget, Cluster: leaderlessCluster{}}, q, nil)
 		s.Watch(t.Context())

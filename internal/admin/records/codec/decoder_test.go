@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/ident"
@@ -74,7 +75,7 @@ func (s *silentRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestASilentRegistryIsAskedOnceForAPage(t *testing.T) {
 	// Either the client gives up first, or the decoder.
 	for _, timeout := range []time.Duration{time.Second, time.Hour} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			registry := &silentRegistry{}
 			c := kit.MustGet(client.New(client.Options{URLs: []string{"http://registry.invalid"}, Transport: registry, Timeout: timeout}))
 			d := newDecoder(t, serde.New(c), "t", Auto)

@@ -3,10 +3,10 @@ package scan
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/record"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,7 +56,7 @@ func (w *watch) follow(wantSkipped, wantWaited int, beforeStep func(passed time.
 }
 
 func TestFollowOutlastsASilentLeaderAndFindsNewPartitions(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := filled(2, 1, 1)
 		w := newWatch(t, c)
 		c.logs = append(c.logs, &fakeLog{leader: 2})
@@ -66,7 +66,7 @@ func TestFollowOutlastsASilentLeaderAndFindsNewPartitions(t *testing.T) {
 }
 
 func TestASlowFetchHoldsUpOtherLeadersBrieflyAndStillArrives(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := filled(2, 1, 1)
 		w := newWatch(t, c)
 		w.write(1, 0)
@@ -84,7 +84,7 @@ func TestASlowFetchHoldsUpOtherLeadersBrieflyAndStillArrives(t *testing.T) {
 }
 
 func TestFollowGetsTheNewRecordsOfAPartitionThatWasDownAtFirst(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := filled(2, 1, 1)
 		c.logs[0].leader = -1
 		c.logs[1].leader = -1
@@ -101,7 +101,7 @@ func TestFollowEndsOnlyIfTheTopicStaysMissing(t *testing.T) {
 	// The absence begins at each second of the pause between two look-ups.
 	for begin := time.Second; begin <= lookUpPause; begin += time.Second {
 		for absence, want := range map[time.Duration]error{absenceTime - time.Second: enough, time.Hour: ErrNoTopic} {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWatch(t, filled(1, 1, 1))
 				start := time.Now()
 				w.cluster.spoilMetadata = func(r *kmsg.MetadataResponse) {
@@ -130,7 +130,7 @@ func TestFollowIgnoresStaleMetadata(t *testing.T) {
 		"a broker that starts": func(r *kmsg.MetadataResponse) { r.Topics[0].ErrorCode = kerr.UnknownTopicOrPartition.Code },
 	} {
 		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := filled(1, 1, 1)
 				c.id = 1
 				c.spoilMetadata = func(r *kmsg.MetadataResponse) { r.Topics[0].Partitions[0].LeaderEpoch = 5 }

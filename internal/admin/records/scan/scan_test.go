@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/record"
@@ -95,7 +96,7 @@ func randomCluster(random *rand.Rand) *fakeCluster {
 }
 
 func TestPagesInBothDirectionsHaveEachRecordOnceInOrder(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for seed := range kit.Seeds(kit.Size(60, 2000)) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			c := randomCluster(random)
@@ -136,7 +137,7 @@ func TestPagesInBothDirectionsHaveEachRecordOnceInOrder(t *testing.T) {
 }
 
 func TestBatchesHaveAllCommittedRecords(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for seed := range kit.Seeds(kit.Size(30, 1000)) {
 			c := randomCluster(rand.New(rand.NewPCG(seed, 0)))
 			topic, ranges := open(t, c, Options{}, Selection{})
@@ -218,7 +219,7 @@ func TestRecordsAreNeverLeftOutInSilence(t *testing.T) {
 		"broker 1, does not answer":                  {func(c *fakeCluster) { c.silent[1] = true }, 200},
 		"deleted and created again":                  {func(c *fakeCluster) { c.id++ }, 0},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := filled(30, 10, 10)
 			var skipped error
 			strict, ranges := open(t, c, Options{}, Selection{})
@@ -255,7 +256,7 @@ func TestOldMessageFormatsAreRead(t *testing.T) {
 }
 
 func TestRangesAskTheSuccessorOfASilentLeader(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := filled(1, 3, 1)
 		topic, want := open(t, c, Options{}, Selection{})
 		c.silent[0] = true
@@ -268,7 +269,7 @@ func TestRangesAskTheSuccessorOfASilentLeader(t *testing.T) {
 
 func TestAScanWaitsForAQuotaAndSaysSoOnce(t *testing.T) {
 	for _, isWithheld := range []bool{false, true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := filled(1, 10, 40<<10)
 			var mutedUntil time.Time
 			c.delay = func(int32) time.Duration { return time.Until(mutedUntil) }
@@ -293,7 +294,7 @@ func TestAScanWaitsForAQuotaAndSaysSoOnce(t *testing.T) {
 }
 
 func TestTheWaitForAQuotaIsNoWaitForALeader(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := filled(1, 3, 1)
 		topic, ranges := open(t, c, Options{}, Selection{})
 		c.logs[0].leader = 1

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/admin/records/scan"
@@ -268,7 +269,7 @@ func TestALateBatchOfThePresentIsFoundAfterAnOldOne(t *testing.T) {
 }
 
 func TestAWatchEndsAfterItsTimeOrWithAWarning(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		slow := &forgetfulBroker{events: strings.Fields("c owca owca lwca"), throttle: 2 * watchTime}
 		if _, err := writeABC(t, slow, old); err != nil {
 			t.Errorf("the watch has not ended: %v", err)
@@ -283,7 +284,7 @@ func TestAWatchEndsAfterItsTimeOrWithAWarning(t *testing.T) {
 }
 
 func TestARepetitionWithoutReadFailsAlsoIfTheSearchGetsNoAnswer(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		broker := &forgetfulBroker{events: strings.Fields("wc wcxa"), deniesFetch: true}
 		_, err := writeABC(t, broker, old)
 		if broker.values() != "aa" || !strings.Contains(fmt.Sprint(err), "offsets 0 to 1 of partition 0") {
@@ -293,7 +294,7 @@ func TestARepetitionWithoutReadFailsAlsoIfTheSearchGetsNoAnswer(t *testing.T) {
 }
 
 func TestRecordsOfThePresentAreRepeatedWithoutALookAtTheLog(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		broker := &forgetfulBroker{events: []string{"oc"}}
 		_, err := writeABC(t, broker, 0)
 		if err != nil || broker.values() != "-abc" || broker.looks != 0 {
@@ -304,7 +305,7 @@ func TestRecordsOfThePresentAreRepeatedWithoutALookAtTheLog(t *testing.T) {
 
 func TestAWriterNamesTheDeletionOfItsTopic(t *testing.T) {
 	for events, want := range map[string]string{"wca x": "topic t does not exist", "wca nwca": "the topic was deleted and created again"} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			_, err := writeABC(t, &forgetfulBroker{events: strings.Fields(events)}, 0)
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("the events %q give the error %v, want %q", events, err, want)
@@ -314,7 +315,7 @@ func TestAWriterNamesTheDeletionOfItsTopic(t *testing.T) {
 }
 
 func TestAWriterWaitsAsLongAsAQuotaDemands(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		broker := &forgetfulBroker{throttle: time.Hour}
 		warned, err := writeABC(t, broker, 0)
 		if err != nil || broker.values() != "abc" || len(warned) != 1 || !strings.Contains(warned[0], "quota") {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
@@ -61,7 +62,7 @@ func leadAlone(t *testing.T, e *Engine) *keeper {
 // The change cannot be committed without its fetches, so the leader must respond before the commit.
 // That must work even if the log has grown since the new voter's last fetch.
 func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e, k := leadingAlone(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

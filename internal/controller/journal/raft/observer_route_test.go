@@ -3,13 +3,12 @@ package raft
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 func TestObserverSoonAsksASlowControllerAgainDespiteLongPauses(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var e Observer
 		e.noteSlow(target{1, "leader:9093"}, context.DeadlineExceeded)
 		began := time.Now()

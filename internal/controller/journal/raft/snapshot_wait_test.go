@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
-	"gregor/test/kit"
 )
 
 // A snapshot waits until a running observer has fetched the last batch, so that the observer can
@@ -25,7 +24,7 @@ func TestSnapshotWaitsForObservers(t *testing.T) {
 		{"stuck", 0, false, maxObserverWait},
 		{"stopped", observerSilence, false, 0},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			e, f, behind := start(t, Options{Dir: "/data", FS: vfstest.NewMem(nil)})
 			e.ObserverFetched(1, journal.DirectoryID{}, behind, time.Now().UnixMilli())
 			time.Sleep(c.silentFor)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/controller/journal/zk/zkdata"
@@ -65,7 +66,7 @@ func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 
 func TestWaitForAnAnnouncementIsLimited(t *testing.T) {
 	for urgent, want := range map[bool]time.Duration{false: lateAnnouncementWait, true: announcementWait} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			u := unannounced{}
 			start := time.Now()
 			u.spares(annsPath, unexpectedData{since: start, urgent: urgent}, start)

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/test/kit"
 )
 
 func TestOnlyOneScrapeWaitsForASilentLeader(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var answer func(kmsg.Response, error)
 		c := New(Parts{Broker: &Broker{Send: func(_ int32, _ kmsg.Request, done func(kmsg.Response, error)) { answer = done }}})
 		expect := func(want error) {

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // caseless is a case-insensitive but case-preserving file system, as on macOS and Windows.
@@ -61,7 +61,7 @@ func TestCaseCollisionLeavesTheOtherTopicAlone(t *testing.T) {
 	lower, lowerID := ident.TopicPartition{Topic: "orders", Partition: 0}, [16]byte{2}
 	for _, way := range []string{"create", "create without an id", "restore", "begin a move", "finish a move"} {
 		t.Run(way, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f := newDirsFixture(t)
 				f.o.FS = caseless{f.disk}
 				d := f.open()

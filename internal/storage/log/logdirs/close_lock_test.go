@@ -4,12 +4,10 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 func TestDirectoryOfAnOpenMetadataLogStaysLocked(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newSteppedFixture(t)
 		f.o.MetadataDir = "/b"
 		d := f.open()

@@ -16,7 +16,6 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 // syncingDisk is an in-memory disk that counts the fsyncs of individual files. It can also make a
@@ -122,7 +121,7 @@ func TestCloseSyncsTheDiskOnce(t *testing.T) {
 // Close is called while the directories of many deleted logs are being removed. It must not wait
 // for all of them. The next start removes the rest.
 func TestCloseDoesNotWaitForRemovals(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const logs = 30
 		mem := vfstest.NewMem(nil)
 		var removed atomic.Int32

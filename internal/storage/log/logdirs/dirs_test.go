@@ -22,7 +22,6 @@ import (
 	"gregor/internal/storage/log/logio"
 	"gregor/internal/storage/log/logtest"
 	"gregor/internal/storage/log/producer"
-	"gregor/test/kit"
 )
 
 type dirsFixture struct {
@@ -71,7 +70,7 @@ func put(t testing.TB, l *log.Log, values ...string) {
 }
 
 func TestLogsAreCreatedAndFoundAfterARestart(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		d := f.open()
 		if d.PreviousBrokerEpoch() != -1 || d.ClusterID() != "cluster-1" {
@@ -116,7 +115,7 @@ func TestLogsAreCreatedAndFoundAfterARestart(t *testing.T) {
 }
 
 func TestDirectoriesOfAnotherProcessNodeOrClusterAreRefused(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		d := f.open()
 		_, err := Open(f.o)
@@ -143,7 +142,7 @@ func TestDirectoriesOfAnotherProcessNodeOrClusterAreRefused(t *testing.T) {
 
 // Deleting many logs at once must take no more syncs than deleting a few.
 func TestDeletingMoreLogsTakesNoMoreSyncs(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var syncs atomic.Int64 // atomic, because background goroutines sync too
 		f.o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, _ string) error {
@@ -183,7 +182,7 @@ func TestDeletingMoreLogsTakesNoMoreSyncs(t *testing.T) {
 }
 
 func TestDeletedLogLeavesNothingToItsSuccessor(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -244,7 +243,7 @@ func TestDeletedLogLeavesNothingToItsSuccessor(t *testing.T) {
 // A node stops before it has removed the directory of a deleted partition. The next start must
 // remove it.
 func TestStartFinishesPendingDeletions(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -271,7 +270,7 @@ func TestStartFinishesPendingDeletions(t *testing.T) {
 // One of two logs in a directory is damaged. After a restart, that log must stay closed, and the
 // other must work.
 func TestOnlyTheDamagedLogStaysClosed(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -304,7 +303,7 @@ func TestOnlyTheDamagedLogStaysClosed(t *testing.T) {
 
 // A write error in one of two log directories must take only that directory offline.
 func TestOnlyTheFailedDirectoryGoesOffline(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		fault := &vfs.Fault{FS: f.disk, Hook: func(vfs.Op, string) error { return nil }}
 		f.o.FS = fault
@@ -341,7 +340,7 @@ func TestOnlyTheFailedDirectoryGoesOffline(t *testing.T) {
 }
 
 func TestUnreadableDirectoryStartsOffline(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.close(f.open())
 		f.o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, name string) error {
@@ -367,7 +366,7 @@ func TestUnreadableDirectoryStartsOffline(t *testing.T) {
 // As simulated time passes, the background tasks must write the checkpoint files, flush the log
 // after flush.ms, and apply retention.
 func TestCheckpointsFlushesAndRetentionRunPeriodically(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -412,7 +411,7 @@ func pass(d time.Duration) { <-time.After(d) }
 
 // A full disk is logged once a minute, not for each refused append, and takes no directory offline.
 func TestFullDiskIsLoggedOnceAMinute(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var out strings.Builder
 		f.o.Paths, f.o.Logger = []string{"/a"}, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelError}))

@@ -41,7 +41,7 @@ func expiredLog(f *dirsFixture, d *Dirs, topic string) *log.Log {
 }
 
 func TestHungDiskHoldsUpNoOther(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var freezer vfs.Freezer
 		f, d := watchedDirs(t, freezer.Hook)
 		defer f.close(d)
@@ -82,7 +82,7 @@ func TestHungDiskHoldsUpNoOther(t *testing.T) {
 
 func TestDiskHangsOnlyIfOneCallTakesTheWholeTimeout(t *testing.T) {
 	for delay, wantHung := range map[time.Duration]bool{testHangTimeout * 8 / 10: false, testHangTimeout * 3 / 2: true} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f, d := watchedDirs(t, func(_ vfs.Op, name string) error {
 				if name == "/a/"+vfs.WatchdogFile {
 					time.Sleep(delay)
@@ -108,7 +108,7 @@ func TestDiskHangsOnlyIfOneCallTakesTheWholeTimeout(t *testing.T) {
 }
 
 func TestCloseLeavesAHungDiskBehind(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var freezer vfs.Freezer
 		defer freezer.Thaw()
 		f, d := watchedDirs(t, freezer.Hook)
@@ -126,7 +126,7 @@ func TestCloseLeavesAHungDiskBehind(t *testing.T) {
 }
 
 func TestDiskThatIsFullForAWhileIsLoggedOnce(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		var out strings.Builder
 		f := newDirsFixture(t)

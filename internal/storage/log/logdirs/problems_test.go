@@ -33,7 +33,7 @@ type troubledDirs struct {
 }
 
 func withTroubledDirs(t *testing.T, prepare func(*troubledDirs), test func(*troubledDirs)) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		x := &troubledDirs{dirsFixture: newDirsFixture(t), config: log.DefaultConfig()}
 		x.o.Logger = slog.New(slog.NewTextHandler(&x.logged, nil))
 		x.o.RetentionCheckInterval = 10 * time.Second

@@ -4,16 +4,16 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/logtest"
-	"gregor/test/kit"
 )
 
 func TestGroupsLeaveTheLastPartOfTheReserveToTheWritesThatFreeSpace(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = []string{"/a"}
 		f.o.Reserve = func() int64 { return 80_000 }

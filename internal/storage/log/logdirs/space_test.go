@@ -20,7 +20,7 @@ import (
 // writes, such as those of coordinators. Reads, retention and topic deletion still work. Once space
 // is freed, all writes are accepted again.
 func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var out strings.Builder
 		var reserve atomic.Int64
@@ -85,7 +85,7 @@ func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 // enough room. If another program fills the disk, the ballast is deleted, both at run time and at
 // startup. It is recreated when there is room again.
 func TestBallastIsFreedOnAFullDiskAndRecreated(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths, f.o.Ballast = []string{"/a"}, 100_000
 		f.o.Reserve = func() int64 { return 50_000 }
@@ -126,7 +126,7 @@ func TestBallastIsFreedOnAFullDiskAndRecreated(t *testing.T) {
 // With a small reserve, a batch may not fit although more than the reserve is free. Its producer
 // must not wait for the usual interval of the retention either.
 func TestRetentionRunsSoonAfterABatchDidNotFit(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths, f.o.RetentionCheckInterval, f.o.InitialTaskDelay = []string{"/a"}, time.Hour, time.Hour
 		f.o.Reserve = func() int64 { return 100 }

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/test/kit"
 )
 
 // cloud fakes three sources of AWS credentials: STS, the container credentials endpoint and the
@@ -177,7 +175,7 @@ func TestASourceThatIsWrongLeadsToNoOtherIdentity(t *testing.T) {
 }
 
 func TestWithoutARoleThereAreNoKeys(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		silent := &cloud{}
 		silent.hangs.Store(true)
 		for want, services := range map[string]*cloud{"the instance has no role": {noRole: true}, "gives no role": silent} {
@@ -203,7 +201,7 @@ func TestATokenIsOnlySentToAnAgentOrOverTLS(t *testing.T) {
 }
 
 func TestKeysAreRenewedBeforeTheyExpireAndNobodyWaitsForThat(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		services := &cloud{}
 		p, _ := start(t, Options{}, services, nil, nil)
 		wantAccessKey(t, p, "instance1")
@@ -237,7 +235,7 @@ func TestKeysAreRenewedBeforeTheyExpireAndNobodyWaitsForThat(t *testing.T) {
 }
 
 func TestAFileIsReadAgainAndItsKeysOutlastItsReplacement(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		profile := func(access string) string {
 			return "[default]\naws_secret_access_key=very-secret\naws_access_key_id=" + access
 		}

@@ -40,7 +40,7 @@ func put(ctx context.Context, s objstore.Store, key string, content []byte) erro
 // withMock runs a test against a mock S3 server, on a simulated clock.
 func withMock(t *testing.T, o Options, test func(t *testing.T, s *store, m *mock)) {
 	t.Helper()
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, m := startMock(t, o)
 		s.o.PartBytes = testPartBytes
 		test(t, s, m)

@@ -6,12 +6,10 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
-
-	"gregor/test/kit"
 )
 
 func TestBodyThatHangsGivesItsPlaceBack(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &store{parts: make(chan struct{}, 1)}
 		body, disk := io.Pipe()
 		ctx, cancel := context.WithCancel(t.Context())

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/storage/objstore"
@@ -37,7 +38,7 @@ func TestTheFaultsOfMemoryHaveTheirEffectOnWrites(t *testing.T) {
 		{fault: storetest.Fault{LoseAnswer: true}, want: storetest.ErrAnswerLost, stored: true, storedLate: true},
 		{fault: storetest.Fault{LoseAnswer: true, Late: time.Second}, want: storetest.ErrAnswerLost, storedLate: true},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			store := storetest.NewMemory()
 			client := store.Client()
 			client.SetFaults(func(storetest.Request) storetest.Fault { return c.fault })

@@ -3,12 +3,12 @@ package fetcher
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/protocol/fetchstream"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
-	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -66,7 +66,7 @@ func TestOnlyLargeOrSyncingResponsesAreAppendedSideBySide(t *testing.T) {
 		syncs bool
 		want  int
 	}{{100, false, 1}, {100, true, 20}, {20 << 10, false, 3}, {1 << 20, false, 8}} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := &slowFollower{syncs: c.syncs}
 			writes := make([]write, 20)
 			for i := range writes {
@@ -100,7 +100,7 @@ func TestFlushBeforeTheFirstAnswerCommitsNothing(t *testing.T) {
 // An answer from before the partition was opened may belong to another leader epoch, even if it
 // begins exactly at the end of the log.
 func TestAnswerFromBeforeTheOpeningIsNotAppended(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		pool := inlinePool(DefaultConfig())
 		pool.Add(emptyFollower{topic: "t"}, ident.UUID{})
 		receive := func(newer int, topics ...kmsg.FetchResponseTopic) {

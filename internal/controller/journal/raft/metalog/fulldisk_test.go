@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
-	"gregor/test/kit"
 )
 
 func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
@@ -17,7 +17,7 @@ func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
 		vfs.OpCreate: vfs.ErrNoSpace, vfs.OpRename: vfs.ErrNoSpace, vfs.OpSyncDir: vfs.ErrNoSpace,
 		vfs.OpWrite: &vfs.ShortWrite{N: 2, Err: vfs.ErrNoSpace}, vfs.OpSync: &vfs.LostSync{Err: vfs.ErrNoSpace},
 	} {
-		kit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			mem, freeAt := vfstest.NewMem(time.Now), time.Now().Add(time.Minute)
 			disk := NewRetryingDisk(&vfs.Fault{FS: mem, Hook: func(op vfs.Op, _ string) error {
 				if op == failing && time.Now().Before(freeAt) {
