@@ -113,7 +113,7 @@ func startReaders(t *testing.T, addr, topic string) *readers {
 	java := startJavaClients(t, addr, topic, "assigned", "classic", "consumer")
 	return &readers{t, java, []*kit.Process{
 		java.Process,
-		kit.StartProcess(t, exec.Command(pythonWith(t, "confluent-kafka", "2.12.2"), "python/readers.py", addr, topic)),
+		kit.StartProcess(t, exec.Command(confluentPython(t), "python/readers.py", addr, topic)),
 		kit.StartProcess(t, exec.Command("kcat", "-b", addr, "-q", "-u", "-E", "-f", `kcat %o=%s\n`,
 			"-X", "auto.offset.reset=earliest", "-X", "auto.commit.interval.ms=100", "-X", "heartbeat.interval.ms=200",
 			"-G", topic+"-kcat", topic)),

@@ -51,7 +51,7 @@ func TestConsumerProtocolOfOtherClients(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: briskGroups()})
 	kit.CreateTopic(t, s.Addr, "words", 6)
-	out, err := exec.CommandContext(t.Context(), pythonWith(t, "confluent-kafka", "2.12.2"),
+	out, err := exec.CommandContext(t.Context(), confluentPython(t),
 		"python/consumer_protocol.py", s.Addr, "words").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "18 records") {
 		t.Fatalf("%v\n%s", err, out)

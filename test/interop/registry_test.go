@@ -65,7 +65,7 @@ func (b registryBroker) echo(format, topic, want string, properties ...string) {
 // use references. The schema id is tested both as a prefix of the value and in a record header.
 func TestRegistryWithPython(t *testing.T) {
 	t.Parallel()
-	python := pythonWith(t, "confluent-kafka", "2.16.2", "--requirement", "registry/requirements.txt")
+	python := confluentPython(t)
 	b := startRegistryBroker(t)
 	b.runClient(nil, python, "serializers.py", "write")
 	for format, want := range map[string]string{

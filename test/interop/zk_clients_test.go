@@ -3,9 +3,7 @@ package interop
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +13,6 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gregor/test/kit"
-	"gregor/test/kit/reference"
 	"gregor/test/kit/zookeeper"
 )
 
@@ -23,42 +20,10 @@ import (
 // first use, next to Apache Kafka's jars.
 const kazooVersion = "2.11.0"
 
-// installingPython keeps parallel tests from installing into one directory.
-var installingPython sync.Mutex
-
-// pythonWith installs a Python package into a virtual environment, and returns the path of its
-// interpreter. Any additional arguments are passed to pip.
-func pythonWith(t *testing.T, name, version string, more ...string) string {
-	t.Helper()
-	installingPython.Lock()
-	defer installingPython.Unlock()
-	home, err := reference.Home()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(home, name+"-"+version)
-	python := filepath.Join(dir, "bin", "python")
-	if _, err := os.Stat(filepath.Join(dir, "complete")); err == nil {
-		return python
-	}
-	for _, line := range [][]string{
-		{"python3", "-m", "venv", "--clear", dir},
-		append([]string{python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", name + "==" + version}, more...),
-	} {
-		if out, err := exec.CommandContext(t.Context(), line[0], line[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v (Python 3 with venv is needed)\n%s", strings.Join(line, " "), err, out)
-		}
-	}
-	if err := os.WriteFile(filepath.Join(dir, "complete"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return python
-}
-
 // TestKazoo runs kazoo's recipes against our server and Apache's, and compares what they print.
 func TestKazoo(t *testing.T) {
 	t.Parallel()
-	python := pythonWith(t, "kazoo", kazooVersion)
+	python := pythonWith(t, "kazoo=="+kazooVersion)
 	ours, apache := zkPair(t, zookeeper.Options{})
 	run := func(s *zookeeper.Server) []string {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

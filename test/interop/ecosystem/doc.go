@@ -3,5 +3,5 @@
 //
 //	make soak ONLY=ecosystem
 //
-// The tests need JDK 17 and Maven, and download the rest. All servers listen on loopback only.
+// The tests need JDK 25 and Maven, and download the rest. All servers listen on loopback only.
 package ecosystem

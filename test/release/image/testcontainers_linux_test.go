@@ -78,11 +78,10 @@ func TestTestcontainersForNode(t *testing.T) {
 	kit.SoakOnly(t)
 	node := language{
 		manifest: "node/package.json",
-		// The module needs a newer Node.js than Debian has.
-		install: `micromamba create -y -q -p "$PWD/node" -c conda-forge 'nodejs>=22.22' && npm install --ignore-scripts --no-audit --no-fund`,
-		file:    "example.mjs",
-		build:   `ln -s "$0/node_modules" .`,
-		run:     `"$0/node/bin/node" example.mjs`,
+		install:  "npm install --ignore-scripts --no-audit --no-fund",
+		file:     "example.mjs",
+		build:    `ln -s "$0/node_modules" .`,
+		run:      "node example.mjs",
 	}
 	e := begin(t)
 	code := fencedExamples(t, "js")[0]
