@@ -52,8 +52,14 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 			"dir", l.dir, "offset", last.offset, "epoch", l.epochs.forOffset(last.offset), "record_epoch", last.epoch)
 	}
 	found, err := l.epochsOf(list, l.next)
-	if isUsable && (record.IsBadBatch(err) || errors.Is(err, record.ErrOldMagic)) {
-		return nil // The records were deleted, so their damage must not take the log offline.
+	// If the file is usable, the records were deleted. Their damage should not take the log offline.
+	if isUsable && errors.Is(err, record.ErrOldMagic) {
+		return nil
+	}
+	if isUsable && record.IsBadBatch(err) {
+		if found = l.epochsOfHeaders(list); len(found) > 0 {
+			err = nil
+		}
 	}
 	if err != nil {
 		return l.locate(list, math.MaxInt64, err)
@@ -79,6 +85,24 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 		}
 	}
 	return epochsFrom(found, l.start.Load()), nil
+}
+
+// epochsOfHeaders returns the epochs of deleted records, from the headers that can still be read.
+// The records precede the first entry of leader-epoch-checkpoint, so a higher epoch is damage. A
+// batch that is left out counts to the epoch before it. That errs on the safe side: a follower
+// truncates such records, and fetches them again.
+func (l *Log) epochsOfHeaders(list []*segment) (found []logfile.EpochStart) {
+	highest := l.epochs.entries()[0].Epoch
+	for _, s := range list {
+		// After an error, the rest of the segment is left out.
+		_, _ = s.headersNear(s.base, s.size.Load(), func(b record.Batch) bool {
+			if b.LeaderEpoch() <= highest && b.BaseOffset() >= s.base && b.BaseOffset() < l.next {
+				found = withEpoch(found, b.LeaderEpoch(), b.BaseOffset())
+			}
+			return true
+		})
+	}
+	return epochsFrom(found, l.start.Load())
 }
 
 // startAfter returns the log start offset, given the value in log-start-offset-checkpoint and the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -97,6 +98,46 @@ func TestDamageInDeletedRecordsThatComeBackLeavesTheLogOnline(t *testing.T) {
 			kit.MustGet(l.AppendLeader(logtest.Batch("c"), 5, Client))
 			if l.EndOffset() != 3 {
 				t.Errorf("the log ends at %d, want 3", l.EndOffset())
+			}
+		})
+	}
+}
+
+// Without epochs, a replica cannot tell whose records it has. It would also save an empty
+// leader-epoch-checkpoint, and the next start would then fail at the damaged batch.
+func TestDeletedRecordsThatComeBackDamagedKeepTheirEpochs(t *testing.T) {
+	const inLength, inEpoch, inRecords = 8, 12, 66
+	for name, c := range map[string]struct {
+		segment int64
+		flip    []int64
+		want    []logfile.EpochStart
+	}{
+		"the first records":  {0, []int64{inRecords}, []logfile.EpochStart{{Epoch: 3, Start: 0}, {Epoch: 4, Start: 2}}},
+		"the last records":   {2, []int64{inRecords}, []logfile.EpochStart{{Epoch: 3, Start: 0}, {Epoch: 4, Start: 2}}},
+		"the first header":   {0, []int64{inLength}, []logfile.EpochStart{{Epoch: 4, Start: 2}}},
+		"the last epoch too": {2, []int64{inEpoch + 1, inRecords}, []logfile.EpochStart{{Epoch: 3, Start: 0}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			l := f.open()
+			for _, epoch := range []int32{3, 4} {
+				kit.MustGet(l.AppendLeader(logtest.Batch("a", "b"), epoch, Client))
+				kit.Must(t, l.Roll())
+			}
+			kit.Must(t, l.Flush(4))
+			l.SetHighWatermark(4)
+			kit.MustGet(l.DeleteRecordsBefore(4))
+			l.Maintenance().Abandon()
+			for _, position := range c.flip {
+				logtest.FlipByte(t, l.fs, logfile.SegmentPath(l.dir, c.segment, logfile.LogSuffix), position)
+			}
+			f.opts.RecoveryPoint = 4
+			for start := 1; start <= 2; start++ {
+				l = f.open()
+				if !slices.Equal(l.Epochs(), c.want) {
+					t.Errorf("after start %d the epochs are %v, want %v", start, l.Epochs(), c.want)
+				}
+				l.Maintenance().Abandon()
 			}
 		})
 	}
