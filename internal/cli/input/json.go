@@ -66,7 +66,10 @@ func ParseJSON(path, text string) (Object, error) {
 	var valid json.RawMessage
 	if err := json.Unmarshal([]byte(text), &valid); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			whole.at = max(0, min(len(text), int(syntax.Offset))-1)
+			// The offset lies behind the wrong character.
+			read := text[:min(len(text), int(syntax.Offset))]
+			_, size := utf8.DecodeLastRuneInString(read)
+			whole.at = len(read) - size
 		}
 		return Object{}, fmt.Errorf("The input string is not a valid JSON\n%w", whole.Errorf("%s", jsonMistake(text, whole.at, err)))
 	}
