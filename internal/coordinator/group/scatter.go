@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -124,16 +125,20 @@ func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done fun
 // broker has just lost are left out.
 func (s *Service) ListGroups(c Caller, req *kmsg.ListGroupsRequest, done func(*kmsg.ListGroupsResponse)) {
 	r := kmsg.NewPtrListGroupsResponse()
-	s.runtime.Broadcast(s.runtime.Partitions(), Event{Caller: c, Request: req}, func(reply kmsg.Response, err error) {
+	var listed []int32
+	event := func(int32) Event { return Event{Caller: c, Request: req} }
+	s.runtime.SubmitAll(s.runtime.Partitions(), event, func(partition int32, reply kmsg.Response, err error) {
 		if err == nil {
+			listed = append(listed, partition)
 			r.Groups = append(r.Groups, reply.(*kmsg.ListGroupsResponse).Groups...)
 		} else if e := coordinator.Code(err); e != kerr.NotCoordinator {
 			r.ErrorCode = e.Code
 		}
 	}, func() {
 		if r.ErrorCode != 0 {
-			r.Groups = nil
+			r.Groups, listed = nil, nil
 		}
+		wire.SetListedPartitions(req, r, s.partitions.Load(), listed)
 		done(r)
 	})
 }

@@ -60,6 +60,8 @@ type Follower struct {
 	groups  *pattern.Matcher // groups is nil if the mirror copies no groups.
 	imports *schemas.Importer
 
+	expected expectedGroups
+
 	// The other fields only save work, or remember what a round that skips a topic would have said.
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
 	settingsNotes  map[string]string
@@ -72,7 +74,7 @@ type Follower struct {
 func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[string]string) (*Follower, error) {
 	f := &Follower{
 		target: target, source: from, mirror: m,
-		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{},
+		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}, expected: expectedGroups{},
 	}
 	topics, err := pattern.ParseStored(m.Topics)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/base/turn"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
-	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
@@ -32,44 +31,17 @@ type copiedGroup struct {
 	at      time.Time
 }
 
-// readGroups returns the source's groups that the mirror copies, and whether all brokers have
-// listed theirs.
+// readGroups returns the source's groups that the mirror copies, and whether none is missing.
 func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListed bool) {
 	if r.groups == nil {
 		return nil, true
 	}
 	q := source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
-	groups, errs := groupsOf(ctx, r.atSource, r.view.Brokers, q)
+	groups, errs := r.expected.read(ctx, r.atSource, r.view.Brokers, q)
 	for _, err := range errs {
 		r.fail("%v", err)
 	}
 	return groups, len(errs) == 0
-}
-
-// groupsOf asks the brokers of either cluster side by side for their groups. The result is sorted.
-func groupsOf(ctx context.Context, client mirror.Client, brokers []int32, q source.GroupQuery) (groups []source.Group, errs []error) {
-	var mu sync.Mutex // mu guards the results, and the matcher.
-	matches := q.Matches
-	q.Matches = func(group string) bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return matches(group)
-	}
-	var asking sync.WaitGroup
-	for _, broker := range brokers {
-		asking.Go(func() {
-			found, err := source.Groups(ctx, client, broker, q)
-			mu.Lock()
-			defer mu.Unlock()
-			groups = append(groups, found...)
-			if err != nil {
-				errs = append(errs, err)
-			}
-		})
-	}
-	asking.Wait()
-	slices.SortFunc(groups, func(a, b source.Group) int { return cmp.Compare(a.Name, b.Name) })
-	return groups, errs
 }
 
 // usedHere returns those of the named groups that clients of this cluster use: they have members,

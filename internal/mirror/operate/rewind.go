@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
@@ -17,6 +17,8 @@ import (
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A reversed topic still has the offsets that its groups have committed here. A group that stayed
@@ -88,43 +90,46 @@ func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits off
 	}
 	active := make([][]string, len(brokers))
 	errs := make([]error, len(brokers)) // the result of each broker's last attempt
-	// A broker that had to be asked again may have lost a group to one that had already answered.
-	// So the pass is repeated until no broker needs a second attempt.
-	unsettled := request.Retry(ctx, failoverPatience, func() error {
-		var asking sync.WaitGroup
-		var wasRetried atomic.Bool
-		for i, broker := range brokers {
-			asking.Go(func() {
-				_ = request.Retry(ctx, failoverPatience, func() error {
-					var refusing []string
-					refusing, errs[i] = o.rewindAt(ctx, broker, limits, mirrorName)
-					active[i] = append(active[i], refusing...)
-					wasRetried.CompareAndSwap(false, request.IsTransient(errs[i]))
-					return errs[i]
-				})
+	var done source.Coverage
+	var asking sync.WaitGroup
+	for i, broker := range brokers {
+		// A group may move to a broker that has already answered. So each broker is asked again
+		// until the groups of all partitions are done.
+		asking.Go(func() {
+			hasAnswered := false
+			_ = request.Retry(ctx, failoverPatience, func() error {
+				if hasAnswered && done.Gap() == nil {
+					return nil
+				}
+				var refusing []string
+				refusing, errs[i] = o.rewindAt(ctx, broker, limits, mirrorName, &done)
+				active[i] = append(active[i], refusing...)
+				hasAnswered = errs[i] == nil
+				return cmp.Or(errs[i], done.Gap())
 			})
-		}
-		asking.Wait()
-		if wasRetried.Load() {
-			return request.Transient(errors.New("groups keep changing their coordinators"))
-		}
-		return nil
-	})
+		})
+	}
+	asking.Wait()
 	for _, name := range lists.Distinct(slices.Concat(active...)) {
 		o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.", name)
 	}
-	return cmp.Or(cmp.Or(errs...), unsettled)
+	return cmp.Or(cmp.Or(errs...), done.Gap())
 }
 
 // rewindAt lowers the offsets of one broker's groups. It returns those that refuse because they are
-// in use, and the first error.
-func (o *Operator) rewindAt(ctx context.Context, broker int32, limits offsetLimits, mirrorName string) (active []string, first error) {
+// in use, and the first error. Without an error, it adds the broker's listing to done.
+func (o *Operator) rewindAt(
+	ctx context.Context, broker int32, limits offsetLimits, mirrorName string, done *source.Coverage,
+) (active []string, first error) {
 	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
 	for _, limit := range limits {
 		q.TopicNames[limit.Partition.TopicID] = limit.Partition.Topic
 	}
-	groups, first := source.Groups(ctx, o.Client, broker, q)
-	for _, g := range groups {
+	listing, first := source.Groups(ctx, o.Client, broker, q)
+	if len(listing.Groups) > 0 {
+		first = o.maySee(ctx, broker, slices.Sorted(maps.Values(q.TopicNames)))
+	}
+	for _, g := range listing.Groups {
 		err := cmp.Or(g.Err, o.rewind(ctx, g, limits, mirrorName))
 		if errors.Is(err, admin.ErrGroupActive) {
 			active = append(active, g.Name)
@@ -132,7 +137,25 @@ func (o *Operator) rewindAt(ctx context.Context, broker int32, limits offsetLimi
 			first = fmt.Errorf("group %q: %w", g.Name, err)
 		}
 	}
+	if first == nil {
+		done.Add(listing)
+	}
 	return active, first
+}
+
+// maySee returns an error unless the user may describe the topics. A broker leaves out the offsets
+// of other topics, and reports no error.
+func (o *Operator) maySee(ctx context.Context, broker int32, topics []string) error {
+	resp, err := request.Metadata(ctx, o.Client(broker), topics...)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			return fmt.Errorf("you need Read on topic %s to check its offsets", *t.Topic)
+		}
+	}
+	return nil
 }
 
 func (o *Operator) rewind(ctx context.Context, g source.Group, limits offsetLimits, mirrorName string) error {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +22,8 @@ import (
 type movingGroup struct {
 	mu          sync.Mutex
 	coordinator int32
+	elected     time.Time // Until then, no broker lists the group.
+	hidesTopic  bool
 	offset      int64
 }
 
@@ -34,8 +37,15 @@ func (c *movingGroup) to(broker int32) kmsg.Requestor {
 		resp := req.ResponseKind()
 		switch resp := resp.(type) {
 		case *kmsg.ListGroupsResponse:
-			if broker == c.coordinator {
+			var listed []int32
+			if broker == c.coordinator && !time.Now().Before(c.elected) {
 				resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "billing"}}
+				listed = []int32{0}
+			}
+			wire.SetListedPartitions(req.(*kmsg.ListGroupsRequest), resp, 1, listed)
+		case *kmsg.MetadataResponse:
+			if c.hidesTopic {
+				resp.Topics = []kmsg.MetadataResponseTopic{{Topic: new("orders"), ErrorCode: kerr.TopicAuthorizationFailed.Code}}
 			}
 		case *kmsg.OffsetFetchResponse:
 			c.coordinator = 2
@@ -55,16 +65,25 @@ func (c *movingGroup) to(broker int32) kmsg.Requestor {
 	})
 }
 
+// rewindOrders moves all groups back to offset 5 of orders-0, in the time that a failover has.
+func rewindOrders(t *testing.T, to mirror.Client, brokers ...int32) error {
+	o := &Operator{Client: to, Out: io.Discard}
+	limits := offsetLimits{}
+	limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
+	ctx, cancel := context.WithTimeout(t.Context(), failoverPatience)
+	defer cancel()
+	return o.rewindGroups(ctx, brokers, limits, "dr")
+}
+
 func TestAGroupIsMovedBackWhileItChangesItsCoordinator(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := &movingGroup{coordinator: 1, offset: 9}
-		o := &Operator{Client: cluster.to, Out: io.Discard}
-		limits := offsetLimits{}
-		limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
-		if err := o.rewindGroups(t.Context(), []int32{1, 2}, limits, "dr"); err != nil || cluster.offset != 5 {
-			t.Errorf("the group is at %d instead of 5, and the error is %v", cluster.offset, err)
-		}
-	})
+	for _, election := range []time.Duration{0, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := &movingGroup{coordinator: 1, offset: 9, elected: time.Now().Add(election)}
+			if err := rewindOrders(t, cluster.to, 1, 2); err != nil || cluster.offset != 5 {
+				t.Errorf("election of %v: the group is at %d instead of 5, and the error is %v", election, cluster.offset, err)
+			}
+		})
+	}
 }
 
 // Broker 1 has just died, and broker 2 is still loading the group that it has taken over.
@@ -87,35 +106,41 @@ func TestADeadBrokerDoesNotHoldUpTheGroupsOfOthers(t *testing.T) {
 					return cluster.to(broker).Request(ctx, req)
 				})
 			}
-			o := &Operator{Client: to, Out: io.Discard}
-			limits := offsetLimits{}
-			limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
-			ctx, cancel := context.WithTimeout(t.Context(), failoverPatience)
-			defer cancel()
-			if err := o.rewindGroups(ctx, []int32{1, 2}, limits, "dr"); err == nil || cluster.offset != 5 {
+			if err := rewindOrders(t, to, 1, 2); err == nil || cluster.offset != 5 {
 				t.Errorf("silent: %t: the group is at %d instead of 5, and the error of broker 1 is %v", isSilent, cluster.offset, err)
 			}
 		})
 	}
 }
 
-// Every second attempt fails, so no pass shows that all groups were found.
-func TestGroupsThatNeverSettleAreAnError(t *testing.T) {
+func TestAGroupMovesWhileAnotherBrokerIsSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		attempts := 0
-		broker := request.Func(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-			attempts++
-			if attempts%2 == 1 {
-				return &kmsg.ListGroupsResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code}, nil
-			}
-			return req.ResponseKind(), nil
-		})
-		o := &Operator{Client: func(int32) kmsg.Requestor { return broker }, Out: io.Discard}
-		limits := offsetLimits{}
-		limits.set(&mirror.Topic{Name: "orders"}, 0, 5)
-		err := o.rewindGroups(t.Context(), []int32{1}, limits, "dr")
-		if err == nil || err.Error() != "groups keep changing their coordinators" {
-			t.Errorf("the error is %v after %d attempts", err, attempts)
+		cluster := &movingGroup{coordinator: 1, offset: 9}
+		to := func(broker int32) kmsg.Requestor {
+			return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+				if broker == 3 || ctx.Err() != nil {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				return cluster.to(broker).Request(ctx, req)
+			})
+		}
+		if err := rewindOrders(t, to, 1, 2, 3); err == nil || cluster.offset != 5 {
+			t.Errorf("the group is at %d instead of 5, and the error of broker 3 is %v", cluster.offset, err)
 		}
 	})
+}
+
+// The brokers leave such offsets out of their answers, and report no error.
+func TestOffsetsThatCannotBeSeenAreAnError(t *testing.T) {
+	for want, cluster := range map[string]*movingGroup{
+		"no broker has listed the groups in __consumer_offsets-0; that partition needs a leader": {coordinator: -1},
+		"you need Read on topic orders to check its offsets":                                     {coordinator: 2, hidesTopic: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			if err := rewindOrders(t, cluster.to, 1, 2); err == nil || err.Error() != want {
+				t.Errorf("the error is %v, want %s", err, want)
+			}
+		})
+	}
 }

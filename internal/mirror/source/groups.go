@@ -13,6 +13,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,34 +47,55 @@ type GroupQuery struct {
 	RequireStable bool
 }
 
+// Listing has the groups that one broker coordinates. A [Coverage] tells whether the listings of
+// several brokers lack any.
+type Listing struct {
+	Groups          []Group
+	partitions      []bool // see [wire.ListedPartitions]
+	tellsPartitions bool
+}
+
 // Groups returns the groups that one broker coordinates, with their offsets.
-func Groups(ctx context.Context, client mirror.Client, broker int32, q GroupQuery) ([]Group, error) {
-	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, client(broker))
+func Groups(ctx context.Context, client mirror.Client, broker int32, q GroupQuery) (l Listing, _ error) {
+	req := kmsg.NewPtrListGroupsRequest()
+	wire.AskForListedPartitions(req)
+	listed, err := req.RequestWith(ctx, client(broker))
 	if err == nil {
 		err = Refusal(listed.ErrorCode, nil, "Describe on the groups")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the groups of broker %d cannot be listed: %w", broker, err)
+		return l, fmt.Errorf("the groups of broker %d cannot be listed: %w", broker, err)
 	}
-	var consumers, shares []Group
+	var matching []Group
 	for _, g := range listed.Groups {
 		group := Group{Name: g.Group, IsShare: strings.EqualFold(g.GroupType, "share")}
 		group.HasMembers = g.GroupState != "" && g.GroupState != "Empty" && g.GroupState != "Dead"
-		switch {
-		case !q.Matches(g.Group):
-		case group.IsShare:
-			shares = append(shares, group)
-		default:
-			consumers = append(consumers, group)
+		if q.Matches(g.Group) {
+			matching = append(matching, group)
+		}
+	}
+	l.Groups = WithOffsets(ctx, client(broker), matching, q)
+	l.partitions, l.tellsPartitions = wire.ListedPartitions(listed)
+	return l, nil
+}
+
+// WithOffsets returns groups of any type with their offsets, in another order.
+func WithOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Group, q GroupQuery) []Group {
+	var consumers, shares []Group
+	for _, g := range groups {
+		if g.IsShare {
+			shares = append(shares, g)
+		} else {
+			consumers = append(consumers, g)
 		}
 	}
 	for some := range slices.Chunk(consumers, groupsAtOnce) {
-		FetchOffsets(ctx, client(broker), some, q)
+		FetchOffsets(ctx, coordinator, some, q)
 	}
 	for some := range slices.Chunk(shares, groupsAtOnce) {
-		FetchShareOffsets(ctx, client(broker), some)
+		FetchShareOffsets(ctx, coordinator, some)
 	}
-	return append(consumers, shares...), nil
+	return append(consumers, shares...)
 }
 
 // FetchOffsets fills in the offsets of groups other than share groups.
