@@ -91,7 +91,7 @@ func certificateOf(key crypto.Signer, entry keyEntry) (*certificate, error) {
 	case meant.parsed == nil:
 		return nil, needsNewKey(fmt.Sprintf("its certificate %q cannot be read: %v", meant.name, meant.err))
 	case meant.keyAlgorithm == oidRSAPSS:
-		return nil, needsNewKey("its certificate is for a key of the type RSASSA-PSS, which Go's TLS cannot use")
+		return nil, needsNewKey("its certificate is for a key of the type RSASSA-PSS, which gregor's TLS cannot use")
 	}
 	return nil, fmt.Errorf("it does not belong to the certificate %q", meant.name)
 }

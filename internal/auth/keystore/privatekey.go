@@ -165,11 +165,11 @@ func checkCurve(key *ecdsa.PrivateKey, parameters []byte) (crypto.Signer, error)
 	case "1.3.36.3.3.2.8.1.1.7", "1.3.36.3.3.2.8.1.1.11", "1.3.36.3.3.2.8.1.1.13":
 		name = "brainpool"
 	}
-	return nil, needsNewKey(fmt.Sprintf("it is on the curve %s, which Go's TLS cannot use", name))
+	return nil, needsNewKey(fmt.Sprintf("it is on the curve %s, which gregor's TLS cannot use", name))
 }
 
 func refuseKeyType(oid string) error {
-	return needsNewKey(fmt.Sprintf("it is of the type %s, which Go's TLS cannot use", keyTypeName(oid)))
+	return needsNewKey(fmt.Sprintf("it is of the type %s, which gregor's TLS cannot use", keyTypeName(oid)))
 }
 
 func keyTypeName(oid string) string {

@@ -2,6 +2,7 @@ package tls
 
 import (
 	"crypto/elliptic"
+	"crypto/mldsa"
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
@@ -168,6 +169,20 @@ func TestSignatureSchemesAreEnforced(t *testing.T) {
 		mustClient(t, schemes("client", "rsa_pss_rsae_sha384")))
 	if serverErr != nil || clientErr != nil {
 		t.Errorf("with the same list on both sides: server: %v, client: %v", serverErr, clientErr)
+	}
+}
+
+// crypto/tls accepts ML-DSA, which the lists of allowed and disabled algorithms do not cover.
+func TestAPeerWithAnUnknownTypeOfKeyIsRefused(t *testing.T) {
+	root := newAuthority(nil, "root")
+	own, peer := newIdentity(root, "own"), certify(root, "peer", kit.MustGet(mldsa.GenerateKey(mldsa.MLDSA44())))
+	settings := settingsOf(own, root, "ssl.client.auth", "required", "jdk.tls.disabledAlgorithms", "ML-DSA")
+	_, ofServer := visit(t, quietServer(t, settings), showing(peer))
+	_, ofClient := call(t, mustClient(t, settings), showing(peer), "localhost")
+	for side, err := range map[string]error{"server": ofServer, "client": ofClient} {
+		if err == nil || !strings.Contains(err.Error(), "a type of key that is not supported") {
+			t.Errorf("the error of the %s is %v", side, err)
+		}
 	}
 }
 

@@ -120,7 +120,16 @@ func (p *policy) lists(s scheme) bool {
 // unexported field, and only after the handshake. If that field is missing or unset, the check
 // fails closed: every scheme that the peer's key could use must be allowed.
 func (p *policy) checkPeerScheme(state *tls.ConnectionState) error {
-	if p.schemes == nil || len(state.PeerCertificates) == 0 {
+	if len(state.PeerCertificates) == 0 {
+		return nil
+	}
+	// crypto/tls also accepts keys for which there is no scheme here, such as ML-DSA. No list of
+	// algorithms would apply to them.
+	if peer := state.PeerCertificates[0]; len(disabled.Key(peer.PublicKey).Names) == 0 {
+		return refuse("its certificate has a type of key that is not supported; issue one with an RSA, EC or Ed25519 key",
+			"%s: %v", shortName(peer.RawSubject), peer.PublicKeyAlgorithm)
+	}
+	if p.schemes == nil {
 		return nil
 	}
 	var used tls.SignatureScheme
