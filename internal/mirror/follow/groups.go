@@ -87,5 +87,9 @@ func (e expectedGroups) read(ctx context.Context, client mirror.Client, brokers 
 
 // isGone reports whether the answer shows that a group has no offsets for the mirror's user.
 func isGone(g source.Group) bool {
-	return g.Err == nil && len(g.Offsets) == 0 || request.IsDenial(g.Err) || errors.Is(g.Err, kerr.GroupIDNotFound)
+	if g.Err == nil {
+		return len(g.Offsets) == 0
+	}
+	isTurnedOff := g.IsShare && errors.Is(g.Err, kerr.UnsupportedVersion)
+	return isTurnedOff || request.IsDenial(g.Err) || errors.Is(g.Err, kerr.GroupIDNotFound)
 }

@@ -37,7 +37,8 @@ func (s apacheSource) to(broker int32) kmsg.Requestor {
 			if broker != s.coordinator {
 				resp.ErrorCode = kerr.NotCoordinator.Code
 			} else if s.hasOffsets {
-				resp.Topics = []kmsg.OffsetFetchResponseTopic{{Topic: "orders", Partitions: make([]kmsg.OffsetFetchResponseTopicPartition, 1)}}
+				partitions := []kmsg.OffsetFetchResponseTopicPartition{{Offset: 9}}
+				resp.Topics = []kmsg.OffsetFetchResponseTopic{{Topic: "orders", Partitions: partitions}}
 			}
 		}
 		return resp, nil
@@ -67,5 +68,13 @@ func TestAGroupIsMissingUntilItsCoordinatorSaysThatItIsGone(t *testing.T) {
 		if got := fmt.Sprint(errs); got != c.want {
 			t.Errorf("%s: the errors are %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+// No broker tells the offsets of a share group once the source has turned share groups off.
+func TestAShareGroupIsGoneWithItsFeature(t *testing.T) {
+	refusal := source.Refusal(kerr.UnsupportedVersion.Code, nil, "")
+	if !isGone(source.Group{IsShare: true, Err: refusal}) || isGone(source.Group{Err: refusal}) {
+		t.Error("UNSUPPORTED_VERSION must end the search for a share group, and for no other group")
 	}
 }
