@@ -52,12 +52,14 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 			"dir", l.dir, "offset", last.offset, "epoch", l.epochs.forOffset(last.offset), "record_epoch", last.epoch)
 	}
 	found, err := l.epochsOf(list, l.next)
-	// If the file is usable, the records were deleted. Their damage should not take the log offline.
+	// If the file is usable, the records were deleted. Their damage takes the log offline only if
+	// no header tells an epoch, because a replica could then keep records that its leader lacks.
 	if isUsable && errors.Is(err, record.ErrOldMagic) {
 		return nil
 	}
 	if isUsable && record.IsBadBatch(err) {
-		if found = l.epochsOfHeaders(list); len(found) > 0 {
+		found = l.epochsOfHeaders(list)
+		if len(found) > 0 {
 			err = nil
 		}
 	}

@@ -142,3 +142,19 @@ func TestDeletedRecordsThatComeBackDamagedKeepTheirEpochs(t *testing.T) {
 		})
 	}
 }
+
+func TestALogWhoseEpochsAreLostWithItsHeadersStaysOffline(t *testing.T) {
+	f := newFixture(t)
+	l := f.open()
+	kit.MustGet(l.AppendLeader(logtest.Batch("a", "b"), 4, Client))
+	kit.Must(t, l.Roll())
+	kit.Must(t, l.Flush(2))
+	l.SetHighWatermark(2)
+	kit.MustGet(l.DeleteRecordsBefore(2))
+	l.Maintenance().Abandon()
+	const inLength = 8
+	logtest.FlipByte(t, l.fs, logfile.SegmentPath(l.dir, 0, logfile.LogSuffix), inLength)
+	f.opts.RecoveryPoint = 2
+	_, err := Open(f.opts)
+	logtest.ExpectError(t, err, ErrCorrupt)
+}
