@@ -105,7 +105,7 @@ scheduled.rebalance.max.delay.ms=0
 func startWorker(t *testing.T, c cluster) worker {
 	connect, err := reference.Fetch(t.Context(), reference.VersionConnect, "connect-runtime", "connect-mirror", "connect-file")
 	kit.Must(t, err)
-	debezium, err := reference.FetchLibraries(t.Context(), "Debezium", "io.debezium:debezium-connector-postgres:3.7.1.Final")
+	debezium, err := reference.FetchLibraries(t.Context(), "Debezium", "io.debezium:debezium-connector-postgres:3.8.0.Final")
 	kit.Must(t, err)
 	plugins := filepath.Dir(filepath.Dir(debezium.ClassPath()))
 	url, file := fmt.Sprint("http://127.0.0.1:", kit.FreePort(t)), filepath.Join(t.TempDir(), "worker.properties")

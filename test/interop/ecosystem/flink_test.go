@@ -13,8 +13,8 @@ import (
 // a broker is killed, and the job is twice killed and restored from its checkpoint.
 func TestFlinkCopiesEachRecordOnce(t *testing.T) {
 	kit.SoakOnly(t)
-	flink := compile(t, "FlinkCopy", logger, "org.apache.flink:flink-connector-kafka:5.0.0-2.2", "org.apache.flink:flink-clients:2.2.0",
-		"org.apache.flink:flink-streaming-java:2.2.0", "org.apache.flink:flink-connector-base:2.2.0")
+	flink := compile(t, "FlinkCopy", logger, "org.apache.flink:flink-connector-kafka:5.0.0-2.2", "org.apache.flink:flink-clients:2.2.1",
+		"org.apache.flink:flink-streaming-java:2.2.1", "org.apache.flink:flink-connector-base:2.2.1")
 	c := startCluster(t, "in", "INCREMENTING", "POOLING")
 	sinks := []*output{c.output("INCREMENTING"), c.output("POOLING")}
 	producer, checkpoints := c.client(), t.TempDir()

@@ -15,7 +15,7 @@ import (
 // batch from a timestamp on.
 func TestSparkReadsEachCommittedRecordOnce(t *testing.T) {
 	kit.SoakOnly(t)
-	spark := compile(t, "SparkCopy", "org.apache.spark:spark-sql_2.12:3.5.10", "org.apache.spark:spark-sql-kafka-0-10_2.12:3.5.10")
+	spark := compile(t, "SparkCopy", "org.apache.spark:spark-sql_2.13:4.3.0", "org.apache.spark:spark-sql-kafka-0-10_2.13:4.3.0")
 	t.Setenv("HEAP", "1g")
 	t.Setenv("SPARK_LOCAL_IP", "127.0.0.1")
 	t.Setenv("JDK_JAVA_OPTIONS", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED")

@@ -15,7 +15,7 @@ import (
 // to the dead letters. The other rolls their transactions back once.
 func TestSpringRetriesAndRollsBack(t *testing.T) {
 	kit.SoakOnly(t)
-	spring := compile(t, "SpringOrders", logger, "org.springframework.kafka:spring-kafka:4.2.0")
+	spring := compile(t, "SpringOrders", logger, "org.springframework.kafka:spring-kafka:4.2.1")
 	orders := numbers(0, 100)
 	failing := slices.DeleteFunc(slices.Clone(orders), func(order string) bool { return !strings.HasSuffix(order, "7") })
 	for _, protocol := range []string{"classic", "consumer"} {
