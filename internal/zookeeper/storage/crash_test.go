@@ -21,24 +21,24 @@ func powerOff(disk *vfstest.Mem, n int) (*vfs.Fault, func() int) {
 	var mu sync.Mutex
 	changes := 0
 	return &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {
-			if !op.Changes() {
-				return nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			changes++
-			switch {
-			case n < 0 || changes <= n:
-				return nil
-			case changes == n+1 && op == vfs.OpWrite:
-				return &vfs.ShortWrite{N: 37, Err: errPower}
-			}
-			return errPower
-		}}, func() int {
-			mu.Lock()
-			defer mu.Unlock()
-			return changes
+		if !op.Changes() {
+			return nil
 		}
+		mu.Lock()
+		defer mu.Unlock()
+		changes++
+		switch {
+		case n < 0 || changes <= n:
+			return nil
+		case changes == n+1 && op == vfs.OpWrite:
+			return &vfs.ShortWrite{N: 37, Err: errPower}
+		}
+		return errPower
+	}}, func() int {
+		mu.Lock()
+		defer mu.Unlock()
+		return changes
+	}
 }
 
 // scenario appends transactions, takes snapshots, purges old files and restarts, until the

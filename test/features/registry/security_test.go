@@ -95,7 +95,7 @@ func TestACLsDecideAndTheAuditLogRecords(t *testing.T) {
 		`"denial".*"User:ann".*"WRITE".*"type":"subject","name":"orders-value"`:                     1,
 		`"change","result":"success","principal":"User:ann".*"RegisterSchema".*"orders-value".*"2"`: 1,
 		`"change","result":"denied","principal":"User:ann".*"DeleteSubject"`:                        1,
-		`boolean|ann-secret|mistyped`: 0,
+		`boolean|ann-secret|mistyped`:                                                               0,
 	})
 }
 
