@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -82,7 +83,7 @@ func (ld *leader) cut() int64 {
 
 // prepareMirrored brings the log of a mirrored topic in line with the topic's state, before a role
 // begins. It returns why the log cannot take the records of the source, or nil.
-func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored) error {
+func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, mp *metadata.Partition, self int32) error {
 	if m == nil || l == nil {
 		return nil
 	}
@@ -97,10 +98,11 @@ func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored) error {
 	// follower cannot leave it to its leader to find the divergence.
 	//
 	// An empty log may have no epoch that tells whose offsets it has passed. These are its own only
-	// until every leader has been here.
+	// until every leader has been here, or if this replica was away at that time.
 	cut := m.Cuts[p.index]
 	epoch := lastEpoch(l)
-	if l.EndOffset() <= cut || epoch >= m.First || epoch < 0 && (m.Aligned || !m.Follows()) {
+	mayHaveMissed := l.StartOffset() == l.EndOffset() && canGiveUpOffsets(m, mp, self)
+	if l.EndOffset() <= cut || epoch >= m.First || epoch < 0 && (m.Aligned || !m.Follows()) && !mayHaveMissed {
 		return nil
 	}
 	reason := fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror)
@@ -116,6 +118,17 @@ func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored) error {
 		return fmt.Errorf("%w. Then restart the broker, or give the partition another leader", err)
 	}
 	return nil
+}
+
+// canGiveUpOffsets reports whether an empty replica may have been away during the reverse, and can
+// go back to the cut without harm. It has no record to lose, and if its offsets were right, the
+// leader or the source gives them back. Once the topic has stopped following, a replica that may be
+// elected keeps its offsets, because clients could otherwise get them a second time.
+func canGiveUpOffsets(m *metadata.Mirrored, mp *metadata.Partition, self int32) bool {
+	if len(mp.Replicas) == 1 || mp.InISR(self) {
+		return false
+	}
+	return m.Follows() || mp.Leader != metadata.NoLeader && !slices.Contains(mp.ELR, self)
 }
 
 // lastEpoch returns the leader epoch of the last record. For an empty log it returns the epoch at

@@ -114,6 +114,44 @@ func TestAFollowerSetsItsSecondHistoryAside(t *testing.T) {
 	}
 }
 
+// The log is empty, ends at offset 10, and has no epoch. If the replica has missed the reverse, it
+// would otherwise skip the source's records up to there, and could be elected as the most complete.
+func TestAnEmptyReplicaThatMayHaveMissedTheReverseGoesBackToTheCut(t *testing.T) {
+	const other = node + 1
+	for name, c := range map[string]struct {
+		state    metadata.MirrorState
+		leader   int32
+		isr, elr []int32
+		want     int64
+	}{
+		"outside the ISR":                    {metadata.MirrorFollowing, other, []int32{other}, nil, 3},
+		"before an election":                 {metadata.MirrorFollowing, metadata.NoLeader, nil, nil, 3},
+		"in the ISR":                         {metadata.MirrorFollowing, other, []int32{node, other}, nil, 10},
+		"open, and outside the ISR":          {metadata.MirrorOpen, other, []int32{other}, nil, 3},
+		"open, and eligible to lead":         {metadata.MirrorOpen, other, []int32{other}, []int32{node}, 10},
+		"open, and perhaps the last replica": {metadata.MirrorOpen, metadata.NoLeader, nil, nil, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newReversedTopic(t)
+			l := m.partition("t", 0).Log()
+			if err := l.TruncateFullyAndStartAt(10); err != nil {
+				t.Fatal(err)
+			}
+			m.state.State, m.state.Aligned = c.state, true
+			if c.state == metadata.MirrorOpen {
+				m.state.Stop, m.state.Open = 101, 102
+			}
+			p := place("t", 0, c.leader, node, other)
+			p.LeaderEpoch, p.PartitionEpoch = 103, 103
+			p.ISR, p.EligibleLeaderReplicas = c.isr, c.elr
+			m.publish(setting("t", config.MirrorKey, m.state.String()), p)
+			if l.EndOffset() != c.want {
+				t.Errorf("the log ends at %d, want %d", l.EndOffset(), c.want)
+			}
+		})
+	}
+}
+
 func TestAnEpochOfTheSourceEndsAtTheCut(t *testing.T) {
 	const sourceEpoch = 7
 	m := newReversedTopic(t)
