@@ -3,7 +3,6 @@ package replica
 import (
 	"fmt"
 	"math"
-	"slices"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -122,13 +121,13 @@ func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, mp *metada
 
 // canGiveUpOffsets reports whether an empty replica may have been away during the reverse, and can
 // go back to the cut without harm. It has no record to lose, and if its offsets were right, the
-// leader or the source gives them back. Once the topic has stopped following, a replica that may be
-// elected keeps its offsets, because clients could otherwise get them a second time.
+// leader or the source gives them back. Two kinds of replicas keep their offsets:
+//   - One that is not behind. An election relies on its log, and would count a shorter one as lost.
+//   - One that may be the last of an open topic. Clients could get its offsets a second time.
 func canGiveUpOffsets(m *metadata.Mirrored, mp *metadata.Partition, self int32) bool {
-	if len(mp.Replicas) == 1 || mp.InISR(self) {
-		return false
-	}
-	return m.Follows() || mp.Leader != metadata.NoLeader && !slices.Contains(mp.ELR, self)
+	d, _ := mp.Departure(self)
+	hasLeftBefore := d.HasEnd() && d.LeaderEpoch < m.First
+	return hasLeftBefore || d.Behind && (m.Follows() || mp.Leader != metadata.NoLeader)
 }
 
 // lastEpoch returns the leader epoch of the last record. For an empty log it returns the epoch at

@@ -118,18 +118,21 @@ func TestAFollowerSetsItsSecondHistoryAside(t *testing.T) {
 // would otherwise skip the source's records up to there, and could be elected as the most complete.
 func TestAnEmptyReplicaThatMayHaveMissedTheReverseGoesBackToTheCut(t *testing.T) {
 	const other = node + 1
+	behind := metadata.Departure{BrokerID: node, Behind: true, EndOffset: -1}
+	leftBefore := metadata.Departure{BrokerID: node, EndOffset: 10, LeaderEpoch: 99}
+	complete := metadata.Departure{BrokerID: node, EndOffset: 10, LeaderEpoch: 102}
 	for name, c := range map[string]struct {
-		state    metadata.MirrorState
-		leader   int32
-		isr, elr []int32
-		want     int64
+		state     metadata.MirrorState
+		leader    int32
+		departure metadata.Departure
+		want      int64
 	}{
-		"outside the ISR":                    {metadata.MirrorFollowing, other, []int32{other}, nil, 3},
-		"before an election":                 {metadata.MirrorFollowing, metadata.NoLeader, nil, nil, 3},
-		"in the ISR":                         {metadata.MirrorFollowing, other, []int32{node, other}, nil, 10},
-		"open, and outside the ISR":          {metadata.MirrorOpen, other, []int32{other}, nil, 3},
-		"open, and eligible to lead":         {metadata.MirrorOpen, other, []int32{other}, []int32{node}, 10},
-		"open, and perhaps the last replica": {metadata.MirrorOpen, metadata.NoLeader, nil, nil, 10},
+		"behind its leader":                  {metadata.MirrorFollowing, other, behind, 3},
+		"behind, before an election":         {metadata.MirrorFollowing, metadata.NoLeader, behind, 3},
+		"complete, before an election":       {metadata.MirrorFollowing, metadata.NoLeader, complete, 10},
+		"away since before the reverse":      {metadata.MirrorOpen, metadata.NoLeader, leftBefore, 3},
+		"open, and behind its leader":        {metadata.MirrorOpen, other, behind, 3},
+		"open, and perhaps the last replica": {metadata.MirrorOpen, metadata.NoLeader, behind, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newReversedTopic(t)
@@ -143,7 +146,7 @@ func TestAnEmptyReplicaThatMayHaveMissedTheReverseGoesBackToTheCut(t *testing.T)
 			}
 			p := place("t", 0, c.leader, node, other)
 			p.LeaderEpoch, p.PartitionEpoch = 103, 103
-			p.ISR, p.EligibleLeaderReplicas = c.isr, c.elr
+			p.ISR, p.Departures = []int32{other}, []metadata.Departure{c.departure}
 			m.publish(setting("t", config.MirrorKey, m.state.String()), p)
 			if l.EndOffset() != c.want {
 				t.Errorf("the log ends at %d, want %d", l.EndOffset(), c.want)

@@ -65,6 +65,8 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		281595156777,
 		// An empty replica had missed a reverse, and was elected with its former end offset.
 		346576351919,
+		// Empty replicas from the trash went back to the cut, and their logs counted as lost.
+		1056001736350,
 		// False alarms: the operator gave up after a long fault, or did not delete a topic as told.
 		505314820306, 505314820374,
 		// False alarms: the checks met an unfinished reverse, and files that ended in a gap.
