@@ -210,7 +210,9 @@ func (l *Log) FlushPending() {
 	f := &l.flush
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for f.err == nil && f.synced.Load() < f.pending {
+	// flushPending ends only when all pending appends are durable. A truncation may lower the
+	// synced offset afterwards and then fail, and nothing would raise that offset again.
+	for f.err == nil && f.flushing && f.synced.Load() < f.pending {
 		f.cond.Wait()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
+	"gregor/test/kit"
 )
 
 // gated sets flush.messages=1, and makes each fsync of a segment block until the test sends its
@@ -80,6 +81,31 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 		}
 		if len(told) != 3 || told[2] != 11 {
 			t.Fatal(told)
+		}
+	})
+}
+
+// A truncation first lowers the synced offset, and then fails on the full disk. No flush would ever
+// raise that offset again.
+func TestAFailedTruncationLeavesNoAppendPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.opts.Config.FlushMessages = 1
+		f.opts.Lowered = func(*Log) error { return syscall.ENOSPC }
+		l := f.open()
+		l.OnFlushed(func() {})
+		kit.MustGet(l.AppendLeader(logtest.Batch("x"), 0, Client))
+		synctest.Wait()
+		logtest.ExpectError(t, l.TruncateFullyAndStartAt(0), ErrNoSpace)
+		hasReturned := false
+		go func() {
+			l.FlushPending()
+			hasReturned = true
+		}()
+		synctest.Wait()
+		if !hasReturned {
+			t.Error("FlushPending waits for a record that was flushed")
+			l.Fail(syscall.EIO)
 		}
 	})
 }

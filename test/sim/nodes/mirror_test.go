@@ -67,6 +67,8 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		346576351919,
 		// Empty replicas from the trash went back to the cut, and their logs counted as lost.
 		1056001736350,
+		// After a failed truncation, a change of role waited for a flush for ever.
+		611929293156,
 		// False alarms: the operator gave up after a long fault, or did not delete a topic as told.
 		505314820306, 505314820374,
 		// False alarms: the checks met an unfinished reverse, and files that ended in a gap.
