@@ -54,13 +54,14 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 	found, err := l.epochsOf(list, l.next)
 	// If the file is usable, the records were deleted. Their damage takes the log offline only if
 	// no header tells an epoch, because a replica could then keep records that its leader lacks.
-	if isUsable && errors.Is(err, record.ErrOldMagic) {
-		return nil
-	}
-	if isUsable && record.IsBadBatch(err) {
+	// Records in an old format have no epoch to tell.
+	isOldFormat := errors.Is(err, record.ErrOldMagic)
+	if isUsable && (isOldFormat || record.IsBadBatch(err)) {
 		found = l.epochsOfHeaders(list)
 		if len(found) > 0 {
 			err = nil
+		} else if isOldFormat {
+			return nil
 		}
 	}
 	if err != nil {
@@ -91,8 +92,8 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 
 // epochsOfHeaders returns the epochs of deleted records, from the headers that can still be read.
 // The records precede the first entry of leader-epoch-checkpoint, so a higher epoch is damage. A
-// batch that is left out counts to the epoch before it. That errs on the safe side: a follower
-// truncates such records, and fetches them again.
+// batch that is left out counts to the epoch before it, or has none at the start of the log. That
+// errs on the safe side: a follower truncates such records, and fetches them again.
 func (l *Log) epochsOfHeaders(list []*segment) (found []logfile.EpochStart) {
 	highest := l.epochs.entries()[0].Epoch
 	for _, s := range list {

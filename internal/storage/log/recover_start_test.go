@@ -103,6 +103,25 @@ func TestDamageInDeletedRecordsThatComeBackLeavesTheLogOnline(t *testing.T) {
 	}
 }
 
+func TestDeletedRecordsThatComeBackAfterAnOldFormatKeepTheirEpochs(t *testing.T) {
+	f := newFixture(t)
+	l := f.open()
+	for _, epoch := range []int32{3, 4} {
+		kit.MustGet(l.AppendLeader(logtest.Batch("a"), epoch, Client))
+		kit.Must(t, l.Roll())
+	}
+	kit.Must(t, l.Flush(2))
+	l.SetHighWatermark(2)
+	kit.MustGet(l.DeleteRecordsBefore(2))
+	l.Maintenance().Abandon()
+	kit.Must(t, vfs.WriteFile(l.fs, logfile.SegmentPath(l.dir, 0, logfile.LogSuffix), oldMessage(), vfs.Synced))
+	f.opts.RecoveryPoint = 2
+	l = f.open()
+	if want := []logfile.EpochStart{{Epoch: 4, Start: 1}}; !slices.Equal(l.Epochs(), want) {
+		t.Errorf("the epochs are %v, want %v", l.Epochs(), want)
+	}
+}
+
 // Without epochs, a replica cannot tell whose records it has. It would also save an empty
 // leader-epoch-checkpoint, and the next start would then fail at the damaged batch.
 func TestDeletedRecordsThatComeBackDamagedKeepTheirEpochs(t *testing.T) {
