@@ -67,7 +67,7 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 	cfg = l.config.Load()
 	info := AppendInfo{FirstOffset: l.next, LogAppendTimeMs: -1}
 	// A truncation may have brought the producers of a mirror's source back.
-	l.producers.EnterEpoch(leaderEpoch, l.OpenEpoch())
+	l.producers.EnterEpoch(leaderEpoch, l.openEpoch())
 	if dup, found := l.findDuplicate(records, origin); found {
 		l.mu.Unlock()
 		return l.answerDuplicate(info, dup, cfg)

@@ -104,7 +104,7 @@ type Log struct {
 	damage     damageState
 	remote     remotePart
 	refill     refill
-	opening    opening
+	mirror     mirrorState
 	successors successorsFileState
 
 	recompressor record.Recompressor
@@ -350,7 +350,7 @@ func (l *Log) AssignEpoch(epoch int32, startOffset int64) error {
 		return err
 	}
 	l.epochs.assign(epoch, startOffset)
-	l.producers.EnterEpoch(epoch, l.OpenEpoch())
+	l.producers.EnterEpoch(epoch, l.openEpoch())
 	return nil
 }
 

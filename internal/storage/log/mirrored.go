@@ -21,28 +21,49 @@ import (
 // opened. Every replica must do that, and every replay too. A start replays before it has the
 // metadata, so the epoch is in a file, which is durable before any record of that epoch is written.
 
-// mirrorNote is the content of logfile.MirrorNoteFile.
-type mirrorNote struct {
-	Version   int   `json:"version"`
+// MirrorNote is what a log must remember of its topic's mirror, in logfile.MirrorNoteFile.
+type MirrorNote struct {
+	// OpenEpoch is the leader epoch from which the log has the records of this cluster's clients.
+	// It is 0 if the topic was never opened.
 	OpenEpoch int32 `json:"openEpoch"`
+	// ReversedEpoch is the first leader epoch after the latest reverse that the log has obeyed, or
+	// 0. The log only stores it. Its replica cannot otherwise tell whose offsets an empty log has
+	// passed.
+	ReversedEpoch int32 `json:"reversedEpoch,omitempty"`
+}
+
+// mirrorNoteFile is the content of logfile.MirrorNoteFile.
+type mirrorNoteFile struct {
+	Version int `json:"version"`
+	MirrorNote
 }
 
 const mirrorNoteVersion = 1
 
-// opening is the leader epoch from which a mirrored log has the records of this cluster's clients.
-type opening struct {
-	epoch atomic.Int32 // epoch is 0 for a log that was never opened.
-	saved int32        // saved is the epoch in the file. Log.mu guards it.
+// mirrorState has the fields of a MirrorNote, for readers without a lock. Log.mu guards changes.
+type mirrorState struct {
+	openEpoch, reversedEpoch atomic.Int32
+	saved                    MirrorNote // the content of the file
 }
 
-// OpenEpoch returns the epoch of SetOpenEpoch, or 0.
-func (l *Log) OpenEpoch() int32 { return l.opening.epoch.Load() }
+// raise raises each epoch to that of the note.
+func (s *mirrorState) raise(note MirrorNote) {
+	s.openEpoch.Store(max(s.openEpoch.Load(), note.OpenEpoch))
+	s.reversedEpoch.Store(max(s.reversedEpoch.Load(), note.ReversedEpoch))
+}
 
-// SetOpenEpoch makes the log forget its producers at the first batch with the given leader epoch or
-// a later one. It must be called before that batch is appended. If it fails, that append tries
-// again to save the epoch.
-func (l *Log) SetOpenEpoch(epoch int32) error {
-	if epoch <= l.OpenEpoch() {
+func (l *Log) openEpoch() int32 { return l.mirror.openEpoch.Load() }
+
+// MirrorNote returns the highest epochs that NoteMirror has been given.
+func (l *Log) MirrorNote() MirrorNote {
+	return MirrorNote{OpenEpoch: l.openEpoch(), ReversedEpoch: l.mirror.reversedEpoch.Load()}
+}
+
+// NoteMirror raises the epochs of the log's note, and makes them durable. If that fails, the next
+// call or the next append tries again. The open epoch must be noted before its first batch is
+// appended.
+func (l *Log) NoteMirror(note MirrorNote) error {
+	if note == (MirrorNote{}) {
 		return nil
 	}
 	l.mu.Lock()
@@ -50,25 +71,25 @@ func (l *Log) SetOpenEpoch(epoch int32) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	l.opening.epoch.Store(epoch)
-	return l.writeFailed(l.saveOpenEpoch())
+	l.mirror.raise(note)
+	return l.writeFailed(l.saveMirrorNote())
 }
 
-// saveOpenEpoch writes logfile.MirrorNoteFile, unless it is up to date. mu is held.
-func (l *Log) saveOpenEpoch() error {
-	epoch := l.OpenEpoch()
-	if l.opening.saved == epoch {
+// saveMirrorNote writes logfile.MirrorNoteFile, unless it is up to date. mu is held.
+func (l *Log) saveMirrorNote() error {
+	note := l.MirrorNote()
+	if l.mirror.saved == note {
 		return nil
 	}
-	err := jsonfile.Write(l.fs, filepath.Join(l.dir, logfile.MirrorNoteFile), mirrorNote{mirrorNoteVersion, epoch})
+	err := jsonfile.Write(l.fs, filepath.Join(l.dir, logfile.MirrorNoteFile), mirrorNoteFile{mirrorNoteVersion, note})
 	if err == nil {
-		l.opening.saved = epoch
+		l.mirror.saved = note
 	}
 	return err
 }
 
-// loadOpenEpoch reads logfile.MirrorNoteFile, if the log has one.
-func (l *Log) loadOpenEpoch(names []fs.DirEntry) error {
+// loadMirrorNote reads logfile.MirrorNoteFile, if the log has one.
+func (l *Log) loadMirrorNote(names []fs.DirEntry) error {
 	if !hasFile(names, logfile.MirrorNoteFile) {
 		return nil
 	}
@@ -77,27 +98,27 @@ func (l *Log) loadOpenEpoch(names []fs.DirEntry) error {
 	if err != nil {
 		return err
 	}
-	var note mirrorNote
-	if err := jsonfile.Decode(text, mirrorNoteVersion, &note); err != nil {
+	var content mirrorNoteFile
+	if err := jsonfile.Decode(text, mirrorNoteVersion, &content); err != nil {
 		l.slog.Warn("ignoring a damaged file of a mirrored log; it is written again from the metadata", "file", path, "error", err)
 		return nil
 	}
-	l.opening.epoch.Store(note.OpenEpoch)
-	l.opening.saved = note.OpenEpoch
+	l.mirror.raise(content.MirrorNote)
+	l.mirror.saved = content.MirrorNote
 	return nil
 }
 
 // enterEpochOf prepares the producer state for batches that are about to be written. They must not
 // cross the open epoch. mu is held.
 func (l *Log) enterEpochOf(records []byte) error {
-	l.producers.EnterEpoch(record.Batch(records).LeaderEpoch(), l.OpenEpoch())
-	return l.saveOpenEpoch()
+	l.producers.EnterEpoch(record.Batch(records).LeaderEpoch(), l.openEpoch())
+	return l.saveMirrorNote()
 }
 
 // crossesOpenEpoch reports whether the open epoch begins after the batch first, and at or before
 // the batch b.
 func (l *Log) crossesOpenEpoch(first, b record.Batch) bool {
-	open := l.OpenEpoch()
+	open := l.openEpoch()
 	return open > 0 && first.LeaderEpoch() < open && b.LeaderEpoch() >= open
 }
 
@@ -114,7 +135,7 @@ func (l *Log) noteRestored(ps *producer.Table, offset int64) {
 func (l *Log) stateReplayer(ps *producer.Table, s *segment) func(record.Batch, *record.Scanner, int64, int64) error {
 	replay := replayer(ps, s, ignoreAborted)
 	return func(b record.Batch, w *record.Scanner, pos, limit int64) error {
-		ps.EnterEpoch(b.LeaderEpoch(), l.OpenEpoch())
+		ps.EnterEpoch(b.LeaderEpoch(), l.openEpoch())
 		return replay(b, w, pos, limit)
 	}
 }

@@ -98,7 +98,7 @@ func TestALogForgetsTheSourcesProducersAtTheOpenEpoch(t *testing.T) {
 			t.Run(fmt.Sprint(role, ", then ", sequel), func(t *testing.T) {
 				f := newFixture(t)
 				l := f.open()
-				f.must(l.SetOpenEpoch(openedEpoch))
+				f.must(l.NoteMirror(MirrorNote{OpenEpoch: openedEpoch}))
 				fill(f, l)
 				l = follow(f, l)
 				f.expectFirstRecordAt(l, 1, 2) // This is a retry of the own producer.
@@ -112,7 +112,7 @@ func TestALogForgetsTheSourcesProducersAtTheOpenEpoch(t *testing.T) {
 func TestALogThatIsTruncatedBelowTheOpenEpochForgetsAgain(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.must(l.SetOpenEpoch(openedEpoch))
+	f.must(l.NoteMirror(MirrorNote{OpenEpoch: openedEpoch}))
 	f.appendFetched(l, slices.Concat(mirroredBatches(), ownBatch()))
 	f.must(l.TruncateTo(2))
 	f.expectFirstRecordAt(l, 2, 2)

@@ -419,7 +419,7 @@ func (r *recovery) follows(b record.Batch, pos int64) error {
 }
 
 func (r *recovery) apply(b record.Batch) error {
-	r.l.producers.EnterEpoch(b.LeaderEpoch(), r.l.OpenEpoch())
+	r.l.producers.EnterEpoch(b.LeaderEpoch(), r.l.openEpoch())
 	return r.l.producers.Replay(b, func(txn logfile.AbortedTxn) error {
 		r.txns = append(r.txns, txn)
 		return nil

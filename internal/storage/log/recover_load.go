@@ -48,7 +48,7 @@ func (l *Log) load() error {
 	if err := l.loadSuspects(names); err != nil {
 		return err
 	}
-	if err := l.loadOpenEpoch(names); err != nil {
+	if err := l.loadMirrorNote(names); err != nil {
 		return err
 	}
 	if err := l.loadTopicID(); err != nil {

@@ -49,8 +49,7 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	default:
 		f := &follower{p: p, leader: mp.Leader, epoch: mp.LeaderEpoch, cleanSince: mp.CleanSince(), staysOut: m.mustStayOut(p)}
 		p.resign(m, &role{follower: f, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
-		// If this fails, the replica follows as it is, and the next change of role tries again.
-		_ = p.prepareMirrored(p.log.Load(), m.mirroredOf(p.id), mp, m.o.NodeID)
+		_ = f.prepareMirrored(p.log.Load(), mp) // The fetcher tries again, and reports the error.
 		m.startFetching(f)
 	}
 	p.advanced()
@@ -74,7 +73,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	}
 	mirrored := m.mirroredOf(p.id)
 	start, end := l.StartOffset(), l.EndOffset()
-	obstacle := p.prepareMirrored(l, mirrored, mp, m.o.NodeID)
+	obstacle := obstacleOf(p.prepareMirrored(l, mirrored, mp))
 	setAside := end - max(start, l.EndOffset())
 	doubts, err := p.beginEpoch(l, mp, mirrored)
 	if err != nil {

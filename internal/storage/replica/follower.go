@@ -39,6 +39,9 @@ type follower struct {
 	// (ErrCopyLost). The follower then fetches all records that the leader has on disk, even those
 	// that were uploaded.
 	skipsNothing atomic.Bool
+	// unprepared is the metadata of this role, while the log has yet to obey the reverse of a
+	// mirror.
+	unprepared atomic.Pointer[metadata.Partition]
 }
 
 // errRoleEnded is returned by the methods of a follower once the replica has another role.
@@ -86,7 +89,7 @@ func (h heldRole) release() {
 func lacksEpochs(l *log.Log) bool { return l.LatestEpoch() < 0 && l.EndOffset() > l.HighWatermark() }
 
 // settle flushes the records that are hidden because they wait for their flush. It truncates a log
-// without leader epochs to the high watermark.
+// without leader epochs to the high watermark, and that of a reversed topic to the cut.
 func (f *follower) settle() error {
 	l, held, err := f.lockLog()
 	if err != nil {
@@ -95,6 +98,9 @@ func (f *follower) settle() error {
 	defer held.release()
 	if written := l.WrittenEnd(); written > l.EndOffset() {
 		err = l.Flush(written)
+	}
+	if mp := f.unprepared.Load(); err == nil && mp != nil {
+		err = f.prepareMirrored(l, mp)
 	}
 	if err == nil && lacksEpochs(l) {
 		err = l.TruncateAndKeep(l.HighWatermark(), "the log has no leader epochs to compare with the leader's")
@@ -109,7 +115,7 @@ func (f *follower) Position() (fetcher.Position, error) {
 		return fetcher.Position{}, err
 	}
 	defer held.release()
-	if lacksEpochs(l) {
+	if lacksEpochs(l) || f.unprepared.Load() != nil {
 		return fetcher.Position{}, fetcher.ErrMustWait
 	}
 	if f.log != l {

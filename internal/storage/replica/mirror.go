@@ -80,54 +80,21 @@ func (ld *leader) cut() int64 {
 	return l.HighWatermark()
 }
 
-// prepareMirrored brings the log of a mirrored topic in line with the topic's state, before a role
-// begins. It returns why the log cannot take the records of the source, or nil.
-func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, mp *metadata.Partition, self int32) error {
+// prepareMirrored brings the log of a mirrored topic in line with the topic's state, before the
+// role of mp begins. It returns why the log cannot take the records of the source, or nil.
+func (p *Partition) prepareMirrored(l *log.Log, m *metadata.Mirrored, mp *metadata.Partition) error {
 	if m == nil || l == nil {
 		return nil
 	}
-	_ = l.SetOpenEpoch(m.Open) // The first append of that epoch tries again, and fails if it must.
-	if int(p.index) >= len(m.Cuts) {
-		return nil
+	note := log.MirrorNote{OpenEpoch: m.Open}
+	hasObeyed, err := p.obeyReverse(l, m, mp)
+	// In an earlier epoch the leader may not know of the reverse, and can give the log its former
+	// offsets back.
+	if hasObeyed && mp.LeaderEpoch >= m.First {
+		note.ReversedEpoch = m.First
 	}
-	// The topic was reversed. Its own records from the cut on are a second history, which the other
-	// cluster lacks. Nothing is appended before they are gone, so the last record tells whether the
-	// log still has them. The epoch at the cut does not: a replica that was filled from a compacted
-	// log begins an epoch only at the first record that has survived. For the same reason a
-	// follower cannot leave it to its leader to find the divergence.
-	//
-	// An empty log may have no epoch that tells whose offsets it has passed. These are its own only
-	// until every leader has been here, or if this replica was away at that time.
-	cut := m.Cuts[p.index]
-	epoch := lastEpoch(l)
-	mayHaveMissed := l.StartOffset() == l.EndOffset() && canGiveUpOffsets(m, mp, self)
-	if l.EndOffset() <= cut || epoch >= m.First || epoch < 0 && (m.Aligned || !m.Follows()) && !mayHaveMissed {
-		return nil
-	}
-	reason := fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror)
-	switch {
-	case l.Copied() > cut || isRemote(l, cut):
-		return fmt.Errorf("its own records from offset %d on are in tiered storage, and cannot be set aside. "+
-			"Delete the topic here, and it is copied anew", cut)
-	case l.CompactedTo() > cut:
-		// Records of the second history may have replaced older ones, which would then be missing.
-		cut = 0
-	}
-	if err := l.TruncateAndKeepAll(cut, reason); err != nil {
-		return fmt.Errorf("%w. Then restart the broker, or give the partition another leader", err)
-	}
-	return nil
-}
-
-// canGiveUpOffsets reports whether an empty replica may have been away during the reverse, and can
-// go back to the cut without harm. It has no record to lose, and if its offsets were right, the
-// leader or the source gives them back. Two kinds of replicas keep their offsets:
-//   - One that is not behind. An election relies on its log, and would count a shorter one as lost.
-//   - One that may be the last of an open topic. Clients could get its offsets a second time.
-func canGiveUpOffsets(m *metadata.Mirrored, mp *metadata.Partition, self int32) bool {
-	d, _ := mp.Departure(self)
-	hasLeftBefore := d.HasEnd() && d.LeaderEpoch < m.First
-	return hasLeftBefore || d.Behind && (m.Follows() || mp.Leader != metadata.NoLeader)
+	_ = l.NoteMirror(note) // The next append tries again, and fails if it must.
+	return err
 }
 
 // lastEpoch returns the leader epoch of the last record. For an empty log it returns the epoch at

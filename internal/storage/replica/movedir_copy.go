@@ -10,6 +10,9 @@ import (
 // alignFuture makes the future log f a prefix of the replica's log l again, after l was truncated
 // or its start offset has moved. It compares leader epochs, as a follower does with its leader.
 func alignFuture(l, f *log.Log) error {
+	// Read the note first, and store it last. It may say that l has obeyed a reverse, which is true
+	// of f only after f has followed that truncation.
+	note := l.MirrorNote()
 	localStart := l.LocalStartOffset()
 	if localStart > f.EndOffset() || localStart < f.LocalStartOffset() || l.StartOffset() < f.StartOffset() {
 		if err := resetFuture(l, f); err != nil {
@@ -48,9 +51,11 @@ func alignFuture(l, f *log.Log) error {
 		}
 	}
 	if l.StartInDoubt() {
-		return f.DoubtStart()
+		if err := f.DoubtStart(); err != nil {
+			return err
+		}
 	}
-	return nil
+	return f.NoteMirror(note)
 }
 
 // resetFuture empties the future log f, and positions it at the first local record of the current
@@ -90,9 +95,6 @@ func copyOnce(l, f *log.Log) (int, error) {
 	// check. f would then end with stale records. Once new batches follow those records, no check
 	// can find them, because it compares only the last leader epoch.
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != from {
-		return 0, err
-	}
-	if err := f.SetOpenEpoch(l.OpenEpoch()); err != nil {
 		return 0, err
 	}
 	_, err = f.AppendFollower(b)

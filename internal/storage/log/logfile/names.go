@@ -57,7 +57,7 @@ const (
 	SuccessorsFile  = ".gregor_successors"      // records which segment followed each sealed segment
 	ScrubFile       = ".gregor_scrub"           // progress of the background check for damage
 	ProbeFile       = ".gregor_probe"           // is created briefly to test that a directory is writable
-	MirrorNoteFile  = "gregor-mirror.json"      // has the leader epoch in which a mirrored log was opened
+	MirrorNoteFile  = "gregor-mirror.json"      // has the leader epochs in which a mirrored log was reversed and opened
 	SetAsideFile    = "gregor-set-aside.json"   // says why a -stray directory was set aside
 	// TopicNameFile holds the full topic name if it had to be shortened in the name of a -future
 	// directory.
