@@ -217,6 +217,11 @@ func (o *Operator) followAgain(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	// Groups may still be beyond the cuts, and would skip the records that are copied there.
+	if unfinished := where(v.Topics, mustAlign); len(unfinished) > 0 {
+		return fmt.Errorf("the reverse of %s was interrupted. Repeat gregor mirror reverse, or open the topics with gregor mirror failover",
+			words.SomeNamed("topic", mirror.NamesOf(unfinished), namesShown))
+	}
 	stopped := where(v.Topics, isStopped)
 	for t, p := range mirror.Partitions(stopped) {
 		if p.Detail.LogEnd != p.Detail.Cut {

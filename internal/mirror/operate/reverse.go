@@ -206,6 +206,8 @@ func (o *Operator) turnAround(ctx context.Context, name string, forks []fork, to
 	})
 }
 
+func mustAlign(t *mirror.Topic) bool { return t.Detail.MustAlign }
+
 // align waits until the leaders of the topics have set their records aside, and moves the groups
 // back. It also finishes that for the topics of an interrupted reverse. theirs are the topics of
 // the other cluster.
@@ -219,7 +221,7 @@ func (o *Operator) align(ctx context.Context, name string, topics, theirs []mirr
 	if err != nil {
 		return err
 	}
-	reversed := where(v.Topics, func(t *mirror.Topic) bool { return t.Detail.MustAlign })
+	reversed := where(v.Topics, mustAlign)
 	setAside := int64(0)
 	for t, p := range mirror.Partitions(reversed) {
 		setAside += p.Detail.SetAside

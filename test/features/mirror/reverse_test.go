@@ -1,14 +1,21 @@
 package mirror
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/metadata"
+	"gregor/internal/mirror/operate"
+	"gregor/internal/protocol/request"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // failOverInTransaction fails over while the transaction at offset 1 is open, which the source then
@@ -90,4 +97,33 @@ func TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup(t *testing.T
 	source.await("trash list", "payments")
 	target.commit("audit", "orders", 2)
 	source.awaitOffset("audit", "orders", 2)
+}
+
+// The group is still beyond the cut, and would skip the records that are copied there.
+func TestAnInterruptedReverseCannotBeResumed(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.run("mirror failover dr --execute")
+	source.produce("orders", "lost")
+	source.commit("audit", "orders", 2)
+	ctx, interrupt := context.WithCancel(kit.Context(t))
+	defer interrupt()
+	brokers := connect.Through(source.client())
+	operator := operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
+		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			if _, listsGroups := req.(*kmsg.ListGroupsRequest); listsGroups {
+				interrupt()
+				return nil, context.Canceled
+			}
+			return brokers(broker).Request(ctx, req)
+		})
+	}}
+	if operator.Reverse(ctx, metadata.Mirror{Name: "dr", Source: target.addr}, true) == nil {
+		t.Fatal("the reverse was not interrupted")
+	}
+
+	source.fails("mirror resume dr", "the reverse of topic orders was interrupted. Repeat gregor mirror reverse")
+	source.fails("mirror promote dr --execute", "the reverse of topic orders was interrupted")
+	source.run("mirror reverse dr --execute --source " + target.addr)
+	source.awaitOffset("audit", "orders", 1)
 }
