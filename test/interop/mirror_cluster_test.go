@@ -3,6 +3,7 @@ package interop
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -63,4 +64,66 @@ func TestMirrorFollowsKafkasLeaders(t *testing.T) {
 	for partition, b := range f.awaitBounds(topic) {
 		f.compareBatches(source.Node(topics[topic].Partitions[int32(partition)].Leader).Addr, topic, int32(partition), b)
 	}
+}
+
+// Apache Kafka's brokers leave a group without a coordinator out of their listings, and report no
+// error. The mirror was paused, so it remembers no group.
+func TestMirrorWaitsForKafkasCoordinator(t *testing.T) {
+	kit.SoakOnly(t)
+	t.Parallel()
+	const topic, group, offsetsTopic = "waiting", "waiting-group", "__consumer_offsets"
+	// The clients of the test are no super users, so that a denial applies to them. The controllers
+	// must be, because they elect a leader before they have the ACLs.
+	source := kit.StartCluster(t, kit.ClusterOptions{Apache: true, Extra: []string{
+		withACLs[0], "allow.everyone.if.no.acl.found=true", "super.users=User:node",
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.mechanism.controller.protocol=PLAIN",
+		"listener.name.controller.sasl.enabled.mechanisms=PLAIN",
+		"listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
+			`username="node" password="node" user_node="node";`,
+		"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
+	}})
+	f := newFollowing(t, strings.Join(source.Addrs(), ","))
+	f.theirs = kadm.NewClient(kit.Client(t, "", kgo.SeedBrokers(source.Addrs()...)))
+	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), f.theirs, 3) })
+	createSafe(t, f.theirs, 1, topic)
+	createSafe(t, f.theirs, 1, "waiting-first")
+	kit.Produce(t, manualProducer(t, source.Addrs()[0]), numbered(topic, 0, 3)...)
+	f.create(topic)
+	offsetsPartitions := func() kadm.PartitionDetails {
+		return kit.MustGet(kadm.NewClient(kit.Client(t, source.Addrs()[0])).ListTopicsWithInternal(kit.Context(t)))[offsetsTopic].Partitions
+	}
+
+	t.Log("no broker answers for a group of the target, because the source has never had a group")
+	commitAt(t, f.ours, "waiting-here", kadm.Offset{Topic: topic, LeaderEpoch: -1})
+	f.must("promote", "--execute", "--topics", "waiting-first")
+	if len(offsetsPartitions()) > 0 {
+		t.Fatal("the mirror has made the source create " + offsetsTopic)
+	}
+
+	commitAt(t, f.theirs, group, kadm.Offset{Topic: topic, At: 1})
+	awaitCommit(t, f.ours, group, topic, 1)
+	f.must("pause")
+	commitAt(t, f.theirs, group, kadm.Offset{Topic: topic, At: 2})
+	coordinator := source.Node(offsetsPartitions()[0].Leader)
+	other := source.Node(offsetsPartitions()[0].Leader%3 + 1).Addr
+	kit.Must(t, coordinator.Stop())
+	awaitRefusal := func(want string) {
+		kit.Eventually(t, func() error {
+			r := f.try("promote", "--execute")
+			if r.Code == 0 {
+				t.Fatalf("the mirror was promoted without the last offset of its group:\n%s", r.Stdout)
+			}
+			if !strings.Contains(r.Stderr, want) {
+				return fmt.Errorf("the promotion fails with %q, want %q", r.Stderr, want)
+			}
+			return nil
+		})
+	}
+	awaitRefusal("no broker has listed the groups in __consumer_offsets-0")
+	changeACLs(t, other, "ANONYMOUS", "--add --deny-principal --operation Describe --topic "+offsetsTopic)
+	awaitRefusal("no broker of the source answers for groups waiting-group, waiting-here")
+
+	coordinator.Restart(t)
+	kit.Until(t, "the mirror is promoted", func() bool { return f.try("promote", "--execute").Code == 0 })
+	awaitCommit(t, f.ours, group, topic, 2)
 }

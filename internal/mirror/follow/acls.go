@@ -3,10 +3,10 @@ package follow
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"gregor/internal/base/lists"
-	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
@@ -127,27 +127,34 @@ func (r *round) copyGroupACLs(ctx context.Context, theirs *aclSet, groups []sour
 		return
 	}
 	changes := compareACLs(r.mirror.Name, r.target.Image().ACLs(), r.wantedGroupACLs(theirs, groups))
+	if r.target.HasACLs {
+		changes = r.ofUnusedGroups(ctx, changes)
+	}
+	if err := r.applyACLs(ctx, changes); err != nil {
+		r.fail("the ACLs of groups cannot be changed here: %v", err)
+	}
+}
+
+// ofUnusedGroups returns the changes for the groups that are known not to be used here. A group
+// without a coordinator must not hold up a revocation for the others.
+func (r *round) ofUnusedGroups(ctx context.Context, changes aclChanges) aclChanges {
 	changed := map[string]bool{}
 	for _, e := range slices.Concat(changes.missing, changes.stale) {
 		changed[e.ResourceName] = true
 	}
-	var err error
-	if r.target.HasACLs && len(changed) > 0 {
-		var used []string
-		used, err = r.usedHere(ctx, changed)
-		isUsed := func(e entry) bool { return slices.Contains(used, e.ResourceName) }
-		changes = aclChanges{slices.DeleteFunc(changes.missing, isUsed), slices.DeleteFunc(changes.stale, isUsed)}
-		if len(used) > 0 {
-			r.leaveOut("The ACLs of %s differ from the source's, and stay as they are, because clients use that name here",
-				words.Printable(words.SomeNamed("group", used, namesShown), 1000))
-		}
+	if len(changed) == 0 {
+		return changes
 	}
-	if err == nil {
-		err = r.applyACLs(ctx, changes)
+	used, unknown := r.usedHere(ctx, changed)
+	if len(used) > 0 {
+		r.leaveOut("The ACLs of %s differ from the source's, and stay as they are, because clients use that name here", namedGroups(used))
 	}
-	if err != nil {
-		r.fail("the ACLs of groups cannot be changed here: %v", err)
+	if len(unknown) > 0 {
+		waiting := slices.Sorted(maps.Keys(unknown))
+		r.fail("the ACLs of %s are not changed, because clients may use that name here: %v", namedGroups(waiting), unknown[waiting[0]])
 	}
+	stays := func(e entry) bool { return unknown[e.ResourceName] != nil || slices.Contains(used, e.ResourceName) }
+	return aclChanges{slices.DeleteFunc(changes.missing, stays), slices.DeleteFunc(changes.stale, stays)}
 }
 
 // wantedGroupACLs returns the source's ACLs for each group that the mirror copies or has copied.

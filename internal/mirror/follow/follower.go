@@ -59,8 +59,8 @@ type Follower struct {
 	topics  *pattern.Matcher
 	groups  *pattern.Matcher // groups is nil if the mirror copies no groups.
 	imports *schemas.Importer
-
-	expected expectedGroups
+	// atSource reaches the brokers of the source, with requestTimeout.
+	atSource mirror.Client
 
 	// The other fields only save work, or remember what a round that skips a topic would have said.
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
@@ -74,8 +74,9 @@ type Follower struct {
 func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[string]string) (*Follower, error) {
 	f := &Follower{
 		target: target, source: from, mirror: m,
-		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{}, expected: expectedGroups{},
+		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{},
 	}
+	f.atSource = func(broker int32) kmsg.Requestor { return request.WithTimeout(from.To(broker), requestTimeout) }
 	topics, err := pattern.ParseStored(m.Topics)
 	if err != nil {
 		return nil, err
@@ -90,10 +91,6 @@ func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[st
 	}
 	f.imports, err = schemas.New(client, target.Schemas)
 	return f, err
-}
-
-func (f *Follower) atSource(broker int32) kmsg.Requestor {
-	return request.WithTimeout(f.source.To(broker), requestTimeout)
 }
 
 // round is one run of Follower.Round.

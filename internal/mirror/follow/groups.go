@@ -3,23 +3,26 @@ package follow
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
 	"gregor/internal/base/words"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
-	"gregor/internal/protocol/request"
-
-	"github.com/twmb/franz-go/pkg/kerr"
+	"gregor/internal/protocol/ident"
 )
 
-// groupsOf asks the brokers of either cluster side by side for their groups. The result is sorted.
-// It is an error if the brokers' answers show that groups may be missing.
-func groupsOf(ctx context.Context, client mirror.Client, brokers []int32, q source.GroupQuery) (groups []source.Group, errs []error) {
+// census is what the brokers of either cluster have said about their groups.
+type census struct {
+	groups   []source.Group // sorted by name
+	coverage source.Coverage
+	// errs says why groups may be missing.
+	errs []error
+}
+
+// takeCensus asks the brokers side by side for their groups.
+func takeCensus(ctx context.Context, client mirror.Client, brokers []int32, q source.GroupQuery) *census {
+	c := &census{}
 	var mu sync.Mutex // mu guards the results, and the matcher.
 	matches := q.Matches
 	q.Matches = func(group string) bool {
@@ -27,7 +30,6 @@ func groupsOf(ctx context.Context, client mirror.Client, brokers []int32, q sour
 		defer mu.Unlock()
 		return matches(group)
 	}
-	var coverage source.Coverage
 	var asking sync.WaitGroup
 	for _, broker := range brokers {
 		asking.Go(func() {
@@ -35,61 +37,92 @@ func groupsOf(ctx context.Context, client mirror.Client, brokers []int32, q sour
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				errs = append(errs, err)
+				c.errs = append(c.errs, err)
 				return
 			}
-			groups = append(groups, found.Groups...)
-			coverage.Add(found)
+			c.groups = append(c.groups, found.Groups...)
+			c.coverage.Add(found)
 		})
 	}
 	asking.Wait()
-	if gap := coverage.Gap(); gap != nil && len(errs) == 0 {
-		errs = append(errs, gap)
+	if gap := c.coverage.Gap(); gap != nil && len(c.errs) == 0 {
+		c.errs = append(c.errs, gap)
 	}
-	slices.SortFunc(groups, func(a, b source.Group) int { return cmp.Compare(a.Name, b.Name) })
-	return groups, errs
+	slices.SortFunc(c.groups, func(a, b source.Group) int { return cmp.Compare(a.Name, b.Name) })
+	return c
 }
 
-// expectedGroups has the groups that the source has listed before, without their offsets.
-//
-// Apache Kafka's brokers leave a group out of their listings while its coordinator changes, and do
-// not tell. A promotion would then keep the group's older offsets. So a group that was listed once
-// counts as missing, until its coordinator says that it is gone.
-type expectedGroups map[string]source.Group
+// has reports whether a broker has listed the group.
+func (c *census) has(group string) bool {
+	_, found := slices.BinarySearchFunc(c.groups, group, func(g source.Group, name string) int { return cmp.Compare(g.Name, name) })
+	return found
+}
 
-// read is like groupsOf, but also returns an error if an expected group is missing.
-func (e expectedGroups) read(ctx context.Context, client mirror.Client, brokers []int32, q source.GroupQuery) ([]source.Group, []error) {
-	groups, errs := groupsOf(ctx, client, brokers, q)
-	missing := maps.Clone(e)
-	for _, g := range groups {
-		delete(missing, g.Name)
-		e[g.Name] = source.Group{Name: g.Name, IsShare: g.IsShare}
+// mayLack returns why a group may exist although no broker has listed it, or nil.
+func (c *census) mayLack(group string) error {
+	if c.coverage.Has(group) {
+		return nil
 	}
-	if len(errs) > 0 {
-		return groups, errs
-	}
-	// Only the coordinator gives a final answer. Asking all brokers takes fewer requests than
-	// finding the coordinator of each group.
-	for _, broker := range brokers {
-		for _, g := range source.WithOffsets(ctx, client(broker), slices.Collect(maps.Values(missing)), q) {
-			if isGone(g) {
-				delete(missing, g.Name)
-				delete(e, g.Name)
-			}
+	return cmp.Or(c.errs...)
+}
+
+// ownGroups returns the matching groups of this cluster.
+func (r *round) ownGroups(ctx context.Context, matches func(group string) bool) *census {
+	image := r.target.Image()
+	var brokers []int32
+	for b := range image.Brokers() {
+		if !b.Fenced {
+			brokers = append(brokers, b.ID)
 		}
 	}
-	if len(missing) == 0 {
-		return groups, nil
+	q := source.GroupQuery{Matches: matches, TopicNames: map[ident.UUID]string{}}
+	for t := range image.MirroredTopics() {
+		q.TopicNames[t.ID] = t.Name
 	}
-	names := words.Printable(words.SomeNamed("group", slices.Sorted(maps.Keys(missing)), namesShown), 1000)
-	return groups, []error{fmt.Errorf("no broker of the source has listed %s; a coordinator is missing or changing there", names)}
+	return takeCensus(ctx, r.target.to, brokers, q)
 }
 
-// isGone reports whether the answer shows that a group has no offsets for the mirror's user.
-func isGone(g source.Group) bool {
-	if g.Err == nil {
-		return len(g.Offsets) == 0
+// readGroups returns the source's groups that the mirror copies, and whether none is missing.
+func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListed bool) {
+	if r.groups == nil {
+		return nil, true
 	}
-	isTurnedOff := g.IsShare && errors.Is(g.Err, kerr.UnsupportedVersion)
-	return isTurnedOff || request.IsDenial(g.Err) || errors.Is(g.Err, kerr.GroupIDNotFound)
+	q := source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
+	listed := takeCensus(ctx, r.atSource, r.view.Brokers, q)
+	for _, err := range listed.errs {
+		r.fail("%v", err)
+	}
+	if len(listed.errs) > 0 || !listed.coverage.IsUnknown() {
+		return listed.groups, len(listed.errs) == 0
+	}
+	unlisted, areAll := r.readUnlisted(ctx, listed, q)
+	return append(listed.groups, unlisted...), areAll
+}
+
+// usedHere tells for the named groups whether clients of this cluster use them: they have members,
+// an offset that no mirror can have committed, or have refused the mirror's commit in this round.
+// unknown has the groups for which no coordinator has answered, with the cause.
+func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []string, unknown map[string]error) {
+	own := r.ownGroups(ctx, func(name string) bool { return names[name] })
+	unknown = map[string]error{}
+	for name := range names {
+		if err := own.mayLack(name); err != nil {
+			unknown[name] = err
+		}
+	}
+	image := r.target.Image()
+	isOwn := func(c source.Commit) bool { return !image.Mirrored(c.Topic).IsClosed() }
+	for _, g := range own.groups {
+		if g.HasMembers || r.refusing[g.Name] || slices.ContainsFunc(g.Offsets, isOwn) {
+			used = append(used, g.Name)
+		} else if g.Err != nil {
+			unknown[g.Name] = g.Err
+		}
+	}
+	return used, unknown
+}
+
+// namedGroups names some groups in a message.
+func namedGroups(names []string) string {
+	return words.Printable(words.SomeNamed("group", names, namesShown), 1000)
 }

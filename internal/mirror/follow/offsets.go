@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/turn"
 	"gregor/internal/base/words"
+	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
@@ -31,52 +32,19 @@ type copiedGroup struct {
 	at      time.Time
 }
 
-// readGroups returns the source's groups that the mirror copies, and whether none is missing.
-func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListed bool) {
-	if r.groups == nil {
-		return nil, true
+func (r *round) followingNames() map[string]bool {
+	follows := map[string]bool{}
+	for _, t := range r.following {
+		follows[t.Name] = true
 	}
-	q := source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
-	groups, errs := r.expected.read(ctx, r.atSource, r.view.Brokers, q)
-	for _, err := range errs {
-		r.fail("%v", err)
-	}
-	return groups, len(errs) == 0
-}
-
-// usedHere returns those of the named groups that clients of this cluster use: they have members,
-// an offset that no mirror can have committed, or have refused the mirror's commit in this round.
-func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []string, _ error) {
-	image := r.target.Image()
-	var brokers []int32
-	for b := range image.Brokers() {
-		if !b.Fenced {
-			brokers = append(brokers, b.ID)
-		}
-	}
-	q := source.GroupQuery{Matches: func(name string) bool { return names[name] }, TopicNames: map[ident.UUID]string{}}
-	for t := range image.MirroredTopics() {
-		q.TopicNames[t.ID] = t.Name
-	}
-	groups, errs := groupsOf(ctx, r.target.to, brokers, q)
-	isOwn := func(c source.Commit) bool { return !image.Mirrored(c.Topic).IsClosed() }
-	for _, g := range groups {
-		errs = append(errs, g.Err)
-		if g.HasMembers || r.refusing[g.Name] || slices.ContainsFunc(g.Offsets, isOwn) {
-			used = append(used, g.Name)
-		}
-	}
-	return used, cmp.Or(errs...)
+	return follows
 }
 
 // copyOffsets commits the offsets of the groups here, and reports whether it has copied all that it
 // may.
 func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone bool) {
 	image := r.target.Image()
-	follows := map[string]bool{}
-	for _, t := range r.following {
-		follows[t.Name] = true
-	}
+	follows := r.followingNames()
 	for i := range groups {
 		groups[i].Offsets = slices.DeleteFunc(groups[i].Offsets, func(c source.Commit) bool {
 			return !follows[c.Topic] || image.Partition(c.Topic, c.Partition) == nil
@@ -161,6 +129,10 @@ func (r *round) copyGroup(
 	if len(offsets) == 0 || !r.isComplete && slices.Equal(offsets, last.offsets) && time.Since(last.at) < commitAgainAfter {
 		return last, missing
 	}
+	// Each such group would take a whole timeout, while other offsets and the ACLs wait.
+	if !r.isComplete && lacksCoordinator(image, g.Name) {
+		return copiedGroup{}, errors.New("its partition of " + ident.OffsetsTopic + " has no leader here")
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	client := admin.Client(r.target.Client)
@@ -176,15 +148,21 @@ func (r *round) copyGroup(
 	return copiedGroup{offsets, time.Now()}, missing
 }
 
+// lacksCoordinator reports whether the partition that stores a group has no leader.
+func lacksCoordinator(image *metadata.Image, group string) bool {
+	t := image.Topic(ident.OffsetsTopic)
+	return t != nil && t.Partitions[coordinator.PartitionOf(group, int32(len(t.Partitions)))].Leader == metadata.NoLeader
+}
+
 // advanceShareGroup raises the start offsets of a share group. It never lowers one, because nothing
 // tells a copied start offset from the progress that consumers have made here.
 func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name string, offsets []admin.GroupOffset) error {
-	coordinator, err := client.Coordinator(ctx, name)
+	broker, err := client.Coordinator(ctx, name)
 	if err != nil {
 		return err
 	}
 	own := []source.Group{{Name: name}}
-	source.FetchShareOffsets(ctx, r.target.to(coordinator), own)
+	source.FetchShareOffsets(ctx, r.target.to(broker), own)
 	if own[0].Err != nil {
 		return own[0].Err
 	}

@@ -97,15 +97,23 @@ func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits off
 		// until the groups of all partitions are done.
 		asking.Go(func() {
 			hasAnswered := false
+			// A broker skips only what it has done itself. Another one that has listed the same
+			// partition may be a former coordinator, with older offsets.
+			var doneHere source.Coverage
+			isLeft := func(group string) bool { return !doneHere.Has(group) }
 			_ = request.Retry(ctx, failoverPatience, func() error {
 				if hasAnswered && done.Gap() == nil {
 					return nil
 				}
-				var refusing []string
-				refusing, errs[i] = o.rewindAt(ctx, broker, limits, mirrorName, &done)
+				listing, refusing, err := o.rewindAt(ctx, broker, isLeft, limits, mirrorName)
 				active[i] = append(active[i], refusing...)
-				hasAnswered = errs[i] == nil
-				return cmp.Or(errs[i], done.Gap())
+				errs[i] = err
+				hasAnswered = err == nil
+				if hasAnswered {
+					doneHere.Add(listing)
+					done.Add(listing)
+				}
+				return cmp.Or(err, done.Gap())
 			})
 		})
 	}
@@ -116,16 +124,16 @@ func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits off
 	return cmp.Or(cmp.Or(errs...), done.Gap())
 }
 
-// rewindAt lowers the offsets of one broker's groups. It returns those that refuse because they are
-// in use, and the first error. Without an error, it adds the broker's listing to done.
+// rewindAt lowers the offsets of one broker's matching groups. It returns the broker's listing, the
+// groups that refuse because they are in use, and the first error.
 func (o *Operator) rewindAt(
-	ctx context.Context, broker int32, limits offsetLimits, mirrorName string, done *source.Coverage,
-) (active []string, first error) {
-	q := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: map[ident.UUID]string{}}
+	ctx context.Context, broker int32, matches func(group string) bool, limits offsetLimits, mirrorName string,
+) (listing source.Listing, active []string, first error) {
+	q := source.GroupQuery{Matches: matches, TopicNames: map[ident.UUID]string{}}
 	for _, limit := range limits {
 		q.TopicNames[limit.Partition.TopicID] = limit.Partition.Topic
 	}
-	listing, first := source.Groups(ctx, o.Client, broker, q)
+	listing, first = source.Groups(ctx, o.Client, broker, q)
 	if len(listing.Groups) > 0 {
 		first = o.maySee(ctx, broker, slices.Sorted(maps.Values(q.TopicNames)))
 	}
@@ -137,10 +145,7 @@ func (o *Operator) rewindAt(
 			first = fmt.Errorf("group %q: %w", g.Name, err)
 		}
 	}
-	if first == nil {
-		done.Add(listing)
-	}
-	return active, first
+	return listing, active, first
 }
 
 // maySee returns an error unless the user may describe the topics. A broker leaves out the offsets

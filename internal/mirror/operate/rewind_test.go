@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/coordinator"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
 	"gregor/internal/protocol/wire"
@@ -143,4 +144,27 @@ func TestOffsetsThatCannotBeSeenAreAnError(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Broker 2 has the groups of one partition, and waits for those of the other.
+func TestABrokerThatWaitsForOthersReadsItsGroupsOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := &movingGroup{coordinator: 2, offset: 9}
+		reads := 0
+		to := func(broker int32) kmsg.Requestor {
+			return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+				resp, err := cluster.to(broker).Request(ctx, req)
+				switch resp := resp.(type) {
+				case *kmsg.ListGroupsResponse:
+					wire.SetListedPartitions(req.(*kmsg.ListGroupsRequest), resp, 2, []int32{coordinator.PartitionOf("billing", 2)})
+				case *kmsg.OffsetFetchResponse:
+					reads++
+				}
+				return resp, err
+			})
+		}
+		if err := rewindOrders(t, to, 2); err == nil || cluster.offset != 5 || reads != 1 {
+			t.Errorf("the group is at %d after %d reads, with the error %v; want 5, one read, and a gap", cluster.offset, reads, err)
+		}
+	})
 }

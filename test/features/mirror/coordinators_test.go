@@ -1,9 +1,12 @@
 package mirror
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"gregor/internal/coordinator"
 	"gregor/test/kit"
 )
 
@@ -30,4 +33,46 @@ func TestAPromotionWaitsForAGroupWithoutACoordinator(t *testing.T) {
 	nodes.Node(coordinator).Restart(t)
 	target.await("mirror promote dr --execute", "Start the producers and consumers on this cluster")
 	target.awaitOffset("billing", "orders", 2)
+}
+
+// groupIn returns the name of a group that is stored in a partition of __consumer_offsets.
+func groupIn(partition, partitions int32) string {
+	for n := 0; ; n++ {
+		if name := fmt.Sprint("group", n); coordinator.PartitionOf(name, partitions) == partition {
+			return name
+		}
+	}
+}
+
+// Without its coordinator, nobody knows whether clients of the target use a group.
+func TestAGroupWithoutACoordinatorHoldsUpOnlyItsOwnACLs(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	nodes := kit.StartCluster(t, kit.ClusterOptions{Extra: append(slices.Clone(quick),
+		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")})
+	target := of(t, nodes.Nodes...)
+	source.run("topics --create --topic orders")
+	target.follow(source)
+	source.commit("billing", "orders", 0)
+	target.awaitOffset("billing", "orders", 0)
+	groupOf := map[int32]string{} // by coordinator
+	for index, p := range kit.MustGet(target.admin().ListTopicsWithInternal(kit.Context(t)))["__consumer_offsets"].Partitions {
+		groupOf[p.Leader] = groupIn(index, 3)
+	}
+	served, orphaned := groupOf[1], groupOf[3]
+	permissions := fmt.Sprintf("--operation Read --group %s --group %s", served, orphaned)
+	source.grant(permissions)
+	target.await("acls --list", served, orphaned)
+	awaitRevoked := func(group string) {
+		kit.Until(t, "the ACL of "+group+" is revoked", func() bool { return !strings.Contains(target.run("acls --list"), group) })
+	}
+
+	kit.Must(t, nodes.Node(3).Stop())
+	source.run("acls --remove --force --allow-principal User:alice " + permissions)
+	awaitRevoked(served)
+	target.await("mirror status", "the ACLs of group "+orphaned+" are not changed")
+	target.run("acls --list", orphaned)
+	nodes.Node(3).Restart(t)
+	awaitRevoked(orphaned)
 }
