@@ -66,7 +66,7 @@ func ParseJSON(path, text string) (Object, error) {
 	var valid json.RawMessage
 	if err := json.Unmarshal([]byte(text), &valid); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			// The offset lies behind the wrong character.
+			// The offset lies just after the invalid character.
 			read := text[:min(len(text), int(syntax.Offset))]
 			_, size := utf8.DecodeLastRuneInString(read)
 			whole.at = len(read) - size
