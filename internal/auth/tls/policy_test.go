@@ -175,13 +175,18 @@ func TestSignatureSchemesAreEnforced(t *testing.T) {
 // crypto/tls accepts ML-DSA, which the lists of allowed and disabled algorithms do not cover.
 func TestAPeerWithAnUnknownTypeOfKeyIsRefused(t *testing.T) {
 	root := newAuthority(nil, "root")
-	own, peer := newIdentity(root, "own"), certify(root, "peer", kit.MustGet(mldsa.GenerateKey(mldsa.MLDSA44())))
-	settings := settingsOf(own, root, "ssl.client.auth", "required", "jdk.tls.disabledAlgorithms", "ML-DSA")
-	_, ofServer := visit(t, quietServer(t, settings), showing(peer))
-	_, ofClient := call(t, mustClient(t, settings), showing(peer), "localhost")
-	for side, err := range map[string]error{"server": ofServer, "client": ofClient} {
-		if err == nil || !strings.Contains(err.Error(), "a type of key that is not supported") {
-			t.Errorf("the error of the %s is %v", side, err)
+	key := kit.MustGet(mldsa.GenerateKey(mldsa.MLDSA44()))
+	settings := settingsOf(newIdentity(root, "own"), root, "ssl.client.auth", "required", "jdk.tls.disabledAlgorithms", "ML-DSA")
+	for whose, peer := range map[string]*tls.Config{
+		"its own":        showing(certify(root, "peer", key)),
+		"an authority's": showing(newIdentity(certify(root, "middle", key, asAuthority), "peer")),
+	} {
+		_, ofServer := visit(t, quietServer(t, settings), peer)
+		_, ofClient := call(t, mustClient(t, settings), peer, "localhost")
+		for side, err := range map[string]error{"server": ofServer, "client": ofClient} {
+			if err == nil || !strings.Contains(err.Error(), "a type of key that is not supported") {
+				t.Errorf("%s key: the error of the %s is %v", whose, side, err)
+			}
 		}
 	}
 }

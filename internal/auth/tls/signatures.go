@@ -123,14 +123,8 @@ func (p *policy) checkPeerScheme(state *tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
 		return nil
 	}
-	// crypto/tls also accepts keys for which there is no scheme here, such as ML-DSA. No list of
-	// algorithms would apply to them.
-	if peer := state.PeerCertificates[0]; len(disabled.Key(peer.PublicKey).Names) == 0 {
-		return refuse("its certificate has a type of key that is not supported; issue one with an RSA, EC or Ed25519 key",
-			"%s: %v", shortName(peer.RawSubject), peer.PublicKeyAlgorithm)
-	}
-	if p.schemes == nil {
-		return nil
+	if err := checkKeyType(state.PeerCertificates[0]); err != nil || p.schemes == nil {
+		return err
 	}
 	var used tls.SignatureScheme
 	if field := reflect.ValueOf(state).Elem().FieldByName("testingOnlyPeerSignatureAlgorithm"); field.IsValid() && field.CanUint() {
@@ -144,4 +138,14 @@ func (p *policy) checkPeerScheme(state *tls.ConnectionState) error {
 		}
 	}
 	return nil
+}
+
+// checkKeyType refuses a key that Go accepts, but for which there is no scheme here, such as
+// ML-DSA. No list of algorithms would apply to it.
+func checkKeyType(c *x509.Certificate) error {
+	if len(disabled.Key(c.PublicKey).Names) > 0 {
+		return nil
+	}
+	return refuse("its certificate or that of an authority has a type of key that is not supported; use RSA, EC or Ed25519",
+		"%s: %v", shortName(c.RawSubject), c.PublicKeyAlgorithm)
 }

@@ -181,6 +181,11 @@ func (v *verifier) accept(chain []*x509.Certificate, keyUsage x509.KeyUsage) err
 	if err := checkRSASize(chain[0]); err != nil {
 		return err
 	}
+	for _, authority := range chain[1:] {
+		if err := checkKeyType(authority); err != nil {
+			return err
+		}
+	}
 	// Skip the usage check if the leaf itself is in the trust store, because it is then trusted for
 	// every usage.
 	if len(chain) > 1 {
