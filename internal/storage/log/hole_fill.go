@@ -218,7 +218,7 @@ func (l *Log) beginPatch(from, first int64) error {
 		return err
 	}
 	patch.producers = *ps
-	patch.mirror.raise(MirrorNote{OpenEpoch: l.openEpoch()})
+	patch.mirror.note.Store(&MirrorNote{OpenEpoch: l.openEpoch()})
 	l.refill.patch = patch
 	return nil
 }

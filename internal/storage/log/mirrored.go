@@ -30,6 +30,9 @@ type MirrorNote struct {
 	// 0. The log only stores it. Its replica cannot otherwise tell whose offsets an empty log has
 	// passed.
 	ReversedEpoch int32 `json:"reversedEpoch,omitempty"`
+	// EmptiedEpoch is the same for the latest reverse for which the log has begun to set all its
+	// records aside. While it is above ReversedEpoch, that work is not finished.
+	EmptiedEpoch int32 `json:"emptiedEpoch,omitempty"`
 }
 
 // mirrorNoteFile is the content of logfile.MirrorNoteFile.
@@ -40,24 +43,21 @@ type mirrorNoteFile struct {
 
 const mirrorNoteVersion = 1
 
-// mirrorState has the fields of a MirrorNote, for readers without a lock. Log.mu guards changes.
+// mirrorState is the note of a log. Log.mu guards changes; readers need no lock.
 type mirrorState struct {
-	openEpoch, reversedEpoch atomic.Int32
-	saved                    MirrorNote // the content of the file
+	note  atomic.Pointer[MirrorNote] // nil unless the topic is or was mirrored
+	saved MirrorNote                 // the content of the file
 }
-
-// raise raises each epoch to that of the note.
-func (s *mirrorState) raise(note MirrorNote) {
-	s.openEpoch.Store(max(s.openEpoch.Load(), note.OpenEpoch))
-	s.reversedEpoch.Store(max(s.reversedEpoch.Load(), note.ReversedEpoch))
-}
-
-func (l *Log) openEpoch() int32 { return l.mirror.openEpoch.Load() }
 
 // MirrorNote returns the highest epochs that NoteMirror has been given.
 func (l *Log) MirrorNote() MirrorNote {
-	return MirrorNote{OpenEpoch: l.openEpoch(), ReversedEpoch: l.mirror.reversedEpoch.Load()}
+	if note := l.mirror.note.Load(); note != nil {
+		return *note
+	}
+	return MirrorNote{}
 }
+
+func (l *Log) openEpoch() int32 { return l.MirrorNote().OpenEpoch }
 
 // NoteMirror raises the epochs of the log's note, and makes them durable. If that fails, the next
 // call or the next append tries again. The open epoch must be noted before its first batch is
@@ -71,7 +71,12 @@ func (l *Log) NoteMirror(note MirrorNote) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	l.mirror.raise(note)
+	old := l.MirrorNote()
+	l.mirror.note.Store(&MirrorNote{
+		OpenEpoch:     max(old.OpenEpoch, note.OpenEpoch),
+		ReversedEpoch: max(old.ReversedEpoch, note.ReversedEpoch),
+		EmptiedEpoch:  max(old.EmptiedEpoch, note.EmptiedEpoch),
+	})
 	return l.writeFailed(l.saveMirrorNote())
 }
 
@@ -103,7 +108,7 @@ func (l *Log) loadMirrorNote(names []fs.DirEntry) error {
 		l.slog.Warn("ignoring a damaged file of a mirrored log; it is written again from the metadata", "file", path, "error", err)
 		return nil
 	}
-	l.mirror.raise(content.MirrorNote)
+	l.mirror.note.Store(&content.MirrorNote)
 	l.mirror.saved = content.MirrorNote
 	return nil
 }

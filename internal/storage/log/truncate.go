@@ -168,7 +168,7 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 
 // lowerPoint prepares a truncation to the given end offset. It lowers the recovery point and the
 // compaction progress to that offset, in memory and in the checkpoints. If the truncation then
-// fails, both values are lower than necessary, which is harmless. mu is held.
+// fails, both values are lower than necessary, which only repeats work. mu is held.
 func (l *Log) lowerPoint(end int64) error {
 	// A running flush or compaction checks this counter. When the counter has changed, the flush
 	// does not raise the recovery point, and the compaction stops.

@@ -61,7 +61,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	p.epochMu.Lock()
 	defer p.epochMu.Unlock()
 	l := p.log.Load()
-	isRetry := p.lacksSpaceToLead()
+	isRetry := p.role.Load().failedToLead
 	// End the old role before reading the log end offset, at which the new leader epoch starts.
 	// Otherwise a fetcher or a producer could still append, and followers would later truncate at a
 	// wrong offset. The temporary role set here accepts no appends.
@@ -73,17 +73,23 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	}
 	mirrored := m.mirroredOf(p.id)
 	start, end := l.StartOffset(), l.EndOffset()
-	obstacle := obstacleOf(p.prepareMirrored(l, mirrored, mp))
+	obstacle := p.prepareMirrored(l, mirrored, mp)
 	setAside := end - max(start, l.EndOffset())
-	doubts, err := p.beginEpoch(l, mp, mirrored)
+	var doubts []*Doubt
+	err := obstacle
+	if !mustRetry(obstacle) {
+		doubts, err = p.beginEpoch(l, mp, mirrored)
+	}
 	if err != nil {
 		if !isRetry {
 			m.logger.Error("cannot begin a leader epoch; the partition is offline",
 				"topic", p.topic, "partition", p.index, "error", err.Error())
 		}
 		p.noteOffline(err)
-		p.swapRole(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
-		if p.lacksSpaceToLead() {
+		// A log that has failed is opened again instead.
+		triesAgain := l.Err() == nil
+		p.swapRole(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true, failedToLead: triesAgain})
+		if triesAgain {
 			m.repairs.closed.add(p)
 		}
 		if sameLeadership {

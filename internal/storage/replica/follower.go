@@ -39,9 +39,8 @@ type follower struct {
 	// (ErrCopyLost). The follower then fetches all records that the leader has on disk, even those
 	// that were uploaded.
 	skipsNothing atomic.Bool
-	// unprepared is the metadata of this role, while the log has yet to obey the reverse of a
-	// mirror.
-	unprepared atomic.Pointer[metadata.Partition]
+	// pendingReverse is set while the log has failed to obey the reverse of a mirror.
+	pendingReverse atomic.Pointer[pendingReverse]
 }
 
 // errRoleEnded is returned by the methods of a follower once the replica has another role.
@@ -99,8 +98,8 @@ func (f *follower) settle() error {
 	if written := l.WrittenEnd(); written > l.EndOffset() {
 		err = l.Flush(written)
 	}
-	if mp := f.unprepared.Load(); err == nil && mp != nil {
-		err = f.prepareMirrored(l, mp)
+	if pending := f.pendingReverse.Load(); err == nil && pending != nil {
+		err = f.prepareMirrored(l, pending.mp)
 	}
 	if err == nil && lacksEpochs(l) {
 		err = l.TruncateAndKeep(l.HighWatermark(), "the log has no leader epochs to compare with the leader's")
@@ -115,7 +114,7 @@ func (f *follower) Position() (fetcher.Position, error) {
 		return fetcher.Position{}, err
 	}
 	defer held.release()
-	if lacksEpochs(l) || f.unprepared.Load() != nil {
+	if lacksEpochs(l) || f.pendingReverse.Load() != nil {
 		return fetcher.Position{}, fetcher.ErrMustWait
 	}
 	if f.log != l {

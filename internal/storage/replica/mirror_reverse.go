@@ -15,7 +15,12 @@ import (
 // an empty log has nothing to compare.
 //
 // An empty log matters too. If it kept an end beyond the cut, it could win an election as the most
-// complete log, and the mirror would skip the source's records up to that offset.
+// complete log, and the mirror would skip the source's records up to that offset. An empty log has
+// no epoch that tells whose offsets it has passed, so each log notes that it has obeyed.
+//
+// The note stays true, because a replica that has failed to obey neither leads nor fetches. So no
+// leader can give a follower the offsets of the second history back. The exception is a second
+// history in tiered storage, which is never empty.
 
 // errHistoryIsRemote says that a replica cannot obey a reverse, however often it tries.
 var errHistoryIsRemote = errors.New("are in tiered storage, and cannot be set aside")
@@ -26,74 +31,84 @@ func (p *Partition) obeyReverse(l *log.Log, m *metadata.Mirrored, mp *metadata.P
 	if int(p.index) >= len(m.Cuts) {
 		return false, nil
 	}
-	cut := m.Cuts[p.index]
-	epoch := lastEpoch(l)
+	cut, epoch, note := m.Cuts[p.index], lastEpoch(l), l.MirrorNote()
+	departure, _ := mp.Departure(p.nodeID)
+	isBeyondCut := l.EndOffset() > cut
+	isUnfinished := note.EmptiedEpoch > note.ReversedEpoch
 	switch {
-	case l.EndOffset() <= cut:
-		return true, nil
-	case 0 <= epoch && epoch < m.First:
-		// The log ends in the second history.
 	case epoch >= m.First && l.StartOffset() < l.EndOffset():
-		// Nothing is appended before the second history is gone. The epoch of an empty log proves
-		// nothing, because a leader begins its epoch even if it could not truncate.
+		return true, nil // The last record is from after the reverse.
+	case isUnfinished, isBeyondCut && 0 <= epoch && epoch < m.First:
+		// The log has the second history, or what is left of it.
+	case note.ReversedEpoch >= m.First:
 		return true, nil
-	case isNotedAsReversed(l, m):
-		return true, nil
-	case !m.IsClosed() && mayBeReliedOn(mp, p.nodeID):
-		// The log has missed the reverse, or has lost its note, or was created by an older release.
-		// In the last two cases, going back would give clients the same offsets a second time. In
-		// the first, nothing was committed since the reverse, so staying only leaves offsets
+	case isBeyondCut && !m.IsClosed() && mayLeadCleanly(mp, p.nodeID):
+		// The log may have lost its note, or an older release may have created it. Going back would
+		// then give clients the same offsets a second time. If the log has really missed the
+		// reverse, no record is known to be committed since, and staying only leaves offsets
 		// unused.
 		return false, nil
 	}
-	err := setSecondHistoryAside(l, m.Mirror, cut)
+	if isBeyondCut && (l.Copied() > cut || isRemote(l, cut)) {
+		return false, fmt.Errorf("its own records from offset %d on %w. Delete the topic here, and it is copied anew",
+			cut, errHistoryIsRemote)
+	}
+	switch {
+	case isUnfinished, l.CompactedTo() > cut:
+		// Records of the second history may have replaced older ones, which would then be missing.
+		// The truncation forgets the compaction first, and may then fail. So the note remembers it.
+		if err := l.NoteMirror(log.MirrorNote{EmptiedEpoch: m.First}); err != nil {
+			return false, err
+		}
+		cut = 0
+	case departure.Behind && l.StartOffset() >= min(cut, l.EndOffset()):
+		// No record stays. The replica may also have missed an earlier reverse with a lower cut, so
+		// its log start may hide mirrored records. Its leader tells it where to go on.
+		cut = 0
+	}
+	if l.EndOffset() <= cut {
+		return true, nil
+	}
+	err := l.TruncateAndKeepAll(cut, fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror))
 	return err == nil, err
 }
 
-// isNotedAsReversed reports whether the log's note proves that its offsets are from after the
-// reverse. Until all leaders have obeyed, a follower may have taken its offsets from one that could
-// not. The mirror copies nothing until then, so there is nothing to keep either.
-func isNotedAsReversed(l *log.Log, m *metadata.Mirrored) bool {
-	awaitsLeaders := m.Follows() && !m.Aligned
-	return l.MirrorNote().ReversedEpoch >= m.First && !awaitsLeaders
-}
-
-// mayBeReliedOn reports whether the partition may go on from the end of a broker's replica, without
-// an unclean election.
-func mayBeReliedOn(mp *metadata.Partition, broker int32) bool {
+// mayLeadCleanly reports whether a broker leads, or may win a pending election without loss. While
+// another broker leads, that one gives a replica its offsets back.
+func mayLeadCleanly(mp *metadata.Partition, broker int32) bool {
 	departure, _ := mp.Departure(broker)
-	return mp.InISR(broker) || mp.Leader == metadata.NoLeader && !departure.Behind
+	return mp.Leader == broker || mp.Leader == metadata.NoLeader && !departure.Behind
 }
 
-func setSecondHistoryAside(l *log.Log, mirror string, cut int64) error {
-	switch {
-	case l.Copied() > cut || isRemote(l, cut):
-		return fmt.Errorf("its own records from offset %d on %w. Delete the topic here, and it is copied anew", cut, errHistoryIsRemote)
-	case l.CompactedTo() > cut:
-		// Records of the second history may have replaced older ones, which would then be missing.
-		cut = 0
-	}
-	reason := fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", mirror)
-	return l.TruncateAndKeepAll(cut, reason)
+// mustRetry reports whether Partition.prepareMirrored has failed for a reason that may pass, such
+// as a full disk.
+func mustRetry(err error) bool { return err != nil && !errors.Is(err, errHistoryIsRemote) }
+
+// pendingReverse is a reverse that a follower's log has yet to obey.
+type pendingReverse struct {
+	mp  *metadata.Partition // the metadata of the follower's role
+	cut int64
 }
 
-// obstacleOf returns what a leader tells the operator if prepareMirrored has failed. A leader does
-// not try again within its epoch.
-func obstacleOf(err error) error {
-	if err == nil || errors.Is(err, errHistoryIsRemote) {
-		return err
-	}
-	return fmt.Errorf("%w. Then restart the broker, or give the partition another leader", err)
-}
-
-// prepareMirrored is like [Partition.prepareMirrored]. If the log has refused the truncation, as on
-// a full disk, the follower fetches nothing until follower.settle has succeeded with it.
+// prepareMirrored is like [Partition.prepareMirrored]. After an error, the follower fetches nothing
+// until follower.settle has repeated the call with success.
 func (f *follower) prepareMirrored(l *log.Log, mp *metadata.Partition) error {
-	err := f.p.prepareMirrored(l, f.p.manager.mirroredOf(f.p.id), mp)
-	if err == nil || errors.Is(err, errHistoryIsRemote) {
-		f.unprepared.Store(nil)
+	m := f.p.manager.mirroredOf(f.p.id)
+	err := f.p.prepareMirrored(l, m, mp)
+	if !mustRetry(err) {
+		f.pendingReverse.Store(nil)
 		return nil
 	}
-	f.unprepared.Store(mp)
+	f.pendingReverse.Store(&pendingReverse{mp, m.Cuts[f.p.index]})
 	return err
+}
+
+// endForElection returns the end of the log without a second history that it still has.
+func (p *Partition) endForElection(l *log.Log) int64 {
+	if f := p.role.Load().follower; f != nil {
+		if pending := f.pendingReverse.Load(); pending != nil {
+			return min(l.EndOffset(), pending.cut)
+		}
+	}
+	return l.EndOffset()
 }

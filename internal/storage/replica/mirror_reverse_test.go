@@ -2,6 +2,7 @@ package replica
 
 import (
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -98,15 +99,16 @@ var standings = map[string]struct {
 }{
 	"it leads":                           {standing{metadata.MirrorFollowing, node, false, false}, 3},
 	"it is in sync":                      {standing{metadata.MirrorFollowing, otherNode, false, false}, 3},
-	"it is behind its leader":            {standing{metadata.MirrorFollowing, otherNode, true, true}, 3},
-	"it is behind, before an election":   {standing{metadata.MirrorFollowing, metadata.NoLeader, true, true}, 3},
 	"it is complete, before an election": {standing{metadata.MirrorFollowing, metadata.NoLeader, true, false}, 3},
 	"stopped, and it leads":              {standing{metadata.MirrorStopped, node, false, false}, 3},
+	"open, and in sync":                  {standing{metadata.MirrorOpen, otherNode, false, false}, 3},
 	"open, and out of sync":              {standing{metadata.MirrorOpen, otherNode, true, false}, 3},
-	"open, and behind in an election":    {standing{metadata.MirrorOpen, metadata.NoLeader, true, true}, 3},
-	// Only the note may be lost, and clients would then get offsets a second time.
+	// It may have missed several reverses, and only the last cut is known.
+	"it is behind its leader":          {standing{metadata.MirrorFollowing, otherNode, true, true}, 0},
+	"it is behind, before an election": {standing{metadata.MirrorFollowing, metadata.NoLeader, true, true}, 0},
+	"open, and behind in an election":  {standing{metadata.MirrorOpen, metadata.NoLeader, true, true}, 0},
+	// The note may simply be lost, and clients would then get offsets a second time.
 	"open, and it leads":                {standing{metadata.MirrorOpen, node, false, false}, 10},
-	"open, and in sync":                 {standing{metadata.MirrorOpen, otherNode, false, false}, 10},
 	"open, and complete in an election": {standing{metadata.MirrorOpen, metadata.NoLeader, true, false}, 10},
 }
 
@@ -142,7 +144,7 @@ func TestAnEmptyReplicaThatWasSparedGoesBackWhenItFallsBehind(t *testing.T) {
 	m.empty()
 	m.stand(standing{metadata.MirrorOpen, metadata.NoLeader, true, false}, 103)
 	m.stand(standing{metadata.MirrorOpen, otherNode, true, true}, 104)
-	m.expectEnd(3)
+	m.expectEnd(0)
 }
 
 // The former leader has not heard of the reverse, and lets the follower skip to its own log start.
@@ -154,13 +156,13 @@ func TestAReverseCountsAsObeyedOnlyFromItsOwnEpochOn(t *testing.T) {
 	m.expectEnd(3)
 }
 
-// The first leader cannot set its records aside, and lets the follower skip to its own log start.
-func TestAnEmptyReplicaGoesBackUntilAllLeadersHaveObeyed(t *testing.T) {
+// An earlier reverse had the cut 3, so the offsets from 3 to 10 have mirrored records.
+func TestAnEmptyReplicaThatHasMissedTwoReversesHidesNoRecords(t *testing.T) {
 	m := newReversedTopic(t)
-	m.enter(100)
 	m.empty()
-	m.enter(101)
-	m.expectEnd(3)
+	m.state.Cuts = []int64{12}
+	m.stand(standing{metadata.MirrorFollowing, otherNode, true, true}, 103)
+	m.expectEnd(0)
 }
 
 // reversedOnDirs is like newReversedTopic, for a broker with several log directories.
@@ -239,16 +241,63 @@ func TestALogWithoutLocalRecordsForgetsTheSourcesProducersAfterAMove(t *testing.
 func TestAFollowerOnAFullDiskFetchesOnlyAfterItHasSetItsRecordsAside(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		m := reversedOnDirs(d)
-		again := d.lacks(syscall.ENOSPC, func(op vfs.Op, _ string) bool { return op == vfs.OpWrite || op == vfs.OpCreate })
+		again := d.lacks(syscall.ENOSPC, takesRoom)
 		m.stand(standing{metadata.MirrorFollowing, metadata.NoLeader, false, false}, 100)
 		f := m.partition("t", 0).role.Load().follower
 		_, err := f.Position()
 		wantErr(d.t, "the position on a full disk", err, fetcher.ErrMustWait)
 		wantErr(d.t, "settling on a full disk", f.settle(), log.ErrNoSpace)
+		if end := kit.MustGet(f.p.LocalEnd()); end.Offset != 3 {
+			d.t.Errorf("an election is told that the log ends at %d, want 3", end.Offset)
+		}
 		again()
 		kit.Must(d.t, f.settle())
 		if at, err := f.Position(); err != nil || at.Offset != 3 {
 			d.t.Errorf("the follower fetches from offset %d with the error %v, want offset 3", at.Offset, err)
 		}
+	})
+}
+
+func takesRoom(op vfs.Op, _ string) bool { return op == vfs.OpWrite || op == vfs.OpCreate }
+
+// It would give its followers the offsets of the second history back.
+func TestAReplicaOnAFullDiskLeadsOnlyAfterItHasSetItsRecordsAside(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		m := reversedOnDirs(d)
+		again := d.lacks(syscall.ENOSPC, takesRoom)
+		p := m.enter(100)
+		time.Sleep(5 * time.Second) // simulated time, during which all retries fail
+		_, err := p.MirrorState()
+		wantErr(d.t, "the state on a full disk", err, ErrStorage)
+		if why := d.manager.whyOffline(p); !strings.Contains(why, "free some space") {
+			d.t.Errorf("the operator is told %q, want the advice to free space", why)
+		}
+		again()
+		time.Sleep(3 * time.Second)
+		if s, err := p.MirrorState(); err != nil || s.End != 3 {
+			d.t.Errorf("once there is room, the leader ends at %d with the error %v, want 3", s.End, err)
+		}
+	})
+}
+
+// The second history may have replaced records below the cut. A truncation forgets how far the log
+// is compacted before it removes a record.
+func TestACompactedLogIsSetAsideAsAWholeAlsoAfterAFailure(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		m := reversedOnDirs(d)
+		checkpoint := filepath.Join(d.pathOf(m.partition("t", 0)), "cleaner-offset-checkpoint")
+		d.close()
+		kit.Must(d.t, vfs.WriteFile(d.mem, checkpoint, []byte("0\n1\nt 0 4\n"), vfs.Synced))
+		d.open()
+		again := d.lacks(syscall.ENOSPC, func(op vfs.Op, name string) bool {
+			return takesRoom(op, name) && strings.Contains(name, "offset-checkpoint")
+		})
+		m.stand(standing{metadata.MirrorFollowing, metadata.NoLeader, false, false}, 100)
+		m.expectEnd(4)
+		again()
+		d.close()
+		d.open()
+		m.stand(standing{metadata.MirrorFollowing, metadata.NoLeader, false, false}, 101)
+		m.expectEnd(0)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
@@ -135,7 +134,7 @@ func TestATopicThatStopsOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 		d.topic("t", 1)
 		m.enter(100)
 		m.copy(logtest.TxnBatch(5, 0, 0, "undecided"), 0)
-		again := d.lacks(syscall.ENOSPC, func(op vfs.Op, _ string) bool { return op == vfs.OpWrite || op == vfs.OpCreate })
+		again := d.lacks(syscall.ENOSPC, takesRoom)
 		m.stop()
 		m.open()
 		time.Sleep(5 * time.Second) // simulated time, during which all retries fail

@@ -141,7 +141,7 @@ func (m *Manager) restartFollower(p *Partition, old *role) {
 		cleanSince: old.follower.cleanSince,
 		staysOut:   m.mustStayOut(p),
 	}
-	next.follower.unprepared.Store(old.follower.unprepared.Load())
+	next.follower.pendingReverse.Store(old.follower.pendingReverse.Load())
 	p.role.Store(&next)
 	m.fetchers.Remove(old.follower)
 	m.startFetching(next.follower)

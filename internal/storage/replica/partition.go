@@ -83,6 +83,10 @@ type role struct {
 	offline     bool // offline is set if the replica has no usable log.
 	ahead       bool // ahead is set if the log has a newer leader epoch than the metadata.
 
+	// failedToLead is set if the replica has its log, but is offline because its leader epoch could
+	// not begin. A full disk may have no room for transaction markers, or for what a reverse sets
+	// aside.
+	failedToLead bool
 	// continues holds the leader state of the old epoch while this broker switches to a new leader
 	// epoch in which it also leads. At all other times it is nil.
 	continues *leader

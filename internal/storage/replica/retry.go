@@ -47,7 +47,7 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 func (m *Manager) bringOnline(p *Partition) error {
 	defer m.lockReplica(p)()
 	mp := m.metadataOf(p)
-	if mp != nil && p.lacksSpaceToLead() {
+	if mp != nil && p.role.Load().failedToLead {
 		p.become(m, mp) // The next attempt notices a success.
 		return nil
 	}
@@ -84,13 +84,6 @@ func (m *Manager) bringOnline(p *Partition) error {
 	m.logger.Info("partition online again", "topic", p.topic, "partition", p.index, "log_end", l.EndOffset())
 	m.backInService(p, mp)
 	return nil
-}
-
-// lacksSpaceToLead reports whether the replica has its log, but is offline because its leader epoch
-// must begin with transaction markers, for which the disk has no room.
-func (p *Partition) lacksSpaceToLead() bool {
-	r, cause := p.role.Load(), p.offlineCause.Load()
-	return r.offline && !r.gone && r.leaderID == p.nodeID && p.log.Load() != nil && cause != nil && errors.Is(*cause, log.ErrNoSpace)
 }
 
 // stillOffline handles a failed attempt to open a log. If another replica has all acknowledged

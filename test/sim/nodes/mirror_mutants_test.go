@@ -10,7 +10,7 @@ var mirrorMutations = []tieredMutation{
 	{"a closed topic takes records", "", []string{"a closed topic takes a record", "no prefix"},
 		change("storage/replica/mirror.go", "case m.IsClosed():", "case false:")},
 	{"a reverse keeps the second history", "", []string{"a reverse has lost records", "no prefix"},
-		change("storage/replica/mirror_reverse.go", "case l.EndOffset() <= cut:", "case true:")},
+		change("storage/replica/mirror_reverse.go", "if l.EndOffset() <= cut {", "if true {")},
 	{"a new leader does not compare its last batch", "restored-source", []string{"a source that has lost records is followed"},
 		change("mirror/copier/cursor.go", "case !c.IsVerified && at.End > max(at.Start, c.SourceStart):", "case false:")},
 }

@@ -163,12 +163,19 @@ var mirrors = []mutation{{
 	pkg:  "internal/storage/replica",
 	test: "TestTheNoteOfAReverseSurvivesAMoveAndARestart",
 }, {
-	name: "a follower trusts its note before all leaders have obeyed",
+	name: "a replica leads although it could not obey a reverse",
+	file: "storage/replica/become.go",
+	old:  "if !mustRetry(obstacle) {",
+	new:  "if true {",
+	pkg:  "internal/storage/replica",
+	test: "TestAReplicaOnAFullDiskLeadsOnlyAfterItHasSetItsRecordsAside",
+}, {
+	name: "a failed truncation makes a reverse forget a compaction",
 	file: "storage/replica/mirror_reverse.go",
-	old:  "m.Follows() && !m.Aligned",
+	old:  "note.EmptiedEpoch > note.ReversedEpoch",
 	new:  "false",
 	pkg:  "internal/storage/replica",
-	test: "TestAnEmptyReplicaGoesBackUntilAllLeadersHaveObeyed",
+	test: "TestACompactedLogIsSetAsideAsAWholeAlsoAfterAFailure",
 }, {
 	name: "a reverse asks each broker for its groups only once",
 	file: "mirror/operate/rewind.go",
