@@ -68,7 +68,7 @@ type TopicDetail struct {
 	// HasSchemas is set for the topic of the schema registry.
 	HasSchemas bool `json:",omitempty"`
 	// IsReversed is set for a topic that this cluster had before it began to follow. MustAlign is
-	// set for such a topic until all its leaders are known to have obeyed.
+	// set for such a topic until it is open, or the reverse has finished.
 	IsReversed, MustAlign bool `json:",omitempty"`
 }
 

@@ -121,7 +121,7 @@ func TestMirrorWaitsForKafkasCoordinator(t *testing.T) {
 	}
 	awaitRefusal("no broker has listed the groups in __consumer_offsets-0")
 	changeACLs(t, other, "ANONYMOUS", "--add --deny-principal --operation Describe --topic "+offsetsTopic)
-	awaitRefusal("no broker of the source answers for groups waiting-group, waiting-here")
+	awaitRefusal("no broker of the source answers for group waiting-group;")
 
 	coordinator.Restart(t)
 	kit.Until(t, "the mirror is promoted", func() bool { return f.try("promote", "--execute").Code == 0 })

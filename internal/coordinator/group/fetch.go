@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/lag"
+	"gregor/internal/protocol/wire"
 )
 
 // fetchOffsets handles OffsetFetch. Topics are looked up by name. If the request also has a topic
@@ -67,6 +68,9 @@ func (m *offsetFetch) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchR
 			r.Topics = m.fetchAll(req.Group)
 			if lag.IsAsked(&req.UnknownTags) {
 				r.Topics = m.withTimes(req.Group, r.Topics)
+			}
+			if wire.AsksForOwnCommit(req) && m.hasOwnCommitForCopy(req.Group) {
+				wire.SetOwnCommit(&r)
 			}
 			addTo(&m.all, req.Group)
 		}

@@ -3,6 +3,7 @@ package group
 import (
 	"slices"
 
+	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 )
 
@@ -23,6 +24,27 @@ func isMirrored(headers []record.Header) bool {
 func (m *Machine) hasOwnCommit(group string, sinceMs int64) (found bool) {
 	m.eachOffsetOf(group, func(_ place, o *offset) {
 		found = found || !o.isMirrored && o.committedMs >= sinceMs
+	})
+	return found
+}
+
+// hasOwnCommitForCopy reports whether a client has committed an offset of the group for a topic
+// while that topic was a read-only copy.
+func (m *Machine) hasOwnCommitForCopy(group string) (found bool) {
+	if m.cluster.Mirrored == nil {
+		return false
+	}
+	topics := map[metadata.UUID]*metadata.Mirrored{} // Each setting is parsed only once.
+	m.eachOffsetOf(group, func(_ place, o *offset) {
+		if found || o.isMirrored {
+			return
+		}
+		mirrored, isParsed := topics[o.topicID]
+		if !isParsed {
+			mirrored = m.cluster.Mirrored(o.topicID)
+			topics[o.topicID] = mirrored
+		}
+		found = mirrored.IsClosed() && o.committedMs >= mirrored.SinceMs
 	})
 	return found
 }

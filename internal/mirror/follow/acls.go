@@ -151,7 +151,8 @@ func (r *round) ofUnusedGroups(ctx context.Context, changes aclChanges) aclChang
 	}
 	if len(unknown) > 0 {
 		waiting := slices.Sorted(maps.Keys(unknown))
-		r.fail("the ACLs of %s are not changed, because clients may use that name here: %v", namedGroups(waiting), unknown[waiting[0]])
+		r.fail("the ACLs of %s are not changed, because it is unknown whether clients use that name here: %v",
+			namedGroups(waiting), unknown[waiting[0]])
 	}
 	stays := func(e entry) bool { return unknown[e.ResourceName] != nil || slices.Contains(used, e.ResourceName) }
 	return aclChanges{slices.DeleteFunc(changes.missing, stays), slices.DeleteFunc(changes.stale, stays)}

@@ -104,9 +104,6 @@ type round struct {
 	// are sorted by name. taken has the names that the target uses for other topics.
 	added, following []*source.Topic
 	taken            []string
-	// refusing has the groups that have refused the mirror's offsets, because clients use them
-	// here.
-	refusing map[string]bool
 	// isSourceOpen is set if the source has no authorizer.
 	isSourceOpen bool
 }

@@ -66,7 +66,6 @@ func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone 
 	committing.Wait()
 	clear(r.committed)
 	var used []string
-	r.refusing = map[string]bool{}
 	isDone = true
 	for i, g := range groups {
 		name := words.Printable(g.Name, 250)
@@ -76,7 +75,6 @@ func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone 
 		}
 		if errors.Is(errs[i], admin.ErrGroupActive) {
 			used = append(used, name)
-			r.refusing[g.Name] = true
 		} else if errs[i] != nil {
 			isDone = false
 			r.fail("the offsets of group %s are not copied: %v", name, errs[i])

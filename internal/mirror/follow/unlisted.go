@@ -19,9 +19,9 @@ import (
 // Apache Kafka's brokers leave a group out of their listings while it has no coordinator, or while
 // its coordinator changes, and do not tell. A promotion would then keep the group's older offsets.
 //
-// Each group that the mirror has ever copied has offsets here. So the mirror asks the source by
-// name for those of this cluster's groups that no broker has listed. That needs no memory, and so
-// also works after a pause, and on another broker.
+// A group that the mirror has copied has offsets here, until they expire. So the mirror asks the
+// source by name for those of this cluster's groups that no broker has listed. That needs no
+// memory, and so also works after a pause, and on another broker.
 
 // readUnlisted returns the groups that the source has, but has not listed. areAll is false if
 // others may be missing.
@@ -51,7 +51,7 @@ func (r *round) readUnlisted(ctx context.Context, listed *census, q source.Group
 	return found, false
 }
 
-// expectedGroups returns the unlisted groups that have offsets here for a topic of the mirror. It
+// expectedGroups returns the unlisted groups whose offsets the mirror has copied. It
 // returns them without those offsets. After an error, some may be missing.
 func (r *round) expectedGroups(ctx context.Context, listed *census) (expected []source.Group, _ error) {
 	own := r.ownGroups(ctx, func(name string) bool { return r.groups.Matches(name) && !listed.has(name) })
@@ -59,8 +59,8 @@ func (r *round) expectedGroups(ctx context.Context, listed *census) (expected []
 	err := cmp.Or(own.errs...)
 	for _, g := range own.groups {
 		err = cmp.Or(err, g.Err)
-		isCopy := !g.HasMembers && slices.ContainsFunc(g.Offsets, func(c source.Commit) bool { return follows[c.Topic] })
-		if isCopy {
+		isUsedHere := g.HasMembers || g.HasOwnCommit
+		if !isUsedHere && slices.ContainsFunc(g.Offsets, func(c source.Commit) bool { return follows[c.Topic] }) {
 			expected = append(expected, source.Group{Name: g.Name, IsShare: g.IsShare})
 		}
 	}

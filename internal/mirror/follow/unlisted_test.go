@@ -15,6 +15,7 @@ import (
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/wire"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +27,7 @@ type groupCluster struct {
 	coordinator int32 // 0 if there is none
 	isListed    bool
 	topic       string // the topic for which the group has offset 9, or ""
+	isOwn       bool   // isOwn is set if a client has committed the offset at the target.
 	refusal     int16  // the coordinator's error
 	// offsetsTopic is the error of __consumer_offsets, and offsetsLeader its leader if there is no
 	// error.
@@ -57,9 +59,20 @@ func (c groupCluster) to(broker int32) kmsg.Requestor {
 				partitions := []kmsg.OffsetFetchResponseTopicPartition{{Offset: 9}}
 				resp.Topics = []kmsg.OffsetFetchResponseTopic{{Topic: c.topic, Partitions: partitions}}
 			}
+			if c.isOwn {
+				ownCommit(resp)
+			}
 		}
 		return resp, nil
 	})
+}
+
+// ownCommit makes a response say that a client has committed the group's offset for orders.
+func ownCommit(resp *kmsg.OffsetFetchResponse) {
+	topic := kmsg.OffsetFetchResponseGroupTopic{Topic: "orders", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 9}}}
+	resp.Version = 8
+	resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "billing", Topics: []kmsg.OffsetFetchResponseGroupTopic{topic}}}
+	wire.SetOwnCommit(&resp.Groups[0])
 }
 
 // firstRound returns a complete round of a mirror that has just resumed, and follows orders.
@@ -105,6 +118,9 @@ func TestAGroupThatWasCopiedIsMissingUntilItsCoordinatorAnswers(t *testing.T) {
 		"the source has never had a group": {groupCluster{offsetsTopic: absent}, copied, 0, ""},
 		"it reads another topic here": {
 			groupCluster{offsetsTopic: hidden}, groupCluster{coordinator: 1, isListed: true, topic: "own"}, 0, "",
+		},
+		"clients have committed it here": {
+			groupCluster{offsetsTopic: hidden}, groupCluster{coordinator: 1, isListed: true, isOwn: true}, 0, "",
 		},
 		"it was never copied":        {groupCluster{offsetsLeader: -1}, groupCluster{}, 0, "__consumer_offsets-0; that partition needs"},
 		"the target does not answer": {groupCluster{offsetsTopic: hidden}, groupCluster{isDown: true}, 0, "cannot be compared"},

@@ -219,8 +219,11 @@ func (o *Operator) followAgain(ctx context.Context, name string) error {
 	}
 	// Groups may still be beyond the cuts, and would skip the records that are copied there.
 	if unfinished := where(v.Topics, mustAlign); len(unfinished) > 0 {
-		return fmt.Errorf("the reverse of %s was interrupted. Repeat gregor mirror reverse, or open the topics with gregor mirror failover",
-			words.SomeNamed("topic", mirror.NamesOf(unfinished), namesShown))
+		advice := "Repeat gregor mirror reverse, or open the topics with gregor mirror failover"
+		if len(where(unfinished, isStopped)) > 0 {
+			advice = "A failover has begun since, so finish with gregor mirror failover"
+		}
+		return fmt.Errorf("the reverse of %s was interrupted. %s", words.SomeNamed("topic", mirror.NamesOf(unfinished), namesShown), advice)
 	}
 	stopped := where(v.Topics, isStopped)
 	for t, p := range mirror.Partitions(stopped) {

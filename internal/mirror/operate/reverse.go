@@ -221,7 +221,7 @@ func (o *Operator) align(ctx context.Context, name string, topics, theirs []mirr
 	if err != nil {
 		return err
 	}
-	reversed := where(v.Topics, mustAlign)
+	reversed := where(v.Topics, func(t *mirror.Topic) bool { return mustAlign(t) && !isStopped(t) })
 	setAside := int64(0)
 	for t, p := range mirror.Partitions(reversed) {
 		setAside += p.Detail.SetAside

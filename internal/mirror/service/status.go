@@ -100,7 +100,7 @@ func (s *Service) topicStatus(
 	if mirrored != nil {
 		status.State, status.SourceID = mirrored.State, mirrored.SourceID
 		status.Detail.IsReversed = mirrored.Cuts != nil
-		status.Detail.MustAlign = mirrored.Follows() && status.Detail.IsReversed && !mirrored.Aligned
+		status.Detail.MustAlign = mirrored.IsClosed() && status.Detail.IsReversed && !mirrored.Aligned
 	}
 	if mirrored.Follows() && m.State == metadata.MirrorPaused {
 		status.State = metadata.MirrorPaused

@@ -27,8 +27,10 @@ type Group struct {
 	Name       string
 	IsShare    bool
 	HasMembers bool
-	Offsets    []Commit
-	Err        error // Err says why offsets are missing.
+	// HasOwnCommit answers GroupQuery.AsksForOwnCommit.
+	HasOwnCommit bool
+	Offsets      []Commit
+	Err          error // Err says why offsets are missing.
 }
 
 // Commit is a committed offset, or the start offset of a share group.
@@ -45,6 +47,8 @@ type GroupQuery struct {
 	TopicNames map[ident.UUID]string
 	// RequireStable makes an offset in an open transaction an error.
 	RequireStable bool
+	// AsksForOwnCommit asks a target whether its own clients have committed for a mirrored topic.
+	AsksForOwnCommit bool
 }
 
 // Listing has the groups that one broker coordinates. A [Coverage] tells whether the listings of
@@ -107,6 +111,9 @@ func FetchOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Grou
 	for i := range groups {
 		wanted := kmsg.NewOffsetFetchRequestGroup()
 		wanted.Group = groups[i].Name
+		if q.AsksForOwnCommit {
+			wire.AskForOwnCommit(&wanted)
+		}
 		req.Groups = append(req.Groups, wanted)
 		byName[groups[i].Name] = &groups[i]
 	}
@@ -151,6 +158,7 @@ func (g *Group) permission() string {
 
 func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, topicNames map[ident.UUID]string) {
 	needs := g.permission()
+	g.HasOwnCommit = wire.HasOwnCommit(answer)
 	g.Err = Refusal(answer.ErrorCode, nil, needs)
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {

@@ -99,31 +99,56 @@ func TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup(t *testing.T
 	source.awaitOffset("audit", "orders", 2)
 }
 
-// The group is still beyond the cut, and would skip the records that are copied there.
-func TestAnInterruptedReverseCannotBeResumed(t *testing.T) {
-	t.Parallel()
-	source, target := following(t, "a")
-	target.run("mirror failover dr --execute")
-	source.produce("orders", "lost")
-	source.commit("audit", "orders", 2)
-	ctx, interrupt := context.WithCancel(kit.Context(t))
-	defer interrupt()
-	brokers := connect.Through(source.client())
-	operator := operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
+// interruptedAtGroups returns an operator whose command is interrupted when it first lists the
+// groups.
+func (c *cluster) interruptedAtGroups() (context.Context, *operate.Operator) {
+	ctx, interrupt := context.WithCancel(kit.Context(c.t))
+	c.t.Cleanup(interrupt)
+	brokers := connect.Through(c.client())
+	return ctx, &operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
 		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			if _, listsGroups := req.(*kmsg.ListGroupsRequest); listsGroups {
 				interrupt()
-				return nil, context.Canceled
+			}
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
 			}
 			return brokers(broker).Request(ctx, req)
 		})
 	}}
+}
+
+// interruptReverse leaves the group audit beyond the cut, where it would skip the records that are
+// copied there.
+func interruptReverse(t *testing.T) (source, target *cluster) {
+	source, target = following(t, "a")
+	target.run("mirror failover dr --execute")
+	source.produce("orders", "lost")
+	source.commit("audit", "orders", 2)
+	ctx, operator := source.interruptedAtGroups()
 	if operator.Reverse(ctx, metadata.Mirror{Name: "dr", Source: target.addr}, true) == nil {
 		t.Fatal("the reverse was not interrupted")
 	}
+	return source, target
+}
 
+func TestAnInterruptedReverseCannotBeResumed(t *testing.T) {
+	t.Parallel()
+	source, target := interruptReverse(t)
 	source.fails("mirror resume dr", "the reverse of topic orders was interrupted. Repeat gregor mirror reverse")
 	source.fails("mirror promote dr --execute", "the reverse of topic orders was interrupted")
 	source.run("mirror reverse dr --execute --source " + target.addr)
+	source.awaitOffset("audit", "orders", 1)
+}
+
+func TestAnInterruptedReverseCannotBeResumedAfterAnInterruptedFailover(t *testing.T) {
+	t.Parallel()
+	source, _ := interruptReverse(t)
+	ctx, operator := source.interruptedAtGroups()
+	if operator.Failover(ctx, operate.Takeover{Mirror: "dr", Execute: true}) == nil {
+		t.Fatal("the failover was not interrupted")
+	}
+	source.fails("mirror resume dr", "the reverse of topic orders was interrupted", "finish with gregor mirror failover")
+	source.run("mirror failover dr --execute")
 	source.awaitOffset("audit", "orders", 1)
 }

@@ -340,3 +340,22 @@ func TestCreateWarnsThatACopyWithoutACLsIsOpen(t *testing.T) {
 		t.Errorf("the command warns without a reason:\n%s", said)
 	}
 }
+
+// The target's group reads only the copy, and is idle. The source has no offsets for the name, so
+// the mirror never commits for it. Whoever may use that name at the source must not get the group.
+func TestAnIdleReaderOfACopyDoesNotGetTheACLsOfTheSource(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, _ := startSecured(t)
+	source.run("topics --create --topic orders")
+	source.commit("billing", "orders", 0)
+	target.follow(source)
+	target.awaitOffset("billing", "orders", 0)
+	target.commit("analytics", "orders", 0)
+	source.grant("--operation Read --group analytics --group billing")
+	target.await("mirror status", "The ACLs of group analytics differ from the source's")
+	target.await("acls --list", "billing")
+	if listed := target.run("acls --list"); strings.Contains(listed, "analytics") {
+		t.Errorf("the target's own group has got an ACL of the source:\n%s", listed)
+	}
+}
