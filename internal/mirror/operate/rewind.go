@@ -24,12 +24,22 @@ import (
 // A reversed topic still has the offsets that its groups have committed here. A group that stayed
 // beyond the records of both clusters would skip those that are written in their place.
 
-// offsetLimits has, for some partitions, the highest offset that a group may keep.
-type offsetLimits map[ident.TopicPartition]admin.GroupOffset
+// offsetLimits has the limits of some partitions.
+type offsetLimits map[ident.TopicPartition]offsetLimit
+
+// offsetLimit is the highest offset that a group may keep.
+type offsetLimit struct {
+	admin.GroupOffset
+	// resetsShares is set if share groups may still know of records that were set aside. A share
+	// group also stores which records beyond its start offset are acknowledged, and would never
+	// deliver those that take their offsets. Setting the start offset drops that state.
+	resetsShares bool
+}
 
 func (l offsetLimits) set(t *mirror.Topic, index int32, offset int64) {
 	partition := tiered.Partition{Topic: t.Name, TopicID: ident.UUID(t.ID), Index: index}
-	l[ident.TopicPartition{Topic: t.Name, Partition: index}] = admin.GroupOffset{Partition: partition, Offset: offset}
+	highest := admin.GroupOffset{Partition: partition, Offset: offset}
+	l[ident.TopicPartition{Topic: t.Name, Partition: index}] = offsetLimit{highest, mustAlign(t)}
 }
 
 // rewindToForks moves the offsets that lie beyond a fork back to it. theirs are the topics of the
@@ -119,7 +129,8 @@ func (o *Operator) rewindGroups(ctx context.Context, brokers []int32, limits off
 	}
 	asking.Wait()
 	for _, name := range lists.Distinct(slices.Concat(active...)) {
-		o.say("Warning: Group %q is in use here, and has read records that are set aside. Stop its members, and reset its offsets.", name)
+		o.say("Warning: Group %q is in use here, and may have read records that are set aside. "+
+			"Stop its members, and reset its offsets.", name)
 	}
 	return cmp.Or(cmp.Or(errs...), done.Gap())
 }
@@ -166,9 +177,10 @@ func (o *Operator) maySee(ctx context.Context, broker int32, topics []string) er
 func (o *Operator) rewind(ctx context.Context, g source.Group, limits offsetLimits, mirrorName string) error {
 	var offsets []admin.GroupOffset
 	for _, c := range g.Offsets {
-		if limit, found := limits[c.TopicPartition]; found && c.Offset > limit.Offset {
-			limit.Metadata = c.Metadata
-			offsets = append(offsets, limit)
+		limit, found := limits[c.TopicPartition]
+		if found && (c.Offset > limit.Offset || g.IsShare && limit.resetsShares) {
+			lowered := admin.GroupOffset{Partition: limit.Partition, Offset: min(c.Offset, limit.Offset), Metadata: c.Metadata}
+			offsets = append(offsets, lowered)
 		}
 	}
 	switch {
