@@ -54,7 +54,7 @@ type Question struct {
 	ID     string
 	Mirror string `json:",omitempty"`
 	// Topics limits the answer to AskStatus or AskLogs. For AskProbe it has the topics that are
-	// about to be reversed.
+	// about to be reversed, and for AskEnds the open topics to include.
 	Topics     []string         `json:",omitempty"`
 	Definition *metadata.Mirror `json:",omitempty"`
 	// IsFailover is for AskEndImport.

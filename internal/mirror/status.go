@@ -45,6 +45,8 @@ type Round struct {
 	// TakenTopics are the matching topics that are skipped, because this cluster has a topic of its
 	// own with the name.
 	TakenTopics []string `json:"takenTopics,omitempty"`
+	// ShortenedTopics are the copies that lack older records which the source keeps.
+	ShortenedTopics []string `json:"shortenedTopics,omitempty"`
 	// OffsetsCopiedMs is when the offsets of the groups were last copied, or 0 if that is unknown.
 	OffsetsCopiedMs int64 `json:"offsetsCopiedMs,omitempty"`
 }
@@ -63,8 +65,10 @@ type Topic struct {
 type TopicDetail struct {
 	Partitions int32
 	// Epoch is the highest leader epoch of the partitions.
-	Epoch       int32
-	IsProtected bool `json:",omitempty"`
+	Epoch int32
+	// FirstEpoch is the leader epoch in which the topic has last begun to follow, or 0.
+	FirstEpoch  int32 `json:",omitempty"`
+	IsProtected bool  `json:",omitempty"`
 	// HasSchemas is set for the topic of the schema registry.
 	HasSchemas bool `json:",omitempty"`
 	// IsReversed is set for a topic that this cluster had before it began to follow. MustAlign is
@@ -343,6 +347,7 @@ func (m *Mirror) add(answer *Mirror) {
 	m.Warnings = lists.Distinct(slices.Concat(m.Warnings, answer.Warnings))
 	m.ActiveGroups = lists.Distinct(slices.Concat(m.ActiveGroups, answer.ActiveGroups))
 	m.TakenTopics = lists.Distinct(slices.Concat(m.TakenTopics, answer.TakenTopics))
+	m.ShortenedTopics = lists.Distinct(slices.Concat(m.ShortenedTopics, answer.ShortenedTopics))
 	m.OffsetsCopiedMs = max(m.OffsetsCopiedMs, answer.OffsetsCopiedMs)
 	m.IsSettled = m.IsSettled && answer.State == m.State
 	for i := range m.Topics {

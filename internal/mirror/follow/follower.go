@@ -68,6 +68,7 @@ type Follower struct {
 	committed      map[string]copiedGroup
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
+	starts         startComparison
 }
 
 // New returns a Follower. client has the resolved properties of the mirror's client.
@@ -130,6 +131,7 @@ func (f *Follower) Round(ctx context.Context, isComplete bool) mirror.Round {
 		r.copyGroupACLs(ctx, acls, groups)
 		r.noteCaughtUp(ctx)
 		r.copySchemas(ctx)
+		r.reportStarts(ctx)
 	}
 	if !f.offsetsCopied.IsZero() {
 		r.OffsetsCopiedMs = f.offsetsCopied.UnixMilli()
@@ -153,10 +155,12 @@ func (r *round) survey(ctx context.Context) bool {
 		return false
 	}
 	image := r.target.Image()
+	var opened []string
 	for _, name := range slices.Sorted(maps.Keys(r.view.Topics)) {
 		t := r.view.Topics[name]
 		own := image.Mirrored(name)
 		isOurs := own != nil && own.Mirror == r.mirror.Name
+		isSame := isOurs && (own.SourceID == t.ID || own.SourceID.IsZero())
 		// A copy whose name no longer matches still gets the source's records, so it needs the
 		// partitions, the settings and the offsets too.
 		isWanted := isOurs || r.topics.Matches(name)
@@ -170,15 +174,26 @@ func (r *round) survey(ctx context.Context) bool {
 			r.following = append(r.following, t)
 		case !isOurs:
 			r.taken = append(r.taken, name)
-		case own.Follows() && t.Err == nil && (own.SourceID == t.ID || own.SourceID.IsZero()):
+		case t.Err != nil:
+		case own.Follows() && isSame:
 			// With another id, the partitions report that the topic was created again.
 			r.following = append(r.following, t)
+		case own.IsClosed() || !r.topics.Matches(name):
+		case isSame:
+			opened = append(opened, name)
+		default:
+			r.taken = append(r.taken, name)
 		}
 	}
 	r.TakenTopics = r.taken[:min(len(r.taken), mostMessages)]
 	if len(r.taken) > 0 {
 		r.leaveOut("The mirror skips %s, because this cluster uses the name for a topic of its own. After an interrupted reverse, "+
 			"repeat that command. Otherwise delete the topic here to get the source's", words.SomeNamed("topic", r.taken, namesShown))
+	}
+	if len(opened) > 0 {
+		r.leaveOut("The mirror skips %s, because a promotion or a failover has opened it here. If its clients have moved here, take it "+
+			"out of --topics with gregor mirror update. If they use the source, delete the topic here, and it is copied anew",
+			words.SomeNamed("topic", opened, namesShown))
 	}
 	return true
 }

@@ -18,6 +18,9 @@ import (
 // firstRound is how long a new mirror may take for a round without errors.
 const firstRound = 10 * time.Second
 
+// beginAnew tells how to undo a takeover that the clients have not followed.
+const beginAnew = "delete the mirror and its topics here, and create the mirror again"
+
 // Create creates a mirror, and waits until its topics are being copied. m has no state and no
 // cluster id yet.
 func (o *Operator) Create(ctx context.Context, m metadata.Mirror) error {
@@ -200,8 +203,8 @@ func (o *Operator) Resume(ctx context.Context, name string) error {
 		return err
 	}
 	if v.State == metadata.MirrorEnded && len(where(v.Topics, isClosed)) == 0 {
-		return fmt.Errorf("the topics of mirror %s are open, and cannot follow the source again. "+
-			"gregor mirror reverse lets the source follow them", name)
+		return fmt.Errorf("the topics of mirror %s are open, and cannot follow the source again. If the clients have moved here, "+
+			"gregor mirror reverse lets the source follow. If they use the source, %s", name, beginAnew)
 	}
 	if err := o.followAgain(ctx, name); err != nil {
 		return err

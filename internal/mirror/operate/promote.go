@@ -53,7 +53,7 @@ func (o *Operator) Promote(ctx context.Context, t Takeover) error {
 	}
 	// Topics that an interrupted promotion has stopped follow once more. The source may have got
 	// offsets, partitions and topics since.
-	if v.State != metadata.MirrorEnded || len(selected(v)) > 0 {
+	if !p.isFinished(v) {
 		if err := p.catchUp(ctx, v); err != nil {
 			return p.refuse(ctx, v, err)
 		}
@@ -78,6 +78,11 @@ func (o *Operator) Promote(ctx context.Context, t Takeover) error {
 		o.say("They have all records of the source. Start the producers and consumers on this cluster.")
 	}
 	return p.restorePause(ctx, v, t.Topics != "")
+}
+
+// isFinished reports whether an earlier promotion or failover has left nothing to open.
+func (p *promotion) isFinished(v *view) bool {
+	return v.State == metadata.MirrorEnded && len(p.selected(v)) == 0
 }
 
 // refuse returns the error of a promotion that has opened nothing.
@@ -106,7 +111,7 @@ func (p *promotion) plan(ctx context.Context, v *view) error {
 	}
 	if err == nil {
 		p.say("%s left to copy.", words.Count(missingRecords(topics, ends), "record"))
-		err = errors.Join(firstError(topics), ends.checkTransactions(), p.checkTaken(v.Round))
+		err = errors.Join(firstError(topics), ends.checkTransactions(), p.checkOmissions(ctx, v))
 	}
 	if err == nil && len(v.Errors) > 0 {
 		err = errors.New(v.Errors[0])
@@ -139,10 +144,7 @@ func (p *promotion) catchUp(ctx context.Context, v *view) error {
 			return err
 		}
 	}
-	if _, err := p.completeRound(ctx); err != nil {
-		return err
-	}
-	v, err := p.find(ctx, p.Mirror)
+	v, err := p.completeRound(ctx)
 	if err != nil {
 		return err
 	}
@@ -155,40 +157,50 @@ func (p *promotion) catchUp(ctx context.Context, v *view) error {
 		return err
 	}
 	// The copies now reach as far as any offset can, so this round commits the offsets unchanged.
-	round, err := p.completeRound(ctx)
-	p.sayRound(round)
+	v, err = p.completeRound(ctx)
+	if err == nil {
+		p.sayRound(v.Round)
+	}
 	return err
 }
 
-// completeRound copies everything but the records, and fails if something is left out.
-func (p *promotion) completeRound(ctx context.Context) (mirror.Round, error) {
+// completeRound copies everything but the records, and fails if something is left out. It returns
+// the mirror as it is afterwards.
+func (p *promotion) completeRound(ctx context.Context) (*view, error) {
 	round, err := p.round(ctx, p.Mirror, lastingError)
-	if err == nil {
-		err = p.checkTaken(round)
+	if err != nil {
+		return nil, err
 	}
-	return round, err
+	v, err := p.find(ctx, p.Mirror)
+	if err != nil {
+		return nil, err
+	}
+	v.Round = round
+	if err := p.checkOmissions(ctx, v); err != nil {
+		p.sayWarnings(round.Warnings)
+		return nil, err
+	}
+	return v, nil
 }
 
-// checkTaken refuses to end a mirror that skips a topic. Clients would move to a topic with the
-// same name and other records, and nothing could copy the source's topic any more.
-func (p *promotion) checkTaken(round mirror.Round) error {
-	if p.Topics != "" || len(round.TakenTopics) == 0 {
-		return nil
-	}
-	return fmt.Errorf("the mirror skips %s, because this cluster uses the name for a topic of its own. "+
-		"Delete that topic here, or leave it out with gregor mirror update --topics",
-		words.SomeNamed("topic", round.TakenTopics, namesShown))
-}
-
-// ends asks the source where the logs of the topics end.
-func (p *promotion) ends(ctx context.Context, topics []mirror.Topic) (sourceEnds, error) {
-	a, err := p.askResponsible(ctx, mirror.Question{Kind: mirror.AskEnds, Mirror: p.Mirror})
+// askEnds asks the source where its logs end, for the topics that are closed or named.
+func (p *promotion) askEnds(ctx context.Context, named []string) (sourceEnds, error) {
+	a, err := p.askResponsible(ctx, mirror.Question{Kind: mirror.AskEnds, Mirror: p.Mirror, Topics: named})
 	if err != nil {
 		return nil, fmt.Errorf("%w. Without the source, only gregor mirror failover can open the topics", err)
 	}
 	all := sourceEnds{}
 	for _, end := range a.Ends {
 		all[end.TopicPartition] = end
+	}
+	return all, nil
+}
+
+// ends asks the source where the logs of closed topics end.
+func (p *promotion) ends(ctx context.Context, topics []mirror.Topic) (sourceEnds, error) {
+	all, err := p.askEnds(ctx, nil)
+	if err != nil {
+		return nil, err
 	}
 	ends := sourceEnds{}
 	for t, partition := range mirror.Partitions(topics) {

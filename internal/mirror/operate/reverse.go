@@ -50,6 +50,10 @@ func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool)
 		return fmt.Errorf("this cluster has a mirror %s of another cluster; delete that one first", m.Name)
 	}
 	o.sayForks(&m, forks, topics)
+	o.sayTrimmed(forks)
+	if err := o.sayUnrelated(ctx, &m, slices.Concat(topics, where(v.Topics, isClosed))); err != nil {
+		return err
+	}
 	if !execute {
 		o.say("Nothing was changed. Stop the clients of this cluster, and add --execute to reverse the mirror.")
 		return nil
@@ -88,7 +92,8 @@ func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mi
 	}
 	if len(a.Mirrors) == 0 {
 		return nil, fmt.Errorf("the cluster at %s has no mirror %s. "+
-			"Send the command to the former source, and name the former target in --source", m.Source, m.Name)
+			"Send the command to the former source, and name the former target in --source. If the clients have stayed at the source, %s",
+			m.Source, m.Name, beginAnew)
 	}
 	former := &a.Mirrors[0]
 	cluster, err := request.Metadata(ctx, o.Client(mirror.AnyBroker))
@@ -103,17 +108,39 @@ func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mi
 		return nil, fmt.Errorf("the other cluster still has %s as a copy; promote the mirror there first, or fail over",
 			words.SomeNamed("topic", mirror.NamesOf(closed), namesShown))
 	}
-	// If the other cluster has deleted its mirror, only the topics are left.
-	var quoted []string
-	for _, t := range former.Topics {
-		quoted = append(quoted, regexp.QuoteMeta(t.Name))
-	}
-	m.Topics = cmp.Or(m.Topics, former.Mirror.Topics, strings.Join(quoted, "|"))
+	m.Topics = cmp.Or(m.Topics, expressionOf(former))
 	m.Groups = cmp.Or(m.Groups, former.Groups)
 	m.Rate = cmp.Or(m.Rate, former.Rate)
 	matches, err := matcher(m.Topics)
-	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return err == nil && matches(t.Name) })
-	return former, err
+	if err != nil {
+		return nil, err
+	}
+	if others := where(former.Topics, func(t *mirror.Topic) bool { return !matches(t.Name) }); len(others) > 0 {
+		o.say("Warning: --topics leaves out %s, which the other cluster has also taken over.",
+			words.SomeNamed("topic", mirror.NamesOf(others), namesShown))
+	}
+	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return matches(t.Name) })
+	return former, nil
+}
+
+// expressionOf returns an expression that matches what a mirror's does, and all topics that it has
+// opened. Operators take such topics out of the expression, and a deleted mirror has none.
+func expressionOf(former *mirror.Mirror) string {
+	expression := former.Mirror.Topics
+	matches, err := matcher(expression)
+	var others []string
+	for _, t := range former.Topics {
+		if expression == "" || err != nil || !matches(t.Name) {
+			others = append(others, regexp.QuoteMeta(t.Name))
+		}
+	}
+	switch {
+	case len(others) == 0:
+		return expression
+	case expression == "":
+		return strings.Join(others, "|")
+	}
+	return "(?:" + expression + ")|" + strings.Join(others, "|")
 }
 
 // findForks pairs the other cluster's topics with those of this cluster. It leaves out the topics
@@ -132,6 +159,11 @@ func (o *Operator) findForks(ctx context.Context, former *mirror.Mirror) (forks 
 		switch {
 		case ours.State != "" && isClosed(&ours) && ours.SourceID == f.theirs.ID:
 			continue
+		case ours.SourceID == f.theirs.ID && ours.Detail.FirstEpoch > f.theirs.Detail.FirstEpoch:
+			// After a round trip, each topic is an opened copy of the other. The one that has
+			// followed last has the higher first epoch, and the newer records.
+			err = errors.New("this cluster has taken it over from the other one, so a reverse would set the newest records aside. " +
+				"Swap --bootstrap-server and --source. Only if the clients have stayed at the other cluster, " + beginAnew)
 		case f.theirs.SourceID != ours.ID, ours.State != "" && isClosed(&ours):
 			err = errors.New("the other cluster's topic is not a copy of this one. Delete the topic here, and it is copied anew")
 		case ours.Detail.Partitions > f.theirs.Detail.Partitions:
@@ -168,34 +200,6 @@ func (f *fork) findCuts() error {
 		f.cuts = append(f.cuts, cut)
 	}
 	return nil
-}
-
-func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.Topic) {
-	o.say("Reversing mirror %s makes %s read-only here, and lets them follow %s.", m.Name, describe(topics), m.Source)
-	total := int64(0)
-	for _, f := range forks {
-		for i, p := range f.ours.Partitions {
-			name, theirs := nameOf(&f.ours, &p), &f.theirs.Partitions[i].Detail
-			shared := theirs.Fork
-			only := max(p.Detail.LogEnd-max(shared, p.Detail.Start), 0)
-			total += only
-			if only > 0 {
-				o.say("  %s: %s from offset %d on", name, words.Count(only, "record"), max(shared, p.Detail.Start))
-			}
-			if only > 0 && shared < theirs.Cut {
-				o.say("  %s: the failover has aborted the transactions that were open at offset %d. "+
-					"The other cluster has all other records below that offset", name, theirs.Cut)
-			}
-			if only > 0 && !theirs.IsForkExact {
-				o.say("  %s: the other cluster may also lack earlier records, above all those of transactions that were open at offset %d",
-					name, shared)
-			}
-			if f.cuts[i] < shared && p.Detail.LogEnd > p.Detail.Start {
-				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed offset %d", name, shared)
-			}
-		}
-	}
-	o.say("This cluster has %s that the other one lacks, and that a reverse sets aside.", words.Count(total, "record"))
 }
 
 // turnAround lets the topics follow.

@@ -135,7 +135,7 @@ func (s *Service) work(ctx context.Context, q mirror.Question) (a mirror.Answer,
 		// The mirror's own connections may be busy with a round, or be closed by an update.
 		from := s.connect(m.definition)
 		defer from.Close()
-		a.Ends, err = s.ends(ctx, q.Mirror, from)
+		a.Ends, err = s.ends(ctx, q, from)
 	case q.Kind == mirror.AskRound && m.rounds == nil:
 		err = errNotResponsible
 	case q.Kind == mirror.AskRound:
@@ -200,11 +200,16 @@ func former(ctx context.Context, from *source.Cluster, name string) ([]mirror.Mi
 	return status.Mirrors, nil
 }
 
-// ends returns where the source's logs end, for the topics of a mirror that are not open.
-func (s *Service) ends(ctx context.Context, name string, from *source.Cluster) ([]mirror.End, error) {
+// ends returns where the source's logs end, for the topics of a mirror that are not open, and for
+// those that the question names.
+func (s *Service) ends(ctx context.Context, q mirror.Question, from *source.Cluster) ([]mirror.End, error) {
+	isNamed := map[string]bool{}
+	for _, name := range q.Topics {
+		isNamed[name] = true
+	}
 	var keys []copier.Key
 	for t, mirrored := range s.o.Target.Image().MirroredTopics() {
-		if mirrored.Mirror != name || !mirrored.IsClosed() {
+		if mirrored.Mirror != q.Mirror || !mirrored.IsClosed() && !isNamed[t.Name] {
 			continue
 		}
 		for partition := range int32(len(t.Partitions)) {

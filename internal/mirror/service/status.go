@@ -99,6 +99,7 @@ func (s *Service) topicStatus(
 	status.Detail.HasSchemas = t.Name == s.o.Target.Config().String("schema.registry.topic")
 	if mirrored != nil {
 		status.State, status.SourceID = mirrored.State, mirrored.SourceID
+		status.Detail.FirstEpoch = mirrored.First
 		status.Detail.IsReversed = mirrored.Cuts != nil
 		status.Detail.MustAlign = mirrored.IsClosed() && status.Detail.IsReversed && !mirrored.Aligned
 	}

@@ -163,6 +163,14 @@ func (c *cluster) produce(topic, values string) {
 	}
 }
 
+// deleteBelow deletes the records of partition 0 below an offset.
+func (c *cluster) deleteBelow(topic string, offset int64) {
+	c.t.Helper()
+	var start kadm.Offsets
+	start.Add(kadm.Offset{Topic: topic, At: offset})
+	kit.Must(c.t, kit.MustGet(c.admin().DeleteRecords(kit.Context(c.t), start)).Error())
+}
+
 func newRecord(topic, value string) *kgo.Record {
 	return &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}
 }

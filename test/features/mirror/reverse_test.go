@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"gregor/internal/admin/balance/connect"
@@ -151,4 +152,62 @@ func TestAnInterruptedReverseCannotBeResumedAfterAnInterruptedFailover(t *testin
 	source.fails("mirror resume dr", "the reverse of topic orders was interrupted", "finish with gregor mirror failover")
 	source.run("mirror failover dr --execute")
 	source.awaitOffset("audit", "orders", 1)
+}
+
+// roundTrip returns two clusters after a failover and a fail back. The standby does not follow yet.
+func roundTrip(t *testing.T) (main, standby *cluster) {
+	main, standby = following(t, "a")
+	standby.run("mirror failover dr --execute")
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.run("mirror promote dr --execute")
+	return main, standby
+}
+
+// The first reverse is still in the operator's shell history.
+func TestAReverseInTheWrongDirectionIsRefused(t *testing.T) {
+	t.Parallel()
+	main, standby := roundTrip(t)
+	main.produce("orders", "live")
+	main.fails("mirror reverse dr --execute --source "+standby.addr, "Swap --bootstrap-server and --source")
+	main.produce("orders", "on")
+	standby.run("mirror reverse dr --execute --source " + main.addr)
+	standby.wantRecords("orders", "0:a 1:live 2:on")
+}
+
+// readShared reads the topic orders in the share group queue, until it has got the value last. It
+// releases the value held, and accepts all others.
+func (c *cluster) readShared(held, last string) (values []string) {
+	c.t.Helper()
+	consumer := c.client(kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
+	defer consumer.Close()
+	ctx := kit.Context(c.t)
+	for !slices.Contains(values, last) {
+		kit.Must(c.t, ctx.Err())
+		for _, r := range consumer.PollFetches(ctx).Records() {
+			values = append(values, string(r.Value))
+			if string(r.Value) == held {
+				r.Ack(kgo.AckRelease)
+			} else {
+				r.Ack(kgo.AckAccept)
+			}
+		}
+	}
+	kit.Must(c.t, consumer.FlushAcks(ctx))
+	return values
+}
+
+// The group's start offset is below the cut, but it has acknowledged records beyond the cut.
+func TestAShareGroupGetsTheRecordsThatReplaceAcknowledgedOnes(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "held")
+	standby.run("mirror failover dr --execute")
+	main.produce("orders", "lost")
+	main.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	main.readShared("held", "lost")
+	standby.produce("orders", "new last")
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.run("mirror promote dr --execute")
+	if got, want := main.readShared("", "last"), []string{"held", "new", "last"}; !slices.Equal(got, want) {
+		t.Errorf("the share group gets %q, want %q", got, want)
+	}
 }

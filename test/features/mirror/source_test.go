@@ -80,17 +80,12 @@ func TestAnotherClusterAtTheAddressIsNotFollowed(t *testing.T) {
 func TestTheCopyFollowsTheStartOfTheSource(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a b c")
-	deleteBelow := func(offset int64) {
-		var start kadm.Offsets
-		start.Add(kadm.Offset{Topic: "orders", At: offset})
-		kit.Must(t, kit.MustGet(source.admin().DeleteRecords(kit.Context(t), start)).Error())
-	}
-	deleteBelow(1)
+	source.deleteBelow("orders", 1)
 	target.wantRecords("orders", "1:b 2:c")
 
 	target.run("mirror pause dr")
 	source.produce("orders", "d e")
-	deleteBelow(5)
+	source.deleteBelow("orders", 5)
 	target.run("mirror resume dr")
 	target.awaitEnd("orders", 5)
 	target.await("mirror status --json", `"missed": 2`)

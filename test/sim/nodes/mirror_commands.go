@@ -156,7 +156,7 @@ func (w *mirrorWorld) repeat(c mirrorCommand, last error) (output string) {
 			// The attempt has waited until runOnce ended a fault, so the time counts anew.
 			output += w.repeat(c, err)
 			return nil
-		case w.faultCount == 0 && (c.obey == nil || !mustCopyAnew.MatchString(err.Error())):
+		case w.faultCount == 0 && (c.obey == nil || !mustCopyAnew.MatchString(err.Error()) && !mustTrim.MatchString(err.Error())):
 			w.fail("gregor mirror %s fails without a cause: %v", c.name, err)
 		}
 		return err

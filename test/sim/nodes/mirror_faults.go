@@ -161,8 +161,12 @@ func (w *mirrorWorld) trimSource() {
 	}
 	end := w.source.observeToEnd(name)
 	before := max(end-w.random.Int64N(4), 0)
-	w.logf("delete the records of %v before offset %d", name, before)
 	w.trimmedTo[name] = max(w.trimmedTo[name], before)
+	w.deleteAtSource(name, before)
+}
+
+func (w *mirrorWorld) deleteAtSource(name partitionName, before int64) {
+	w.logf("delete the records of %v before offset %d", name, before)
 	req := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: milliseconds(requestTimeout)}
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{
 		{Topic: name.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: name.index, Offset: before}}},

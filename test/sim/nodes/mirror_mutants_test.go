@@ -18,5 +18,5 @@ var mirrorMutations = []tieredMutation{
 // interruptedMutations show only if a command is interrupted at one certain step.
 var interruptedMutations = []tieredMutation{
 	{"a repeated promotion copies no offsets", "", []string{"a promotion has lost offsets"},
-		change("mirror/operate/promote.go", "MirrorEnded || len(selected(v)) > 0 {", "MirrorEnded {")},
+		change("mirror/operate/promote.go", "MirrorEnded && len(p.selected(v)) == 0", "MirrorEnded")},
 }

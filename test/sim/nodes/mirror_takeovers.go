@@ -41,6 +41,7 @@ func (w *mirrorWorld) promote() {
 		position := w.random.Int64N(ends[name] + 1)
 		w.await("the group commits no offset", func() error { return commitPositionAt(w.source.admin, name, position) })
 	}
+	c.obey = w.trimAsTold
 	w.run(c)
 	w.endAllFaults()
 	// A request that a fault has delayed may have reached the source after its end was read. The
@@ -60,6 +61,20 @@ func (w *mirrorWorld) promote() {
 	}
 	w.checkCopy(ends)
 	w.moveClients(ends)
+}
+
+// trimAsTold repeats the operator's deletions of records at the source, if a promotion finds that
+// the source has them. A failover may have come before a deletion was copied, or a crash may have
+// undone it. If the target lacks any other record, the promotion stays refused.
+func (w *mirrorWorld) trimAsTold(err error) {
+	if !mustTrim.MatchString(fmt.Sprint(err)) {
+		return
+	}
+	for _, name := range w.partitions() {
+		if w.trimmedTo[name] > 0 {
+			w.deleteAtSource(name, min(w.trimmedTo[name], w.source.observeToEnd(name)))
+		}
+	}
 }
 
 func (w *mirrorWorld) hasOpenTopic() bool {
@@ -202,6 +217,7 @@ func (w *mirrorWorld) writeWithKnownID(name partitionName) {
 
 var (
 	mustCopyAnew = regexp.MustCompile(`(t\d+)(?: cannot be reversed|-\d+ does not follow): .*[Dd]elete the topic here`)
+	mustTrim     = regexp.MustCompile(`If nobody needs those records, delete them at the source too`)
 	takesForOwn  = regexp.MustCompile(`uses the name for a topic of its own`)
 )
 

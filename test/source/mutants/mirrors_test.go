@@ -311,7 +311,7 @@ var mirrors = []mutation{{
 	test: "TestTheCopyFollowsTheStartOfTheSource",
 }, {
 	name: "a promotion leaves a skipped topic behind",
-	file: "mirror/operate/promote.go",
+	file: "mirror/operate/promote_omissions.go",
 	old:  `p.Topics != "" || len(round.TakenTopics) == 0`,
 	new:  "true",
 	pkg:  "test/features/mirror",
@@ -379,4 +379,39 @@ var mirrors = []mutation{{
 	new:  "false",
 	pkg:  "internal/mirror/source",
 	test: "TestTheEndOfALogComesFromItsNewestLeader",
+}, {
+	name: "a copy that lacks older records is promoted",
+	file: "mirror/follow/starts.go",
+	old:  "case firstKept.Offset < own[p]:",
+	new:  "case false:",
+	pkg:  "test/features/mirror",
+	test: "TestACopyThatLacksOlderRecordsIsNotPromoted",
+}, {
+	name: "expired records hold up a promotion",
+	file: "mirror/follow/starts.go",
+	old:  "case retentionMs < 0:",
+	new:  "case true:",
+	pkg:  "test/features/mirror",
+	test: "TestACopyMayLackRecordsThatHaveExpired",
+}, {
+	name: "a reverse in the wrong direction is accepted",
+	file: "mirror/operate/reverse.go",
+	old:  "ours.Detail.FirstEpoch > f.theirs.Detail.FirstEpoch",
+	new:  "false",
+	pkg:  "test/features/mirror",
+	test: "TestAReverseInTheWrongDirectionIsRefused",
+}, {
+	name: "a topic that has moved holds up the others",
+	file: "mirror/operate/promote_omissions.go",
+	old:  "end.Offset > partition.Detail.Cut",
+	new:  "true",
+	pkg:  "test/features/mirror",
+	test: "TestATopicThatHasMovedDoesNotHoldUpTheOthers",
+}, {
+	name: "a share group keeps the acknowledgements of a second history",
+	file: "mirror/operate/rewind.go",
+	old:  "g.IsShare && limit.resetsShares",
+	new:  "false",
+	pkg:  "test/features/mirror",
+	test: "TestAShareGroupGetsTheRecordsThatReplaceAcknowledgedOnes",
 }}

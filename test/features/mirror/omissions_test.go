@@ -1,0 +1,105 @@
+package mirror
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+// A promotion says that the copies have all records of the source. In these cases they have no lag,
+// and still lack records.
+
+// The old site has emptied its log. After a fail back, the standby would follow that log start, and
+// delete the last copy.
+func TestACopyThatLacksOlderRecordsIsNotPromoted(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "a b c")
+	standby.run("mirror failover dr --execute")
+	main.deleteBelow("orders", 2)
+	main.run("mirror reverse dr --execute --source "+standby.addr, "this cluster has removed: orders-0 below offset 2")
+	main.run("mirror status --json", `"shortenedTopics"`)
+	main.fails("mirror promote dr --execute", "the source keeps older records of topic orders")
+
+	main.run("topics --delete --topic orders")
+	main.wantRecords("orders", "0:a 1:b 2:c")
+	main.run("mirror promote dr --execute")
+}
+
+// Each cluster has its own segments, so retention removes expired records at different times.
+func TestACopyMayLackRecordsThatHaveExpired(t *testing.T) {
+	t.Parallel()
+	main, standby := start(t, "log.retention.check.interval.ms=3600000"), start(t, "log.retention.check.interval.ms=3600000")
+	main.run("topics --create --topic orders --config retention.ms=86400000")
+	expired := newRecord("orders", "a")
+	expired.Timestamp = time.Now().Add(-48 * time.Hour)
+	kit.Produce(t, main.client(), expired)
+	main.produce("orders", "b")
+	standby.follow(main)
+	standby.awaitEnd("orders", 2)
+	standby.run("mirror failover dr --execute")
+	main.deleteBelow("orders", 1)
+	if output := main.run("mirror reverse dr --execute --source " + standby.addr); strings.Contains(output, "Warning") {
+		t.Errorf("the reverse warns of expired records:\n%s", output)
+	}
+	main.run("mirror promote dr --execute")
+	standby.run("mirror reverse dr --source "+main.addr, "The other cluster has removed 1 record at the start of partition orders-0")
+}
+
+// The failover was a false alarm, and the clients have stayed at the source.
+func TestANewMirrorIsNotPromotedWithTheTopicsThatItsPredecessorHasOpened(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.run("mirror failover dr --execute")
+	source.produce("orders", "b")
+	const advice = "delete the mirror and its topics here, and create the mirror again"
+	target.fails("mirror resume dr", advice)
+	target.fails("mirror reverse dr --source "+source.addr, advice)
+
+	target.run("mirror delete dr")
+	target.run("mirror create dr --topics .* --source "+source.addr, "skips topic orders, because a promotion or a failover has opened it")
+	target.fails("mirror promote dr --execute", "the source has newer records of topic orders, which is already open here")
+	target.run("topics --delete --topic orders")
+	target.awaitEnd("orders", 2)
+	target.run("mirror promote dr --execute")
+}
+
+func TestATopicThatHasMovedDoesNotHoldUpTheOthers(t *testing.T) {
+	t.Parallel()
+	source, target := start(t), start(t)
+	for _, topic := range []string{"moved", "removed", "orders"} {
+		source.run("topics --create --topic " + topic)
+		source.produce(topic, "a")
+	}
+	target.follow(source)
+	target.run("mirror promote dr --topics moved|removed --execute")
+	target.produce("moved", "b")
+	source.run("topics --delete --topic removed")
+	target.run("mirror promote dr --execute", "Opened 1 topic")
+}
+
+// The main site's topic is an opened copy too, but of the standby's former topic.
+func TestATopicThatWasCreatedAgainAtTheStandbyIsNotLeftBehind(t *testing.T) {
+	t.Parallel()
+	main, standby := roundTrip(t)
+	standby.run("mirror reverse dr --execute --source " + main.addr)
+	standby.run("mirror failover dr --execute")
+	standby.run("topics --delete --topic orders")
+	standby.await("topics --create --topic orders")
+	main.run("mirror reverse dr --execute --source "+standby.addr,
+		"The other cluster has no copy of topic orders", "uses the name for a topic of its own")
+	main.fails("mirror promote dr --execute", "the mirror skips topic orders")
+}
+
+func TestAReverseTakesTheTopicsThatHaveLeftTheExpression(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "a")
+	standby.run("mirror failover dr --topics orders --execute")
+	standby.run("mirror update dr --topics payments")
+	standby.run("mirror failover dr --execute")
+	standby.produce("orders", "b")
+	main.run("mirror reverse dr --topics payments --source "+standby.addr, "--topics leaves out topic orders")
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.wantRecords("orders", "0:a 1:b")
+}
