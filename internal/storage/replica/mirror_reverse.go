@@ -19,8 +19,8 @@ import (
 // no epoch that tells whose offsets it has passed, so each log notes that it has obeyed.
 //
 // The note stays true, because a replica that has failed to obey neither leads nor fetches. So no
-// leader can give a follower the offsets of the second history back. The exception is a second
-// history in tiered storage, which is never empty.
+// leader can give a follower the offsets of the second history back. A second history in tiered
+// storage is served as it is, but its epochs always show what it is.
 
 // errHistoryIsRemote says that a replica cannot obey a reverse, however often it tries.
 var errHistoryIsRemote = errors.New("are in tiered storage, and cannot be set aside")
@@ -47,7 +47,9 @@ func (p *Partition) obeyReverse(l *log.Log, m *metadata.Mirrored, mp *metadata.P
 		// then give clients the same offsets a second time. If the log has really missed the
 		// reverse, no record is known to be committed since, and staying only leaves offsets
 		// unused.
-		return false, nil
+		//
+		// Once the replica leads, its offsets are those of the partition.
+		return mp.Leader == p.nodeID, nil
 	}
 	if isBeyondCut && (l.Copied() > cut || isRemote(l, cut)) {
 		return false, fmt.Errorf("its own records from offset %d on %w. Delete the topic here, and it is copied anew",
@@ -103,8 +105,8 @@ func (f *follower) prepareMirrored(l *log.Log, mp *metadata.Partition) error {
 	return err
 }
 
-// endForElection returns the end of the log without a second history that it still has.
-func (p *Partition) endForElection(l *log.Log) int64 {
+// endWithoutSecondHistory returns the end that the log will have once it has obeyed a reverse.
+func (p *Partition) endWithoutSecondHistory(l *log.Log) int64 {
 	if f := p.role.Load().follower; f != nil {
 		if pending := f.pendingReverse.Load(); pending != nil {
 			return min(l.EndOffset(), pending.cut)

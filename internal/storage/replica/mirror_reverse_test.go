@@ -147,6 +147,15 @@ func TestAnEmptyReplicaThatWasSparedGoesBackWhenItFallsBehind(t *testing.T) {
 	m.expectEnd(0)
 }
 
+// It stays in sync, and may be elected again before its first fetch.
+func TestAnEmptyReplicaThatHasLedAnOpenTopicKeepsItsOffsets(t *testing.T) {
+	m := newReversedTopic(t)
+	m.empty()
+	m.stand(standing{metadata.MirrorOpen, node, false, false}, 103)
+	m.stand(standing{metadata.MirrorOpen, otherNode, false, false}, 104)
+	m.expectEnd(10)
+}
+
 // The former leader has not heard of the reverse, and lets the follower skip to its own log start.
 func TestAReverseCountsAsObeyedOnlyFromItsOwnEpochOn(t *testing.T) {
 	m := newReversedTopic(t)
@@ -277,6 +286,26 @@ func TestAReplicaOnAFullDiskLeadsOnlyAfterItHasSetItsRecordsAside(t *testing.T) 
 		if s, err := p.MirrorState(); err != nil || s.End != 3 {
 			d.t.Errorf("once there is room, the leader ends at %d with the error %v, want 3", s.End, err)
 		}
+	})
+}
+
+func TestAReplicaThatCannotSetItsRecordsAsideLetsAnotherOneLead(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.publish(&metadata.RegisterBrokerRecord{BrokerID: otherNode, BrokerEpoch: 1})
+		m := reversedOnDirs(d)
+		again := d.lacks(syscall.ENOSPC, takesRoom)
+		m.stand(standing{metadata.MirrorFollowing, node, false, false}, 100)
+		time.Sleep(5 * time.Second) // simulated time, during which all retries fail
+		if told := d.toldOf("t", 0); !metadata.IsLostDir(told) {
+			d.t.Fatalf("the controller has heard that the replica is in %v, so nobody else leads", told)
+		}
+		m.stand(standing{metadata.MirrorFollowing, otherNode, true, true}, 101)
+		time.Sleep(3 * time.Second)
+		m.expectEnd(4)
+		again()
+		kit.Must(d.t, m.partition("t", 0).role.Load().follower.settle())
+		m.expectEnd(3)
+		d.wantTold("t", 0)
 	})
 }
 

@@ -63,7 +63,7 @@ func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 		if p.refill.Load() == refillRunning {
 			r.State = logreport.Filling
 		}
-		r.EndOffset = p.endForElection(l)
+		r.EndOffset = p.endWithoutSecondHistory(l)
 		r.HighestEpoch = l.LatestEpoch()
 		// Use the epoch of the last record. A leader stores its epoch before it appends, so the
 		// latest epoch may have no records, and does not show how complete the log is.

@@ -49,6 +49,10 @@ func (m *Manager) bringOnline(p *Partition) error {
 	mp := m.metadataOf(p)
 	if mp != nil && p.role.Load().failedToLead {
 		p.become(m, mp) // The next attempt notices a success.
+		// The disks of other replicas may have room.
+		if cause := *p.offlineCause.Load(); p.role.Load().failedToLead && errors.Is(cause, log.ErrNoSpace) {
+			return cause
+		}
 		return nil
 	}
 	if mp == nil || p.role.Load().gone || !slices.Contains(mp.Replicas, m.o.NodeID) {
