@@ -191,8 +191,9 @@ func (r *round) survey(ctx context.Context) bool {
 			"repeat that command. Otherwise delete the topic here to get the source's", words.SomeNamed("topic", r.taken, namesShown))
 	}
 	if len(opened) > 0 {
-		r.leaveOut("The mirror skips %s, because a promotion or a failover has opened it here. If its clients have moved here, take it "+
-			"out of --topics with gregor mirror update. If they use the source, delete the topic here, and it is copied anew",
+		r.leaveOut("The mirror skips %s, which a promotion or a failover has opened here. If the clients of such a topic have moved "+
+			"here, take it out of --topics with gregor mirror update. If they have stayed at the source, delete the topic here, "+
+			"and it is copied anew",
 			words.SomeNamed("topic", opened, namesShown))
 	}
 	return true

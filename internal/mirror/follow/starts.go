@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -17,10 +18,10 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// A copy may start later than its source. Usually both have the same retention, and the copy's has
-// only come first. But the source may also keep records that are gone here: its retention was
-// raised while the mirror was paused, or this cluster has deleted them before a reverse. A mirror
-// only appends, so such a copy never becomes complete, although it has no lag.
+// A copy may start later than its source. Usually both have the same retention, and the copy has
+// only removed expired records sooner. But the source may also keep records that are gone here: its
+// retention was raised afterwards, or this cluster has deleted them before a reverse. A mirror only
+// appends, so such a copy never becomes complete, although it has no lag.
 
 const (
 	// compareStartsEvery is how often the starts are compared, apart from complete rounds.
@@ -60,7 +61,7 @@ func (r *round) reportStarts(ctx context.Context) {
 			"If nobody needs the records, delete them at the source too", words.Some(shortened, namesShown))
 	}
 	if r.starts.err != nil && r.isComplete {
-		r.leaveOut("A copy starts later than its source, which does not say whether the older records have expired: %v", r.starts.err)
+		r.leaveOut("The mirror could not check whether the copies lack older records of the source: %v", r.starts.err)
 	}
 }
 
@@ -70,15 +71,25 @@ func (r *round) compareStarts(ctx context.Context) startComparison {
 	// The starts here are read first. They follow those of the source, which would otherwise look
 	// older than they are.
 	own := r.ownStarts(ctx, image)
+	partitions := ident.SortedPartitions(own)
+	theirs := r.sourceOffsets(ctx, partitions, request.Earliest)
 	byTime := map[int64][]ident.TopicPartition{}
-	for p, theirs := range r.sourceOffsets(ctx, ident.SortedPartitions(own), request.Earliest) {
+	isSampled := map[string]bool{}
+	for _, p := range partitions {
+		start, isAnswered := theirs[p]
+		c.err = cmp.Or(c.err, start.Err)
 		since, isKnown := keptSince(image.Config(metadata.TopicConfig, p.Topic), c.at)
-		if isKnown && theirs.Err == nil && theirs.Offset < own[p] {
+		if !isAnswered || start.Err != nil || start.Offset >= own[p] || !isKnown {
+			continue
+		}
+		// A search by time may read from the source's tiered storage. So an ordinary round tries
+		// one partition of each topic, and those of which it has warned.
+		if r.isComplete || !isSampled[p.Topic] || r.starts.shortened[p] > 0 {
 			byTime[since] = append(byTime[since], p)
 		}
+		isSampled[p.Topic] = true
 	}
 	for _, since := range slices.Sorted(maps.Keys(byTime)) {
-		slices.SortFunc(byTime[since], ident.TopicPartition.Compare)
 		for p, firstKept := range r.sourceOffsets(ctx, byTime[since], since) {
 			switch {
 			case errors.Is(firstKept.Err, request.ErrIncomplete): // All records have expired.

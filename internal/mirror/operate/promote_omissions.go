@@ -39,7 +39,8 @@ func checkShortened(topics []mirror.Topic, round mirror.Round) error {
 		return nil
 	}
 	return fmt.Errorf("the source keeps older records of %s that this cluster has removed. "+
-		"Delete the topic here, and it is copied anew. If nobody needs those records, delete them at the source too",
+		"Delete the topic here, and it is copied anew. If nobody needs those records, delete them at the source too, "+
+		"or let the source's retention remove them",
 		words.SomeNamed("topic", shortened, namesShown))
 }
 
@@ -59,17 +60,22 @@ func (p *promotion) checkOpened(ctx context.Context, v *view) error {
 		return err
 	}
 	var grown []string
+	hasOwnRecords := false
 	for t, partition := range mirror.Partitions(opened) {
 		// The source may have deleted a topic that has moved here, so an error says nothing.
 		end := ends[nameOf(t, partition)]
 		if end.Error == "" && partition.Detail.Obeys && end.Offset > partition.Detail.Cut {
 			grown = append(grown, t.Name)
 		}
+		hasOwnRecords = hasOwnRecords || partition.Detail.LogEnd > partition.Detail.Cut || !partition.Detail.Obeys
 	}
 	if len(grown) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the source has newer records of %s, which is already open here. To get them, delete the topic here, and it is "+
-		"copied anew. To do without them, leave it out with gregor mirror update --topics",
-		words.SomeNamed("topic", lists.Distinct(grown), namesShown))
+	advice := "To get them, delete the topic here, and it is copied anew. To do without them, leave"
+	if hasOwnRecords {
+		advice = "Clients may have written here too, so save the source's newer records with gregor dump. Then leave"
+	}
+	return fmt.Errorf("the source has got records for %s since that was opened here. %s the topic out with gregor mirror update --topics",
+		words.SomeNamed("topic", lists.Distinct(grown), namesShown), advice)
 }

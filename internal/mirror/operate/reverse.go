@@ -30,6 +30,10 @@ func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool)
 	if err != nil {
 		return err
 	}
+	if stopped := where(v.Topics, isStopped); len(stopped) > 0 {
+		return fmt.Errorf("a promotion or a failover has stopped %s here, and was interrupted; finish that command first",
+			words.SomeNamed("topic", mirror.NamesOf(stopped), namesShown))
+	}
 	m.State = metadata.MirrorFollowing
 	former, err := o.former(ctx, v, &m)
 	if err != nil {
@@ -108,39 +112,26 @@ func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mi
 		return nil, fmt.Errorf("the other cluster still has %s as a copy; promote the mirror there first, or fail over",
 			words.SomeNamed("topic", mirror.NamesOf(closed), namesShown))
 	}
-	m.Topics = cmp.Or(m.Topics, expressionOf(former))
+	// If the other cluster has deleted its mirror, only the topics are left.
+	var quoted []string
+	for _, t := range former.Topics {
+		quoted = append(quoted, regexp.QuoteMeta(t.Name))
+	}
+	m.Topics = cmp.Or(m.Topics, former.Mirror.Topics, strings.Join(quoted, "|"))
 	m.Groups = cmp.Or(m.Groups, former.Groups)
 	m.Rate = cmp.Or(m.Rate, former.Rate)
 	matches, err := matcher(m.Topics)
 	if err != nil {
 		return nil, err
 	}
+	// Only the operator knows whether the clients of such a topic have moved, or have stayed here.
 	if others := where(former.Topics, func(t *mirror.Topic) bool { return !matches(t.Name) }); len(others) > 0 {
-		o.say("Warning: --topics leaves out %s, which the other cluster has also taken over.",
+		o.say("Warning: The reverse leaves out %s, which the other cluster has also opened. "+
+			"If clients use such a topic there, repeat the command with --topics and an expression that matches it.",
 			words.SomeNamed("topic", mirror.NamesOf(others), namesShown))
 	}
 	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return matches(t.Name) })
 	return former, nil
-}
-
-// expressionOf returns an expression that matches what a mirror's does, and all topics that it has
-// opened. Operators take such topics out of the expression, and a deleted mirror has none.
-func expressionOf(former *mirror.Mirror) string {
-	expression := former.Mirror.Topics
-	matches, err := matcher(expression)
-	var others []string
-	for _, t := range former.Topics {
-		if expression == "" || err != nil || !matches(t.Name) {
-			others = append(others, regexp.QuoteMeta(t.Name))
-		}
-	}
-	switch {
-	case len(others) == 0:
-		return expression
-	case expression == "":
-		return strings.Join(others, "|")
-	}
-	return "(?:" + expression + ")|" + strings.Join(others, "|")
 }
 
 // findForks pairs the other cluster's topics with those of this cluster. It leaves out the topics
@@ -225,7 +216,7 @@ func (o *Operator) align(ctx context.Context, name string, topics, theirs []mirr
 	if err != nil {
 		return err
 	}
-	reversed := where(v.Topics, func(t *mirror.Topic) bool { return mustAlign(t) && !isStopped(t) })
+	reversed := where(v.Topics, mustAlign)
 	setAside := int64(0)
 	for t, p := range mirror.Partitions(reversed) {
 		setAside += p.Detail.SetAside

@@ -82,7 +82,7 @@ func (o *Operator) sayUnrelated(ctx context.Context, m *metadata.Mirror, followi
 	}
 	slices.Sort(unrelated)
 	if len(unrelated) > 0 {
-		o.say("Warning: The other cluster has no copy of %s, which therefore stays writable here. "+
+		o.say("Warning: The other cluster has no copy of %s. Such a topic stays writable here. "+
 			"If it was deleted there, delete it here too.", words.SomeNamed("topic", unrelated, namesShown))
 	}
 	return nil

@@ -58,8 +58,8 @@ func TestANewMirrorIsNotPromotedWithTheTopicsThatItsPredecessorHasOpened(t *test
 	target.fails("mirror reverse dr --source "+source.addr, advice)
 
 	target.run("mirror delete dr")
-	target.run("mirror create dr --topics .* --source "+source.addr, "skips topic orders, because a promotion or a failover has opened it")
-	target.fails("mirror promote dr --execute", "the source has newer records of topic orders, which is already open here")
+	target.run("mirror create dr --topics .* --source "+source.addr, "skips topic orders, which a promotion or a failover has opened")
+	target.fails("mirror promote dr --execute", "has got records for topic orders since that was opened here", "delete the topic here")
 	target.run("topics --delete --topic orders")
 	target.awaitEnd("orders", 2)
 	target.run("mirror promote dr --execute")
@@ -92,14 +92,25 @@ func TestATopicThatWasCreatedAgainAtTheStandbyIsNotLeftBehind(t *testing.T) {
 	main.fails("mirror promote dr --execute", "the mirror skips topic orders")
 }
 
-func TestAReverseTakesTheTopicsThatHaveLeftTheExpression(t *testing.T) {
+// Only the operator knows whether the clients of the topic have moved.
+func TestAReverseNamesTheTopicsThatHaveLeftTheExpression(t *testing.T) {
 	t.Parallel()
 	main, standby := following(t, "a")
 	standby.run("mirror failover dr --topics orders --execute")
 	standby.run("mirror update dr --topics payments")
 	standby.run("mirror failover dr --execute")
 	standby.produce("orders", "b")
-	main.run("mirror reverse dr --topics payments --source "+standby.addr, "--topics leaves out topic orders")
-	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.run("mirror reverse dr --execute --source "+standby.addr, "The reverse leaves out topic orders")
+	main.produce("orders", "own")
+	main.run("mirror reverse dr --topics orders|payments --execute --source "+standby.addr, "Set 1 record aside")
 	main.wantRecords("orders", "0:a 1:b")
+}
+
+func TestNobodyIsToldToDeleteAnOpenTopicThatHasRecordsOfItsOwn(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.run("mirror promote dr --topics orders --execute")
+	target.produce("orders", "new")
+	source.produce("orders", "forgotten")
+	target.fails("mirror promote dr --execute", "save the source's newer records with gregor dump")
 }

@@ -144,12 +144,13 @@ func TestAnInterruptedReverseCannotBeResumed(t *testing.T) {
 
 func TestAnInterruptedReverseCannotBeResumedAfterAnInterruptedFailover(t *testing.T) {
 	t.Parallel()
-	source, _ := interruptReverse(t)
+	source, target := interruptReverse(t)
 	ctx, operator := source.interruptedAtGroups()
 	if operator.Failover(ctx, operate.Takeover{Mirror: "dr", Execute: true}) == nil {
 		t.Fatal("the failover was not interrupted")
 	}
 	source.fails("mirror resume dr", "the reverse of topic orders was interrupted", "finish with gregor mirror failover")
+	source.fails("mirror reverse dr --execute --source "+target.addr, "has stopped topic orders here", "finish that command first")
 	source.run("mirror failover dr --execute")
 	source.awaitOffset("audit", "orders", 1)
 }
