@@ -251,3 +251,22 @@ func TestSettingsThatVanishWithTheMetadataAreALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokerThatDiesAfterAGenerationHasSavedIt(t *testing.T) {
+	store, bucket := newBucket()
+	w := writerOf(bucket, 1, 1)
+	kit.Must(t, save(t, w, noon, 0, 0, 10))
+	store.SetFaults(func(r storetest.Request) (fault storetest.Fault) {
+		if r.Op == storetest.OpPut && r.Key == w.key {
+			fault.Err = storetest.ErrDown
+		}
+		return fault
+	})
+	if err := save(t, w, noon.Add(time.Minute), 0, 0, 20); !errors.Is(err, storetest.ErrDown) {
+		t.Fatalf("the backup ends with %v, want the error of the store", err)
+	}
+	b, _, err := Read(t.Context(), store, "")
+	kit.Must(t, err)
+	wantOffset(t, "without a time", b, 20)
+	wantOffsetAt(t, store, noon, 10)
+}

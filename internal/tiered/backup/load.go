@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
@@ -93,8 +94,7 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 }
 
 // addSeries reads the data losses that one broker has recorded in the remote store, and adds them
-// to c. If the broker's latest backup file is damaged or missing, it also adds the newest readable
-// older one.
+// to c. It also adds the broker's newest readable generation, unless c has a file that is as new.
 func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
 	for _, g := range c.series[broker].losses {
 		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)
@@ -108,15 +108,27 @@ func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix st
 			return err
 		}
 	}
-	if c.fileOf(broker) != nil {
-		return nil
-	}
-	f, unreadable, err := c.series[broker].readNewest(ctx, store, prefix)
+	latest := c.fileOf(broker)
+	f, unreadable, err := c.series[broker].after(latest).readNewest(ctx, store, prefix)
 	c.Unreadable = append(c.Unreadable, unreadable...)
-	if f != nil {
+	switch {
+	case f == nil:
+	case latest == nil:
 		c.Files = append(c.Files, f)
+	default:
+		*latest = *f
 	}
 	return err
+}
+
+// after returns the generations that are newer than a broker's latest file, which may be nil. There
+// is one if the broker has died between its two writes. A file without a number is always the
+// newest, because a release without generations has written it.
+func (s series) after(latest *File) (newer series) {
+	newer.files = lists.Filter(s.files, func(g Generation) bool {
+		return latest == nil || latest.Generation != 0 && g.Number > latest.Generation
+	})
+	return newer
 }
 
 // readNewest returns the newest readable version of a broker's backup file, or nil. unreadable has
