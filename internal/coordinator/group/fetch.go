@@ -69,8 +69,8 @@ func (m *offsetFetch) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchR
 			if lag.IsAsked(&req.UnknownTags) {
 				r.Topics = m.withTimes(req.Group, r.Topics)
 			}
-			if wire.AsksForOwnCommit(req) && m.hasOwnCommitForCopy(req.Group) {
-				wire.SetOwnCommit(&r)
+			if wire.HasOwnUse(&req.UnknownTags) && m.hasOwnCommitForCopy(req.Group) {
+				wire.SetOwnUse(&r.UnknownTags)
 			}
 			addTo(&m.all, req.Group)
 		}

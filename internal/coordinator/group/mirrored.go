@@ -3,6 +3,7 @@ package group
 import (
 	"slices"
 
+	"gregor/internal/coordinator/records"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 )
@@ -28,35 +29,45 @@ func (m *Machine) hasOwnCommit(group string, sinceMs int64) (found bool) {
 	return found
 }
 
-// hasOwnCommitForCopy reports whether a client has committed an offset of the group for a topic
-// while that topic was a read-only copy.
-func (m *Machine) hasOwnCommitForCopy(group string) (found bool) {
+// copiedSince returns when a topic became a read-only copy, or 0 if it is none.
+func (m *Machine) copiedSince(topic metadata.UUID) (ms int64) {
 	if m.cluster.Mirrored == nil {
-		return false
+		return 0
 	}
-	topics := map[metadata.UUID]*metadata.Mirrored{} // Each setting is parsed only once.
-	m.eachOffsetOf(group, func(_ place, o *offset) {
-		if found || o.isMirrored {
-			return
-		}
-		mirrored, isParsed := topics[o.topicID]
-		if !isParsed {
-			mirrored = m.cluster.Mirrored(o.topicID)
-			topics[o.topicID] = mirrored
-		}
-		found = mirrored.IsClosed() && o.committedMs >= mirrored.SinceMs
-	})
-	return found
+	if mirrored := m.cluster.Mirrored(topic); mirrored.IsClosed() {
+		return mirrored.SinceMs
+	}
+	return 0
 }
 
-// precedesMirror reports whether an offset was committed before its topic began to follow. If it
-// gets a new time of commit, it must still not count as a use of the group.
-func (m *Machine) precedesMirror(o *offset) bool {
-	if m.cluster.Mirrored == nil {
-		return false
+// wasCopyAt reports whether a topic has been a read-only copy from the given time until now.
+func (m *Machine) wasCopyAt(topic metadata.UUID, ms int64) bool {
+	sinceMs := m.copiedSince(topic)
+	return 0 < sinceMs && sinceMs <= ms
+}
+
+// hasOwnCommitForCopy reports whether a client has committed an offset of the group for a topic
+// while that topic was a read-only copy.
+func (m *Machine) hasOwnCommitForCopy(group string) bool {
+	lastMs := map[metadata.UUID]int64{} // The setting of each topic is parsed only once.
+	m.eachOffsetOf(group, func(_ place, o *offset) {
+		if !o.isMirrored {
+			lastMs[o.topicID] = max(lastMs[o.topicID], o.committedMs)
+		}
+	})
+	for topic, ms := range lastMs {
+		if m.wasCopyAt(topic, ms) {
+			return true
+		}
 	}
-	mirrored := m.cluster.Mirrored(o.topicID)
-	return mirrored.IsClosed() && o.committedMs < mirrored.SinceMs
+	return false
+}
+
+// hasSharedCopy reports whether a share group has had members while one of its topics was a
+// read-only copy. Only the heartbeat of a member leads to a target assignment, and its time is
+// stored. A mirror that sets the start offsets raises nothing but the group epoch.
+func (m *Machine) hasSharedCopy(g *epochGroup) bool {
+	return slices.ContainsFunc(g.shared.Initialized, func(t records.NamedPartitions) bool { return m.wasCopyAt(t.TopicID, g.targetMs) })
 }
 
 // hasMirroredOffset reports whether a mirror has committed an offset of the group.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/wire"
 )
 
 // These are Kafka's default messages for NON_EMPTY_GROUP and UNKNOWN_TOPIC_OR_PARTITION.
@@ -150,6 +151,9 @@ func (m *Machine) sharedPartitions(req kmsg.DescribeShareGroupOffsetsRequestGrou
 	g := m.epochGroups[req.GroupID]
 	if g == nil {
 		return r
+	}
+	if m.hasSharedCopy(g) {
+		wire.SetOwnUse(&r.UnknownTags)
 	}
 	for _, t := range g.shared.Initialized {
 		topic := m.cluster.Topics.TopicByID(t.TopicID)

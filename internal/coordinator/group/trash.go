@@ -183,9 +183,10 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		// The copy's retention period starts anew, because consumers cannot refresh an offset while
 		// its topic is in the trash.
 		moved := *o
-		moved.isMirrored = o.isMirrored || m.precedesMirror(o)
 		moved.committedMs = m.wallMs
 		moved.expiresMs = -1
+		// With its new time, a commit from before a reverse would count as a use of the group.
+		moved.isMirrored = o.isMirrored || o.committedMs < m.copiedSince(o.topicID)
 		m.out.Append(m.config().offsetRecord(to.group, to.topic, to.partition, &moved))
 	}
 	// Delete the offset under its old name only after writing it under the new name. If a failover

@@ -75,7 +75,7 @@ func (r *round) ownGroups(ctx context.Context, matches func(group string) bool) 
 			brokers = append(brokers, b.ID)
 		}
 	}
-	q := source.GroupQuery{Matches: matches, TopicNames: map[ident.UUID]string{}, AsksForOwnCommit: true}
+	q := source.GroupQuery{Matches: matches, TopicNames: map[ident.UUID]string{}, AsksForOwnUse: true}
 	for t := range image.MirroredTopics() {
 		q.TopicNames[t.ID] = t.Name
 	}
@@ -100,7 +100,7 @@ func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListe
 }
 
 // usedHere tells for the named groups whether clients of this cluster use them: they have members,
-// or an offset that no mirror has committed. unknown has the groups for which no coordinator has
+// or a position that no mirror has given them. unknown has the groups for which no coordinator has
 // answered, with the cause.
 func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []string, unknown map[string]error) {
 	own := r.ownGroups(ctx, func(name string) bool { return names[name] })
@@ -113,7 +113,7 @@ func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []str
 	image := r.target.Image()
 	isOwn := func(c source.Commit) bool { return !image.Mirrored(c.Topic).IsClosed() }
 	for _, g := range own.groups {
-		if g.HasMembers || g.HasOwnCommit || slices.ContainsFunc(g.Offsets, isOwn) {
+		if g.HasMembers || g.HasOwnUse || slices.ContainsFunc(g.Offsets, isOwn) {
 			used = append(used, g.Name)
 		} else if g.Err != nil {
 			unknown[g.Name] = g.Err

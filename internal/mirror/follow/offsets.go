@@ -152,8 +152,9 @@ func lacksCoordinator(image *metadata.Image, group string) bool {
 	return t != nil && t.Partitions[coordinator.PartitionOf(group, int32(len(t.Partitions)))].Leader == metadata.NoLeader
 }
 
-// advanceShareGroup raises the start offsets of a share group. It never lowers one, because nothing
-// tells a copied start offset from the progress that consumers have made here.
+// advanceShareGroup raises the start offsets of a share group that no client uses here. It never
+// lowers one, because the coordinator cannot tell the mirror's request from an operator's, and so
+// would not refuse one that arrives late.
 func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name string, offsets []admin.GroupOffset) error {
 	broker, err := client.Coordinator(ctx, name)
 	if err != nil {
@@ -163,6 +164,9 @@ func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name
 	source.FetchShareOffsets(ctx, r.target.to(broker), own)
 	if own[0].Err != nil {
 		return own[0].Err
+	}
+	if own[0].HasOwnUse {
+		return admin.ErrGroupActive
 	}
 	reached := map[ident.TopicPartition]int64{}
 	for _, c := range own[0].Offsets {

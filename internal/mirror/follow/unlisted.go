@@ -59,7 +59,7 @@ func (r *round) expectedGroups(ctx context.Context, listed *census) (expected []
 	err := cmp.Or(own.errs...)
 	for _, g := range own.groups {
 		err = cmp.Or(err, g.Err)
-		isUsedHere := g.HasMembers || g.HasOwnCommit
+		isUsedHere := g.HasMembers || g.HasOwnUse
 		if !isUsedHere && slices.ContainsFunc(g.Offsets, func(c source.Commit) bool { return follows[c.Topic] }) {
 			expected = append(expected, source.Group{Name: g.Name, IsShare: g.IsShare})
 		}

@@ -72,7 +72,7 @@ func ownCommit(resp *kmsg.OffsetFetchResponse) {
 	topic := kmsg.OffsetFetchResponseGroupTopic{Topic: "orders", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 9}}}
 	resp.Version = 8
 	resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "billing", Topics: []kmsg.OffsetFetchResponseGroupTopic{topic}}}
-	wire.SetOwnCommit(&resp.Groups[0])
+	wire.SetOwnUse(&resp.Groups[0].UnknownTags)
 }
 
 // firstRound returns a complete round of a mirror that has just resumed, and follows orders.

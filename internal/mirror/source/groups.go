@@ -27,10 +27,10 @@ type Group struct {
 	Name       string
 	IsShare    bool
 	HasMembers bool
-	// HasOwnCommit answers GroupQuery.AsksForOwnCommit.
-	HasOwnCommit bool
-	Offsets      []Commit
-	Err          error // Err says why offsets are missing.
+	// HasOwnUse answers GroupQuery.AsksForOwnUse.
+	HasOwnUse bool
+	Offsets   []Commit
+	Err       error // Err says why offsets are missing.
 }
 
 // Commit is a committed offset, or the start offset of a share group.
@@ -47,8 +47,8 @@ type GroupQuery struct {
 	TopicNames map[ident.UUID]string
 	// RequireStable makes an offset in an open transaction an error.
 	RequireStable bool
-	// AsksForOwnCommit asks a target whether its own clients have committed for a mirrored topic.
-	AsksForOwnCommit bool
+	// AsksForOwnUse asks a target whether its own clients have used a group for a mirrored topic.
+	AsksForOwnUse bool
 }
 
 // Listing has the groups that one broker coordinates. A [Coverage] tells whether the listings of
@@ -111,8 +111,8 @@ func FetchOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Grou
 	for i := range groups {
 		wanted := kmsg.NewOffsetFetchRequestGroup()
 		wanted.Group = groups[i].Name
-		if q.AsksForOwnCommit {
-			wire.AskForOwnCommit(&wanted)
+		if q.AsksForOwnUse {
+			wire.SetOwnUse(&wanted.UnknownTags)
 		}
 		req.Groups = append(req.Groups, wanted)
 		byName[groups[i].Name] = &groups[i]
@@ -158,7 +158,7 @@ func (g *Group) permission() string {
 
 func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, topicNames map[ident.UUID]string) {
 	needs := g.permission()
-	g.HasOwnCommit = wire.HasOwnCommit(answer)
+	g.HasOwnUse = wire.HasOwnUse(&answer.UnknownTags)
 	g.Err = Refusal(answer.ErrorCode, nil, needs)
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
@@ -191,6 +191,7 @@ func FetchShareOffsets(ctx context.Context, coordinator kmsg.Requestor, groups [
 			continue
 		}
 		g.Err = found[at].Err
+		g.HasOwnUse = found[at].HasOwnUse
 		if code, ok := errors.AsType[*kerr.Error](g.Err); ok {
 			g.Err = Refusal(code.Code, nil, g.permission())
 		}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/wire"
 )
 
 // Group has the positions of one group. Those of the same topic are adjacent.
@@ -17,6 +18,8 @@ type Group struct {
 	Name      string
 	Positions []Position
 	Err       error // why some or all positions are missing
+	// HasOwnUse is set for a share group whose members have read a topic that a mirror copies.
+	HasOwnUse bool
 }
 
 // Committed asks a coordinator for the positions of groups other than share groups. topicName
@@ -67,7 +70,7 @@ func Shared(ctx context.Context, coordinator kmsg.Requestor, names []string) ([]
 	}
 	var groups []Group
 	for _, r := range resp.Groups {
-		g := Group{Name: r.GroupID, Err: kerr.ErrorForCode(r.ErrorCode)}
+		g := Group{Name: r.GroupID, Err: kerr.ErrorForCode(r.ErrorCode), HasOwnUse: wire.HasOwnUse(&r.UnknownTags)}
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				at := Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.StartOffset}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -357,5 +358,38 @@ func TestAnIdleReaderOfACopyDoesNotGetTheACLsOfTheSource(t *testing.T) {
 	target.await("acls --list", "billing")
 	if listed := target.run("acls --list"); strings.Contains(listed, "analytics") {
 		t.Errorf("the target's own group has got an ACL of the source:\n%s", listed)
+	}
+}
+
+// The mirror sets the start offsets of a share group with the same request as an operator. Whoever
+// may use the name at the source must neither get the target's group, nor make it skip records.
+func TestAnIdleShareGroupThatReadsACopyIsLeftAlone(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	target, _ := startSecured(t)
+	source.run("topics --create --topic orders")
+	source.produce("orders", "a")
+	target.follow(source)
+	target.awaitEnd("orders", 1)
+	target.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	target.readShared("", "a")
+	target.await("share-groups --describe --state --group queue", "Empty")
+	kit.Must(t, target.brokers[0].Stop())
+	target.brokers[0].Restart(t)
+
+	source.produce("orders", "b c")
+	target.awaitEnd("orders", 3)
+	for _, group := range []string{"queue", "copied"} {
+		source.await("share-groups --reset-offsets --to-latest --execute --topic orders --group " + group)
+	}
+	target.await("share-groups --describe --offsets --group copied", "orders")
+	source.grant("--operation Read --group queue --group copied")
+	target.await("acls --list", "copied")
+	if listed := target.run("acls --list"); strings.Contains(listed, "queue") {
+		t.Errorf("the target's own group has got an ACL of the source:\n%s", listed)
+	}
+	target.await("mirror status", "The ACLs of group queue differ from the source's", "The offsets of group queue are not copied")
+	if got, want := target.readShared("", "c"), []string{"b", "c"}; !slices.Equal(got, want) {
+		t.Errorf("the target's own group gets %q, want %q", got, want)
 	}
 }

@@ -221,7 +221,7 @@ var mirrors = []mutation{{
 }, {
 	name: "an offset in the trash counts as a use of its group",
 	file: "coordinator/group/trash.go",
-	old:  " || m.precedesMirror(o)",
+	old:  " || o.committedMs < m.copiedSince(o.topicID)",
 	new:  "",
 	pkg:  "test/features/mirror",
 	test: "TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup",
