@@ -63,6 +63,16 @@ func (t *tiering) StateAt(ctx context.Context, l *log.Log, offset int64, epoch i
 	return state, err
 }
 
+// RemoteBytes implements [replica.Tier].
+func (t *tiering) RemoteBytes(l *log.Log) (int64, error) {
+	p := t.running()
+	if p == nil {
+		return 0, errTieringNotStarted
+	}
+	view, err := p.feed.View(tiered.PartitionOf(l))
+	return view.BytesBelow(l.LocalStartOffset()), err
+}
+
 // LostEnd implements [replica.Tier].
 func (t *tiering) LostEnd(ctx context.Context, l *log.Log, epochs []logfile.EpochStart, from, end int64) (int64, error) {
 	p := t.running()

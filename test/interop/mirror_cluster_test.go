@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/coordinator"
 	"gregor/test/kit"
 )
 
@@ -80,7 +81,7 @@ func TestMirrorWaitsForKafkasCoordinator(t *testing.T) {
 		"listener.name.controller.sasl.enabled.mechanisms=PLAIN",
 		"listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
 			`username="node" password="node" user_node="node";`,
-		"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
+		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1",
 	}})
 	f := newFollowing(t, strings.Join(source.Addrs(), ","))
 	f.theirs = kadm.NewClient(kit.Client(t, "", kgo.SeedBrokers(source.Addrs()...)))
@@ -104,9 +105,10 @@ func TestMirrorWaitsForKafkasCoordinator(t *testing.T) {
 	awaitCommit(t, f.ours, group, topic, 1)
 	f.must("pause")
 	commitAt(t, f.theirs, group, kadm.Offset{Topic: topic, At: 2})
-	coordinator := source.Node(offsetsPartitions()[0].Leader)
-	other := source.Node(offsetsPartitions()[0].Leader%3 + 1).Addr
-	kit.Must(t, coordinator.Stop())
+	home := offsetsPartitions()[coordinator.PartitionOf(group, 3)]
+	stopped := source.Node(home.Leader)
+	other := source.Node(home.Leader%3 + 1).Addr
+	kit.Must(t, stopped.Stop())
 	awaitRefusal := func(want string) {
 		kit.Eventually(t, func() error {
 			r := f.try("promote", "--execute")
@@ -119,11 +121,15 @@ func TestMirrorWaitsForKafkasCoordinator(t *testing.T) {
 			return nil
 		})
 	}
-	awaitRefusal("no broker has listed the groups in __consumer_offsets-0")
+	awaitRefusal(fmt.Sprint("no broker has listed the groups in __consumer_offsets-", home.Partition))
 	changeACLs(t, other, "ANONYMOUS", "--add --deny-principal --operation Describe --topic "+offsetsTopic)
 	awaitRefusal("no broker of the source answers for group waiting-group;")
 
-	coordinator.Restart(t)
+	t.Log("without its offsets here, the group is like one that was never copied")
+	kit.Must(t, kit.MustGet(f.ours.DeleteGroups(kit.Context(t), group)).Error())
+	awaitRefusal("a partition of its __consumer_offsets has no coordinator")
+
+	stopped.Restart(t)
 	kit.Until(t, "the mirror is promoted", func() bool { return f.try("promote", "--execute").Code == 0 })
 	awaitCommit(t, f.ours, group, topic, 2)
 }

@@ -66,6 +66,7 @@ type Follower struct {
 	nextSettings   string // nextSettings is the topic at which the next round goes on with the settings.
 	settingsNotes  map[string]string
 	committed      map[string]copiedGroup
+	hadAllGroups   bool // hadAllGroups is set if committed lacks no group that the mirror has copied.
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
 	starts         startComparison
@@ -128,6 +129,7 @@ func (f *Follower) Round(ctx context.Context, isComplete bool) mirror.Round {
 		if r.copyOffsets(ctx, groups) && areListed && f.groups != nil {
 			f.offsetsCopied = time.Now()
 		}
+		f.hadAllGroups = areListed
 		r.copyGroupACLs(ctx, acls, groups)
 		r.noteCaughtUp(ctx)
 		r.copySchemas(ctx)

@@ -12,11 +12,14 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
+	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 const (
@@ -90,17 +93,30 @@ func (r *round) copyOffsets(ctx context.Context, groups []source.Group) (isDone 
 // ownEnds returns the high watermarks of the partitions for which the groups have offsets.
 func (r *round) ownEnds(ctx context.Context, image *metadata.Image, groups []source.Group) map[ident.TopicPartition]source.Offset {
 	isAsked := map[ident.TopicPartition]bool{}
-	byLeader := map[int32][]ident.TopicPartition{}
 	for _, g := range groups {
 		for _, c := range g.Offsets {
-			leader := image.Partition(c.Topic, c.Partition).Leader
-			if !isAsked[c.TopicPartition] && leader != metadata.NoLeader {
-				isAsked[c.TopicPartition] = true
-				byLeader[leader] = append(byLeader[leader], c.TopicPartition)
-			}
+			isAsked[c.TopicPartition] = true
 		}
 	}
-	return source.ListOffsets(ctx, r.target.to, byLeader, request.Latest, source.Uncommitted)
+	leaderOf := func(p ident.TopicPartition) int32 { return image.Partition(p.Topic, p.Partition).Leader }
+	return offsetsOf(ctx, r.target.to, ident.SortedPartitions(isAsked), leaderOf, request.Latest)
+}
+
+// offsetsOf asks the leaders of either cluster for an offset of each partition.
+func offsetsOf(
+	ctx context.Context, client mirror.Client, partitions []ident.TopicPartition, leaderOf func(ident.TopicPartition) int32, at int64,
+) map[ident.TopicPartition]source.Offset {
+	byLeader := map[int32][]ident.TopicPartition{}
+	for _, p := range partitions {
+		byLeader[leaderOf(p)] = append(byLeader[leaderOf(p)], p)
+	}
+	leaderless := byLeader[metadata.NoLeader]
+	delete(byLeader, metadata.NoLeader)
+	offsets := source.ListOffsets(ctx, client, byLeader, at, source.Uncommitted)
+	for _, p := range leaderless {
+		offsets[p] = source.Offset{Offset: -1, Err: kerr.LeaderNotAvailable}
+	}
+	return offsets
 }
 
 // copyGroup commits the offsets of one group. An offset beyond the copied records would make a
@@ -112,8 +128,8 @@ func (r *round) copyGroup(
 	var offsets []admin.GroupOffset
 	missing := g.Err
 	for _, c := range g.Offsets {
-		end, found := ends[c.TopicPartition]
-		if !found || end.Err != nil {
+		end := ends[c.TopicPartition]
+		if end.Err != nil {
 			missing = cmp.Or(missing, errors.New(c.TopicPartition.String()+" has no leader here that answers"))
 			continue
 		}

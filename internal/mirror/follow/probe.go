@@ -149,10 +149,7 @@ func (r *round) probeGroups(ctx context.Context) error {
 		visible = append(visible, g.Name)
 	}
 	for _, name := range unseenNames(r.mirror.Groups, visible) {
-		// The source checks the permission before it finds that another broker is the coordinator.
-		asked := []source.Group{{Name: name}}
-		source.FetchOffsets(ctx, r.atSource(mirror.AnyBroker), asked, source.GroupQuery{})
-		if request.IsDenial(asked[0].Err) {
+		if request.IsDenial(r.mayDescribe(ctx, name)) {
 			return fmt.Errorf("the source refuses the mirror's user; grant it Describe on the groups that match %s", r.mirror.Groups)
 		}
 	}

@@ -1,9 +1,9 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,6 +13,7 @@ import (
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
+	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
@@ -38,7 +39,12 @@ type startComparison struct {
 	at time.Time
 	// shortened has the start of each copy that lacks records which the source keeps.
 	shortened map[ident.TopicPartition]int64
-	err       error // err says why some partitions could not be compared.
+	// unchecked says for some topics why a partition could not be compared.
+	unchecked map[string]string
+}
+
+func (c *startComparison) fail(p ident.TopicPartition, cause any) {
+	c.unchecked[p.Topic] = fmt.Sprintf("%s: %v", p, cause)
 }
 
 // reportStarts warns of the copies that lack older records of the source.
@@ -60,31 +66,32 @@ func (r *round) reportStarts(ctx context.Context) {
 		r.leaveOut("The source keeps older records that this cluster has removed: %s. Delete such a topic here, and it is copied anew. "+
 			"If nobody needs the records, delete them at the source too", words.Some(shortened, namesShown))
 	}
-	if r.starts.err != nil && r.isComplete {
-		r.leaveOut("The mirror could not check whether the copies lack older records of the source: %v", r.starts.err)
+	if r.isComplete {
+		r.UncheckedTopics = r.starts.unchecked
 	}
 }
 
 func (r *round) compareStarts(ctx context.Context) startComparison {
 	image := r.target.Image()
-	c := startComparison{at: time.Now(), shortened: map[ident.TopicPartition]int64{}}
+	c := startComparison{at: time.Now(), shortened: map[ident.TopicPartition]int64{}, unchecked: map[string]string{}}
 	// The starts here are read first. They follow those of the source, which would otherwise look
 	// older than they are.
-	own := r.ownStarts(ctx, image)
+	own := r.ownStarts(ctx, &c)
 	partitions := ident.SortedPartitions(own)
 	theirs := r.sourceOffsets(ctx, partitions, request.Earliest)
 	byTime := map[int64][]ident.TopicPartition{}
 	isSampled := map[string]bool{}
 	for _, p := range partitions {
-		start, isAnswered := theirs[p]
-		c.err = cmp.Or(c.err, start.Err)
-		since, isKnown := keptSince(image.Config(metadata.TopicConfig, p.Topic), c.at)
-		if !isAnswered || start.Err != nil || start.Offset >= own[p] || !isKnown {
+		if theirs[p].Err != nil {
+			c.fail(p, theirs[p].Err)
+		}
+		if theirs[p].Err != nil || theirs[p].Offset >= own[p] {
 			continue
 		}
 		// A search by time may read from the source's tiered storage. So an ordinary round tries
 		// one partition of each topic, and those of which it has warned.
 		if r.isComplete || !isSampled[p.Topic] || r.starts.shortened[p] > 0 {
+			since := keptSince(image.Config(metadata.TopicConfig, p.Topic), c.at)
 			byTime[since] = append(byTime[since], p)
 		}
 		isSampled[p.Topic] = true
@@ -94,7 +101,7 @@ func (r *round) compareStarts(ctx context.Context) startComparison {
 			switch {
 			case errors.Is(firstKept.Err, request.ErrIncomplete): // All records have expired.
 			case firstKept.Err != nil:
-				c.err = firstKept.Err
+				c.fail(p, firstKept.Err)
 			case firstKept.Offset < own[p]:
 				c.shortened[p] = own[p]
 			}
@@ -103,51 +110,70 @@ func (r *round) compareStarts(ctx context.Context) startComparison {
 	return c
 }
 
-// ownStarts returns the log starts of the copies, if they are known and not 0.
-func (r *round) ownStarts(ctx context.Context, image *metadata.Image) map[ident.TopicPartition]int64 {
-	byLeader := map[int32][]ident.TopicPartition{}
-	for _, t := range r.following {
-		for index := range t.Partitions {
-			if p := image.Partition(t.Name, index); p != nil && p.Leader != metadata.NoLeader {
-				byLeader[p.Leader] = append(byLeader[p.Leader], ident.TopicPartition{Topic: t.Name, Partition: index})
-			}
+// ownStarts returns the log starts of the copies that have removed records, and have room for more.
+// It notes in c the copies of which that is unknown.
+func (r *round) ownStarts(ctx context.Context, c *startComparison) map[ident.TopicPartition]int64 {
+	image := r.target.Image()
+	status, _ := mirror.Collect(ctx, r.target.to, mirror.Question{Kind: mirror.AskStatus, Mirror: r.mirror.Name})
+	answers := map[string][]mirror.Partition{}
+	for _, m := range status.Mirrors {
+		for _, t := range m.Topics {
+			answers[t.Name] = t.Partitions
 		}
 	}
 	starts := map[ident.TopicPartition]int64{}
-	for p, start := range source.ListOffsets(ctx, r.target.to, byLeader, request.Earliest, source.Uncommitted) {
-		if start.Err == nil && start.Offset > 0 {
-			starts[p] = start.Offset
+	for _, t := range r.following {
+		limit := sizeLimit(image.Config(metadata.TopicConfig, t.Name))
+		for index := range t.Partitions {
+			name := ident.TopicPartition{Topic: t.Name, Partition: index}
+			if int(index) >= len(answers[t.Name]) || answers[t.Name][index].Leader == mirror.Unknown {
+				c.fail(name, "no leader answers here")
+				continue
+			}
+			switch p := &answers[t.Name][index]; {
+			case p.Detail.Start == 0:
+			case limit >= 0 && (p.Detail.Bytes == mirror.Unknown || p.Lag == mirror.Unknown):
+				c.fail(name, "its leader here does not know yet how large the copy will be")
+			case limit >= 0 && (p.Detail.Bytes >= limit || p.Lag > 0):
+				// Retention by size leaves at least the limit, so older records of a copy with that
+				// size have expired. A copy that lags may still reach the size. The last round of a
+				// promotion comes when nothing lags.
+			default:
+				starts[name] = p.Detail.Start
+			}
 		}
 	}
 	return starts
 }
 
-// sourceOffsets asks the source for an offset of those partitions that have a leader there.
+// sourceOffsets asks the leaders at the source for an offset of each partition.
 func (r *round) sourceOffsets(
 	ctx context.Context, partitions []ident.TopicPartition, timestamp int64,
 ) map[ident.TopicPartition]source.Offset {
-	byLeader := map[int32][]ident.TopicPartition{}
-	for _, p := range partitions {
-		if leader := r.view.Topics[p.Topic].Leaders[p.Partition].ID; leader >= 0 {
-			byLeader[leader] = append(byLeader[leader], p)
-		}
-	}
-	return source.ListOffsets(ctx, r.atSource, byLeader, timestamp, source.Uncommitted)
+	leaderOf := func(p ident.TopicPartition) int32 { return r.view.Topics[p.Topic].Leaders[p.Partition].ID }
+	return offsetsOf(ctx, r.atSource, partitions, leaderOf, timestamp)
 }
 
-// keptSince returns the timestamp from which a topic's retention keeps all records. isKnown is
-// false if the topic has a limit in bytes, which each replica applies to segments of its own.
-func keptSince(settings map[string]string, now time.Time) (ms int64, isKnown bool) {
-	if policy, isCopied := settings["cleanup.policy"]; isCopied && !strings.Contains(policy, "delete") {
-		return 0, true
+// deletes reports whether retention applies to a topic.
+func deletes(settings map[string]string) bool {
+	policy, isCopied := settings["cleanup.policy"]
+	return !isCopied || strings.Contains(policy, "delete")
+}
+
+// sizeLimit returns the retention.bytes that applies to a topic, or a negative number.
+func sizeLimit(settings map[string]string) int64 {
+	bytes, err := strconv.ParseInt(settings["retention.bytes"], 10, 64)
+	if err != nil || !deletes(settings) {
+		return -1
 	}
-	bytes, bytesErr := strconv.ParseInt(settings["retention.bytes"], 10, 64)
-	retentionMs, msErr := strconv.ParseInt(settings["retention.ms"], 10, 64)
-	switch {
-	case bytesErr != nil || msErr != nil || bytes >= 0:
-		return 0, false
-	case retentionMs < 0:
-		return 0, true
+	return bytes
+}
+
+// keptSince returns the timestamp from which a topic's retention.ms keeps all records.
+func keptSince(settings map[string]string, now time.Time) (ms int64) {
+	retentionMs, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
+	if err != nil || retentionMs < 0 || !deletes(settings) {
+		return 0
 	}
-	return max(now.Add(clockMargin).UnixMilli()-retentionMs, 0), true
+	return max(now.Add(clockMargin).UnixMilli()-retentionMs, 0)
 }

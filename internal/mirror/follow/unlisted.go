@@ -34,6 +34,29 @@ func (r *round) readUnlisted(ctx context.Context, listed *census, q source.Group
 	if len(r.following) == 0 {
 		return nil, true
 	}
+	// Between promotions, the question is not worth a listing here while all groups stay listed.
+	if !r.isComplete && r.hadAllGroups && r.listsAllCopied(listed) {
+		return nil, true
+	}
+	found, areAll = r.findExpected(ctx, listed, q)
+	if areAll && r.isComplete && r.view.Topics[ident.OffsetsTopic] == nil {
+		return found, r.checkCoordinators(ctx, listed)
+	}
+	return found, areAll
+}
+
+// listsAllCopied reports whether the source has listed all groups that the last round has found.
+func (r *round) listsAllCopied(listed *census) bool {
+	for name := range r.committed {
+		if !listed.has(name) {
+			return false
+		}
+	}
+	return true
+}
+
+// findExpected asks the source for the unlisted groups that the mirror has copied before.
+func (r *round) findExpected(ctx context.Context, listed *census, q source.GroupQuery) (found []source.Group, areAll bool) {
 	expected, err := r.expectedGroups(ctx, listed)
 	// Between promotions, a coordinator that is changing here is no fault of the mirror.
 	if err != nil && r.isComplete {

@@ -135,6 +135,27 @@ func TestAGroupThatWasCopiedIsMissingUntilItsCoordinatorAnswers(t *testing.T) {
 	}
 }
 
+func TestAnOrdinaryRoundListsTheGroupsHereOnlyIfOneIsMissing(t *testing.T) {
+	listed := groupCluster{coordinator: 2, isListed: true, topic: "orders", offsetsLeader: 2}
+	for name, c := range map[string]struct {
+		source                 groupCluster
+		hadAllGroups, isSpared bool
+	}{
+		"it stays listed":        {listed, true, true},
+		"it is no longer listed": {groupCluster{offsetsLeader: 2}, true, false},
+		"the round is the first": {listed, false, false},
+	} {
+		r := firstRound(t, c.source, groupCluster{isDown: true})
+		r.isComplete = false
+		r.hadAllGroups = c.hadAllGroups
+		r.committed = map[string]copiedGroup{"billing": {}}
+		// Only a round that does not ask the target can succeed.
+		if _, areListed := r.readGroups(t.Context()); areListed != c.isSpared {
+			t.Errorf("%s: the listing is complete: %t, want %t", name, areListed, c.isSpared)
+		}
+	}
+}
+
 func TestSlowBrokersAreAskedForAGroupSideBySide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		copied := groupCluster{coordinator: 1, isListed: true, topic: "orders"}

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 )
 
 const (
@@ -166,12 +167,18 @@ func (p *promotion) catchUp(ctx context.Context, v *view) error {
 
 // completeRound copies everything but the records, and fails if something is left out. It returns
 // the mirror as it is afterwards.
-func (p *promotion) completeRound(ctx context.Context) (*view, error) {
-	round, err := p.round(ctx, p.Mirror, lastingError)
-	if err != nil {
-		return nil, err
-	}
-	v, err := p.find(ctx, p.Mirror)
+func (p *promotion) completeRound(ctx context.Context) (v *view, err error) {
+	var round mirror.Round
+	err = request.Retry(ctx, lastingError, func() (err error) {
+		round, err = p.round(ctx, p.Mirror, 0)
+		if err == nil {
+			v, err = p.find(ctx, p.Mirror)
+		}
+		if err != nil {
+			return err
+		}
+		return checkCompared(p.selected(v), round)
+	})
 	if err != nil {
 		return nil, err
 	}

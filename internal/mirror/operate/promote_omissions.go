@@ -9,6 +9,7 @@ import (
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/mirror"
+	"gregor/internal/protocol/request"
 )
 
 // checkOmissions refuses a promotion if the source has records that the mirror will never copy. The
@@ -44,6 +45,18 @@ func checkShortened(topics []mirror.Topic, round mirror.Round) error {
 		words.SomeNamed("topic", shortened, namesShown))
 }
 
+// checkCompared refuses to open a copy of which it is unknown whether it lacks older records. The
+// error is transient, because a new leader may answer a moment later.
+func checkCompared(topics []mirror.Topic, round mirror.Round) error {
+	for _, t := range topics {
+		if cause, isUnchecked := round.UncheckedTopics[t.Name]; isUnchecked {
+			return request.Transient(fmt.Errorf("it is unknown whether the source keeps older records that this cluster has removed (%s). "+
+				"Repeat the command, or open the topics without that check with gregor mirror failover", cause))
+		}
+	}
+	return nil
+}
+
 // checkOpened refuses to end a mirror while the source has grown in a matching topic that is
 // already open here. Its clients have stayed at the source, or have gone back to it.
 func (p *promotion) checkOpened(ctx context.Context, v *view) error {
@@ -59,15 +72,25 @@ func (p *promotion) checkOpened(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
-	var grown []string
+	var grown, unknown []string
 	hasOwnRecords := false
 	for t, partition := range mirror.Partitions(opened) {
 		// The source may have deleted a topic that has moved here, so an error says nothing.
 		end := ends[nameOf(t, partition)]
-		if end.Error == "" && partition.Detail.Obeys && end.Offset > partition.Detail.Cut {
+		switch {
+		case end.Error != "" || end.Offset == 0:
+		case partition.Detail.Obeys && end.Offset > partition.Detail.Cut:
 			grown = append(grown, t.Name)
+		case !partition.Detail.Obeys || partition.Detail.Cut <= partition.Detail.Start:
+			unknown = append(unknown, t.Name)
 		}
 		hasOwnRecords = hasOwnRecords || partition.Detail.LogEnd > partition.Detail.Cut || !partition.Detail.Obeys
+	}
+	// Waiting would not bring the cut back, and the promotion changes nothing for these topics.
+	if len(unknown) > 0 {
+		v.Warnings = append(v.Warnings, fmt.Sprintf("It is unknown whether the source has got records for %s since that was opened here, "+
+			"because the copied records are gone or offline here. Look at the source's last records before you give it up",
+			words.SomeNamed("topic", lists.Distinct(unknown), namesShown)))
 	}
 	if len(grown) == 0 {
 		return nil

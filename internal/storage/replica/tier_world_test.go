@@ -146,6 +146,8 @@ func (t *fakeTier) StateAt(ctx context.Context, _ *log.Log, offset int64, epoch 
 
 func (t *fakeTier) Newest(string, metadata.UUID, int32) (int64, int32, error) { return -1, -1, t.err }
 
+func (t *fakeTier) RemoteBytes(*log.Log) (int64, error) { return 0, t.err }
+
 // configureTiering applies a topic's tiered storage settings. It sets local retention to 0 bytes,
 // so that any uploaded segment can be deleted locally.
 func configureTiering(c *TopicConfig, overrides map[string]string) {

@@ -1,9 +1,14 @@
 package mirror
 
 import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/test/kit"
 )
@@ -25,6 +30,22 @@ func TestACopyThatLacksOlderRecordsIsNotPromoted(t *testing.T) {
 	main.run("topics --delete --topic orders")
 	main.wantRecords("orders", "0:a 1:b 2:c")
 	main.run("mirror promote dr --execute")
+}
+
+// The older records are in the source's store, which is gone. So their age is unknown.
+func TestACopyIsNotPromotedUntilTheSourceSaysWhatItKeeps(t *testing.T) {
+	t.Parallel()
+	store := t.TempDir()
+	main, standby := following(t, "a b c", eagerlyTiered(store)...)
+	standby.run("mirror failover dr --execute")
+	main.deleteBelow("orders", 2)
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.run("mirror pause dr")
+	standby.tierBeyond(0)
+	for _, folder := range kit.MustGet(filepath.Glob(filepath.Join(store, "orders-*"))) {
+		kit.Must(t, os.Rename(folder, filepath.Join(t.TempDir(), "away")))
+	}
+	main.fails("mirror promote dr --execute", "it is unknown whether the source keeps older records", "orders-0")
 }
 
 // Each cluster has its own segments, so retention removes expired records at different times.
@@ -113,4 +134,57 @@ func TestNobodyIsToldToDeleteAnOpenTopicThatHasRecordsOfItsOwn(t *testing.T) {
 	target.produce("orders", "new")
 	source.produce("orders", "forgotten")
 	target.fails("mirror promote dr --execute", "save the source's newer records with gregor dump")
+}
+
+// Retention has removed the leader epochs that tell where the copied records ended.
+func TestAPromotionSaysThatItCannotCheckAnOpenTopic(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.run("mirror promote dr --topics orders --execute")
+	target.produce("orders", "b c d")
+	target.deleteBelow("orders", 3)
+	source.produce("orders", "forgotten")
+	const warning = "It is unknown whether the source has got records for topic orders"
+	target.run("mirror promote dr", warning)
+	target.run("mirror promote dr --execute", warning)
+}
+
+// limitedBySize returns a source with four records of 600 kB, all of which its retention.bytes
+// keeps. The paused copy has had a lower limit, and has removed the first record.
+func limitedBySize(t *testing.T, isTiered bool) (source, target *cluster) {
+	ofSource := []string{"log.retention.check.interval.ms=3600000"}
+	create := "topics --create --topic orders --config segment.bytes=1048576 --config retention.bytes=2000000"
+	if isTiered {
+		ofSource = append(ofSource, "remote.log.storage.url=file://"+t.TempDir(), "remote.log.manager.task.interval.ms=3600000")
+		create += " --config remote.storage.enable=true --config local.retention.bytes=1"
+	}
+	source, target = start(t, ofSource...), start(t, eagerlyTiered(t.TempDir())...)
+	source.run(create)
+	for range 4 {
+		value := make([]byte, 600_000)
+		rand.Read(value)
+		kit.Produce(t, source.client(), &kgo.Record{Topic: "orders", Value: value})
+	}
+	target.follow(source)
+	target.awaitEnd("orders", 4)
+	target.run("mirror pause dr")
+	target.run("configs --alter --topic orders --add-config retention.bytes=1500000")
+	target.await("get-offsets --topic orders --time earliest", "orders:0:1")
+	return source, target
+}
+
+func TestACopyMayLackOnlyTheRecordsBeyondItsLimitInBytes(t *testing.T) {
+	t.Parallel()
+	for name, isTiered := range map[string]bool{"local": false, "tiered": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			source, target := limitedBySize(t, isTiered)
+			if isTiered {
+				target.await("get-offsets --topic orders --time earliest-local", "orders:0:3")
+			}
+			target.fails("mirror promote dr --execute", "the source keeps older records of topic orders")
+			source.run("configs --alter --topic orders --add-config retention.bytes=1500000")
+			target.run("mirror promote dr --execute")
+		})
+	}
 }

@@ -53,20 +53,34 @@ func TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted(t *tes
 	source.wantRecords("orders", "0:a 2:b 4:c")
 }
 
-func TestAReverseFindsAnAbortedTransactionInTieredStorage(t *testing.T) {
-	t.Parallel()
-	source, target := failOverInTransaction(t, "remote.log.storage.url=file://"+t.TempDir(),
-		"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0", "remote.log.manager.task.interval.ms=100")
-	target.run("configs --alter --topic orders --add-config remote.storage.enable=true,local.retention.ms=1,segment.ms=1")
-	kit.Eventually(t, func() error {
-		target.produce("orders", "more")
+// eagerlyTiered returns the settings of a broker that moves segments to a store without delay.
+func eagerlyTiered(store string) []string {
+	return []string{
+		"remote.log.storage.url=file://" + store,
+		"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0", "remote.log.manager.task.interval.ms=100",
+	}
+}
+
+// tierBeyond writes to orders until its records up to an offset are only in the store.
+func (c *cluster) tierBeyond(offset int) {
+	c.t.Helper()
+	c.run("configs --alter --topic orders --add-config remote.storage.enable=true,local.retention.ms=1,segment.ms=1")
+	kit.Eventually(c.t, func() error {
+		c.produce("orders", "more")
 		var localStart int
-		output := target.run("get-offsets --topic orders --time earliest-local")
-		if _, err := fmt.Sscanf(output, "orders:0:%d", &localStart); err != nil || localStart <= 3 {
-			return fmt.Errorf("the abort marker is still on the target's disk: %s", output)
+		output := c.run("get-offsets --topic orders --time earliest-local")
+		if _, err := fmt.Sscanf(output, "orders:0:%d", &localStart); err != nil || localStart <= offset {
+			return fmt.Errorf("offset %d is still on the disk: %s", offset, output)
 		}
 		return nil
 	})
+}
+
+func TestAReverseFindsAnAbortedTransactionInTieredStorage(t *testing.T) {
+	t.Parallel()
+	source, target := failOverInTransaction(t, eagerlyTiered(t.TempDir())...)
+	const abortMarker = 3
+	target.tierBeyond(abortMarker)
 	source.run("mirror reverse dr --source "+target.addr, "orders-0: 3 records from offset 1 on")
 }
 
