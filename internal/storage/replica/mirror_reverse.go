@@ -32,7 +32,6 @@ func (p *Partition) obeyReverse(l *log.Log, m *metadata.Mirrored, mp *metadata.P
 		return false, nil
 	}
 	cut, epoch, note := m.Cuts[p.index], lastEpoch(l), l.MirrorNote()
-	departure, _ := mp.Departure(p.nodeID)
 	isBeyondCut := l.EndOffset() > cut
 	isUnfinished := note.EmptiedEpoch > note.ReversedEpoch
 	switch {
@@ -51,16 +50,24 @@ func (p *Partition) obeyReverse(l *log.Log, m *metadata.Mirrored, mp *metadata.P
 		// Once the replica leads, its offsets are those of the partition.
 		return mp.Leader == p.nodeID, nil
 	}
-	if isBeyondCut && (l.Copied() > cut || isRemote(l, cut)) {
-		return false, fmt.Errorf("its own records from offset %d on %w. Delete the topic here, and it is copied anew",
-			cut, errHistoryIsRemote)
+	err := p.setHistoryAside(l, m, mp, isUnfinished)
+	return err == nil, err
+}
+
+// setHistoryAside truncates the log to the cut, or further if what lies below cannot be trusted.
+// isUnfinished says that an earlier call has begun to empty the log.
+func (p *Partition) setHistoryAside(l *log.Log, m *metadata.Mirrored, mp *metadata.Partition, isUnfinished bool) error {
+	cut := m.Cuts[p.index]
+	if l.EndOffset() > cut && (l.Copied() > cut || isRemote(l, cut)) {
+		return fmt.Errorf("its own records from offset %d on %w. Delete the topic here, and it is copied anew", cut, errHistoryIsRemote)
 	}
+	departure, _ := mp.Departure(p.nodeID)
 	switch {
 	case isUnfinished, l.CompactedTo() > cut:
 		// Records of the second history may have replaced older ones, which would then be missing.
 		// The truncation forgets the compaction first, and may then fail. So the note remembers it.
 		if err := l.NoteMirror(log.MirrorNote{EmptiedEpoch: m.First}); err != nil {
-			return false, err
+			return err
 		}
 		cut = 0
 	case departure.Behind && l.StartOffset() >= min(cut, l.EndOffset()):
@@ -69,10 +76,9 @@ func (p *Partition) obeyReverse(l *log.Log, m *metadata.Mirrored, mp *metadata.P
 		cut = 0
 	}
 	if l.EndOffset() <= cut {
-		return true, nil
+		return nil
 	}
-	err := l.TruncateAndKeepAll(cut, fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror))
-	return err == nil, err
+	return l.TruncateAndKeepAll(cut, fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror))
 }
 
 // mayLeadCleanly reports whether a broker leads, or may win a pending election without loss. While
