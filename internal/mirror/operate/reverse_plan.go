@@ -7,6 +7,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
+	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 )
@@ -76,7 +77,7 @@ func (o *Operator) sayUnrelated(ctx context.Context, m *metadata.Mirror, followi
 	}
 	var unrelated []string
 	for _, t := range cluster.Topics {
-		if !t.IsInternal && *t.Topic != ident.RemoteLogTopic && matches(*t.Topic) && !follows[*t.Topic] {
+		if !source.IsInternal(&t) && matches(*t.Topic) && !follows[*t.Topic] {
 			unrelated = append(unrelated, *t.Topic)
 		}
 	}

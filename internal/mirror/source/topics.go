@@ -139,9 +139,14 @@ func brokersOf(resp *kmsg.MetadataResponse) (ids []int32) {
 	return ids
 }
 
+// IsInternal reports whether a topic belongs to the brokers of its cluster, and so is never copied.
+func IsInternal(t *kmsg.MetadataResponseTopic) bool {
+	return t.IsInternal || ident.IsInternal(*t.Topic) || *t.Topic == ident.RemoteLogTopic
+}
+
 func topicOf(answer *kmsg.MetadataResponseTopic) *Topic {
 	t := &Topic{SourceTopic: mirror.SourceTopic{Name: *answer.Topic, ID: answer.TopicID, Partitions: int32(len(answer.Partitions))}}
-	t.IsInternal = answer.IsInternal || ident.IsInternal(t.Name) || t.Name == ident.RemoteLogTopic
+	t.IsInternal = IsInternal(answer)
 	t.Err = Refusal(answer.ErrorCode, nil, "Read and DescribeConfigs on topic "+t.Name)
 	if t.Err == nil && t.Partitions == 0 {
 		t.Err = Refusal(kerr.LeaderNotAvailable.Code, nil, "")
