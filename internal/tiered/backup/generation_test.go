@@ -269,4 +269,10 @@ func TestABrokerThatDiesAfterAGenerationHasSavedIt(t *testing.T) {
 	kit.Must(t, err)
 	wantOffset(t, "without a time", b, 20)
 	wantOffsetAt(t, store, noon, 10)
+
+	store.SetFaults(nil)
+	kit.Must(t, save(t, writerOf(bucket, 1, 1), noon.Add(2*time.Minute), 1, 0, 15))
+	if losses := lossesIn(t, store); len(losses) != 1 {
+		t.Errorf("the broker comes back without the last records of that generation, and records %d losses, want 1", len(losses))
+	}
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,12 +73,14 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 	}
 	own := all[w.o.Broker]
 	last, err := read(ctx, w.store, key, Decode)
-	if isMissingOrDamaged(err) {
-		last, _, err = own.readNewest(ctx, w.store, w.o.Bucket.Prefix())
+	if err != nil && !isMissingOrDamaged(err) {
+		return err
 	}
+	newer, _, err := own.after(last).readNewest(ctx, w.store, w.o.Bucket.Prefix())
 	if err != nil {
 		return err
 	}
+	last = cmp.Or(newer, last)
 	found := written{key: key, last: last, number: own.lastNumber()}
 	if last == nil {
 		found.last = &File{}

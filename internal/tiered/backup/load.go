@@ -122,8 +122,8 @@ func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix st
 }
 
 // after returns the generations that are newer than a broker's latest file, which may be nil. There
-// is one if the broker has died between its two writes. A file without a number is always the
-// newest, because a release without generations has written it.
+// is one if the broker has died between its two writes. A file without a number counts as the
+// newest, because a release without generations may have written it after a downgrade.
 func (s series) after(latest *File) (newer series) {
 	newer.files = lists.Filter(s.files, func(g Generation) bool {
 		return latest == nil || latest.Generation != 0 && g.Number > latest.Generation
