@@ -299,6 +299,9 @@ func TestAReplicaThatCannotSetItsRecordsAsideLetsAnotherOneLead(t *testing.T) {
 		if told := d.toldOf("t", 0); !metadata.IsLostDir(told) {
 			d.t.Fatalf("the controller has heard that the replica is in %v, so nobody else leads", told)
 		}
+		if why := d.manager.whyOffline(m.partition("t", 0)); !strings.Contains(why, "free some space") {
+			d.t.Errorf("the operator is told %q, want the advice to free space", why)
+		}
 		m.stand(standing{metadata.MirrorFollowing, otherNode, true, true}, 101)
 		time.Sleep(3 * time.Second)
 		m.expectEnd(4)

@@ -51,7 +51,7 @@ func (m *Manager) whyOffline(p *Partition) string {
 	}
 	cause := p.offlineCause.Load()
 	switch {
-	case p.leaving.Load() && p.log.Load() != nil:
+	case p.leaving.Load() && p.log.Load() != nil && !r.failedToLead:
 		return "its log is damaged, and waits to be copied again from another replica"
 	case cause == nil:
 		return "it has no log"
