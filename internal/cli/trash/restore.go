@@ -70,6 +70,10 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 	}
 	err := trash.Restore(ctx, s.cluster, r)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
+		if in := s.mirrorOf(ctx, r.Name); in != "" {
+			return fmt.Errorf("topic %s already exists as a copy. Restore the deleted one under another name with --as NAME, "+
+				"or pause mirror %s, delete the new copy, and choose the old topic with --id", r.Name, in)
+		}
 		return fmt.Errorf(
 			"topic %s already exists; a client may have created it again. Restore the deleted one under another name with --as NAME, or delete the new one first and choose the old one with --id",
 			r.Name)
@@ -107,7 +111,7 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 	}
 	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
 	s.reportFewerReplicas(ctx, t, r.Name)
-	s.reportCopy(ctx, r.Name)
+	s.reportCopy(ctx, t, r.Name)
 	if len(t.Incomplete) > 0 {
 		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
 	}
@@ -142,19 +146,29 @@ func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name s
 	}
 }
 
-// reportCopy tells the user what the read-only copy of a mirror has lost with its deletion. It
-// ignores errors, because the restore has already succeeded.
-func (s *session) reportCopy(ctx context.Context, name string) {
+// reportCopy tells the user what the read-only copy of a mirror has lost with its deletion.
+func (s *session) reportCopy(ctx context.Context, t trash.Topic, name string) {
+	switch in := s.mirrorOf(ctx, name); {
+	case in == "":
+	case name != t.Name:
+		s.say("It is a read-only copy in mirror %s, and cannot follow the source under its new name. Open it with: %s",
+			in, words.Command("gregor", "mirror", "failover", in, "--topics", name, "--bootstrap-server", "HOST:PORT", "--execute"))
+	default:
+		s.say("It is a copy in mirror %s, and its copied permissions were removed with it. The mirror copies them again "+
+			"from the source. If the source is gone, add them with kafka-acls.", in)
+	}
+}
+
+// mirrorOf returns the mirror in which a topic is a read-only copy, or "". It ignores errors,
+// because the answer only adds advice.
+func (s *session) mirrorOf(ctx context.Context, topic string) string {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	a, err := mirror.Ask(ctx, s.cluster, mirror.Question{Kind: mirror.AskStatus, Topics: []string{name}})
-	if err != nil {
-		return
-	}
+	a, _ := mirror.Ask(ctx, s.cluster, mirror.Question{Kind: mirror.AskStatus, Topics: []string{topic}})
 	for _, m := range a.Mirrors {
 		if len(m.Topics) > 0 && !m.Topics[0].IsOpen() {
-			s.say("It is a copy in mirror %s, and its copied permissions were removed with it. The mirror copies them again "+
-				"from the source. If the source is gone, add them with kafka-acls.", m.Name)
+			return m.Name
 		}
 	}
+	return ""
 }

@@ -62,18 +62,6 @@ func (v View) Total(state tiered.State) (segments int, bytes int64) {
 	return v.counts[state], v.bytes[state]
 }
 
-// BytesBelow returns the size of the fully uploaded segments that begin below an offset, regardless
-// of their leader epochs.
-func (v View) BytesBelow(offset int64) int64 {
-	_, bytes := v.Total(tiered.CopyFinished)
-	for s := range v.Reaching(offset) {
-		if s.State == tiered.CopyFinished && s.First >= offset {
-			bytes -= s.Size
-		}
-	}
-	return bytes
-}
-
 // At returns the segment at index i, in the order of first offsets.
 func (v View) At(i int) tiered.Segment { return v.root.at(i).segment(v.partition) }
 

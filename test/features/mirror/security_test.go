@@ -393,3 +393,16 @@ func TestAnIdleShareGroupThatReadsACopyIsLeftAlone(t *testing.T) {
 		t.Errorf("the target's own group gets %q, want %q", got, want)
 	}
 }
+
+func TestARestoreSaysHowToOpenACopyWithANewName(t *testing.T) {
+	t.Parallel()
+	_, target := following(t, "a", "deleted.topic.retention.ms=3600000")
+	target.run("topics --delete --topic orders")
+	target.await("mirror status", "orders")
+	target.awaitEnd("orders", 1)
+	target.await("trash restore orders --as old")
+	target.fails("trash restore orders --execute", "pause mirror dr")
+	target.run("trash restore orders --as old --execute", "gregor mirror failover dr --topics old")
+	target.run("mirror failover dr --topics old --execute")
+	target.produce("old", "b")
+}
