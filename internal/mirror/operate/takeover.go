@@ -84,6 +84,12 @@ func (o *Operator) Failover(ctx context.Context, t Takeover) error {
 	}
 	before := v.Round
 	if t.Topics == "" && v.isDefined() {
+		// The end of a mirror also ends its pause, which may keep harmful records out.
+		if v.State == metadata.MirrorPaused {
+			if err := o.takeStep(ctx, t.Mirror, where(selected(v), (*mirror.Topic).Follows), metadata.StepStop, nil); err != nil {
+				return err
+			}
+		}
 		if err := o.end(ctx, t.Mirror); err != nil {
 			return err
 		}
@@ -248,8 +254,8 @@ func (o *Operator) open(ctx context.Context, t Takeover, v *view, topics []mirro
 		return err
 	case len(topics) > 0 && t.Topics != "" && v.isDefined():
 		o.say("Opened %s.", describe(topics))
-		o.say("Remove them from the mirror's expression with gregor mirror update --topics. " +
-			"Otherwise one that is deleted here is copied again.")
+		o.say("Remove each opened topic from the mirror's expression with gregor mirror update --topics. " +
+			"Otherwise it is copied again if it is deleted here.")
 	case len(topics) > 0:
 		o.say("Opened %s.", describe(topics))
 	case t.Topics != "":

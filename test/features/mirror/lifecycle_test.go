@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"gregor/internal/admin/balance/connect"
@@ -341,4 +342,23 @@ func TestAnEmptyPartitionIsPromotedAfterANewLeaderEpoch(t *testing.T) {
 		kit.Must(t, kit.MustGet(admin.AlterPartitionAssignments(kit.Context(t), moves)).Error())
 	}
 	target.run("mirror promote dr --execute", "Opened 1 topic")
+}
+
+// An operator may pause a mirror because the source is getting harmful records. The failover is
+// interrupted after its first change.
+func TestAFailoverDoesNotEndAPauseBeforeTheTopicsHaveStopped(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.run("mirror pause dr")
+	source.produce("orders", "harmful")
+	var changes atomic.Int32
+	ctx, operator := target.interruptedAt(func(req kmsg.Request) bool {
+		return req.Key() == kmsg.IncrementalAlterConfigs.Int16() && changes.Add(1) > 1
+	})
+	if operator.Failover(ctx, operate.Takeover{Mirror: "dr", Execute: true}) == nil {
+		t.Fatal("the failover was not interrupted")
+	}
+	target.awaitTopic("orders", "has stopped", func(state string, _ []partition) bool { return state == "stopped" })
+	target.run("mirror failover dr --execute")
+	target.wantRecords("orders", "0:a")
 }

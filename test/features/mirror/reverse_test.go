@@ -117,12 +117,17 @@ func TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup(t *testing.T
 // interruptedAtGroups returns an operator whose command is interrupted when it first lists the
 // groups.
 func (c *cluster) interruptedAtGroups() (context.Context, *operate.Operator) {
+	return c.interruptedAt(func(req kmsg.Request) bool { return req.Key() == kmsg.ListGroups.Int16() })
+}
+
+// interruptedAt returns an operator whose command ends before the first request that isLast picks.
+func (c *cluster) interruptedAt(isLast func(kmsg.Request) bool) (context.Context, *operate.Operator) {
 	ctx, interrupt := context.WithCancel(kit.Context(c.t))
 	c.t.Cleanup(interrupt)
 	brokers := connect.Through(c.client())
 	return ctx, &operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
 		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-			if _, listsGroups := req.(*kmsg.ListGroupsRequest); listsGroups {
+			if isLast(req) {
 				interrupt()
 			}
 			if ctx.Err() != nil {
