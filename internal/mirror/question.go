@@ -33,7 +33,8 @@ const (
 	// AskStatus asks for all mirrors, or for the one named, with the partitions that the broker
 	// leads.
 	AskStatus Kind = "status"
-	// AskLogs is like AskStatus, but for the named topics, whether or not they are mirrored.
+	// AskLogs is like AskStatus, but for the named topics, whether or not they are mirrored. With
+	// the name of a mirror, it also has the lag and the size of that mirror's copies.
 	AskLogs Kind = "logs"
 	// AskProbe makes the broker check that it can read the source of a definition.
 	AskProbe Kind = "probe"

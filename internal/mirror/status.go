@@ -47,8 +47,8 @@ type Round struct {
 	TakenTopics []string `json:"takenTopics,omitempty"`
 	// ShortenedTopics are the copies that lack older records which the source keeps.
 	ShortenedTopics []string `json:"shortenedTopics,omitempty"`
-	// UncheckedTopics are the copies of which that is unknown, with the cause. Only the answer to
-	// AskRound has them.
+	// UncheckedTopics are the copies of which that is unknown, with the cause. Only a complete
+	// round has them.
 	UncheckedTopics map[string]string `json:"uncheckedTopics,omitempty"`
 	// OffsetsCopiedMs is when the offsets of the groups were last copied, or 0 if that is unknown.
 	OffsetsCopiedMs int64 `json:"offsetsCopiedMs,omitempty"`
@@ -108,7 +108,8 @@ type PartitionDetail struct {
 	// Start, Stable and LogEnd are the log start offset, the last stable offset, and the end of the
 	// log with its uncommitted records.
 	Start, Stable, LogEnd int64 `json:",omitempty"`
-	// Bytes is the size of a read-only copy that has removed records, or Unknown.
+	// Bytes is the size of the records, or Unknown. It is set only for AskLogs with a mirror's
+	// name, if the copy has removed records.
 	Bytes int64 `json:",omitempty"`
 	// Cut is where the mirrored records end.
 	Cut int64 `json:",omitempty"`

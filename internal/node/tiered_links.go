@@ -70,7 +70,7 @@ func (t *tiering) RemoteBytes(l *log.Log) (int64, error) {
 		return 0, errTieringNotStarted
 	}
 	view, err := p.feed.View(tiered.PartitionOf(l))
-	return view.BytesBelow(l.LocalStartOffset()), err
+	return tasks.RemoteBytes(view, catalog.LineageOf(l), l.LocalStartOffset()), err
 }
 
 // LostEnd implements [replica.Tier].

@@ -60,6 +60,8 @@ type groupSoft struct {
 	// checkMs is when a share group next verifies that the share coordinators still have the state
 	// of its initialized partitions.
 	checkMs int64
+	// heardMs is the time of a share group's last heartbeat, by the wall clock.
+	heardMs int64
 
 	targetSoft
 	streamsSoft

@@ -69,12 +69,8 @@ func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) 
 	m.dropUnusedRegexes(g)
 	m.updateEpoch(g, true)
 	if len(g.members) == 0 {
-		// Kafka stores no time for an empty group, but a mirror must know that the group was used.
-		assignedMs := int64(0)
-		if m.hasSharedCopy(g) {
-			assignedMs = g.targetMs
-		}
-		m.write(g.targetEpochRecord(g.epoch, assignedMs))
+		// Kafka stores no time for an empty group, but a mirror must know when one was used.
+		m.write(g.targetEpochRecord(g.epoch, g.lastUseMs()))
 		g.soft.assignedMs = 0
 		g.soft.shutdownBy = ""
 	}

@@ -3,7 +3,6 @@ package group
 import (
 	"slices"
 
-	"gregor/internal/coordinator/records"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 )
@@ -40,12 +39,6 @@ func (m *Machine) copiedSince(topic metadata.UUID) (ms int64) {
 	return 0
 }
 
-// wasCopyAt reports whether a topic has been a read-only copy from the given time until now.
-func (m *Machine) wasCopyAt(topic metadata.UUID, ms int64) bool {
-	sinceMs := m.copiedSince(topic)
-	return 0 < sinceMs && sinceMs <= ms
-}
-
 // hasOwnCommitForCopy reports whether a client has committed an offset of the group for a topic
 // while that topic was a read-only copy.
 func (m *Machine) hasOwnCommitForCopy(group string) bool {
@@ -56,18 +49,21 @@ func (m *Machine) hasOwnCommitForCopy(group string) bool {
 		}
 	})
 	for topic, ms := range lastMs {
-		if m.wasCopyAt(topic, ms) {
+		if sinceMs := m.copiedSince(topic); 0 < sinceMs && sinceMs <= ms {
 			return true
 		}
 	}
 	return false
 }
 
-// hasSharedCopy reports whether a share group has had members while one of its topics was a
-// read-only copy. Only the heartbeat of a member leads to a target assignment, and its time is
-// stored. A mirror that sets the start offsets raises nothing but the group epoch.
-func (m *Machine) hasSharedCopy(g *epochGroup) bool {
-	return slices.ContainsFunc(g.shared.Initialized, func(t records.NamedPartitions) bool { return m.wasCopyAt(t.TopicID, g.targetMs) })
+// lastUseMs returns when a share group was last known to have a running member, or 0. A share group
+// has no commits that would tell a mirror. Only a heartbeat leads to a target assignment, whose
+// time is stored. A mirror that sets the start offsets raises nothing but the group epoch.
+func (g *epochGroup) lastUseMs() int64 {
+	if g.kind != Share {
+		return 0
+	}
+	return max(g.targetMs, g.soft.heardMs)
 }
 
 // hasMirroredOffset reports whether a mirror has committed an offset of the group.

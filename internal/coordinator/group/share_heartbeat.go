@@ -35,6 +35,7 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 	if f != nil {
 		return f
 	}
+	g.soft.heardMs = m.wallMs
 	if b.epoch < 0 {
 		f = m.leaveEpochGroup(g, b)
 		if f == nil {

@@ -152,8 +152,8 @@ func (m *Machine) sharedPartitions(req kmsg.DescribeShareGroupOffsetsRequestGrou
 	if g == nil {
 		return r
 	}
-	if m.hasSharedCopy(g) {
-		wire.SetOwnUse(&r.UnknownTags)
+	if wire.HasOwnUse(&req.UnknownTags) {
+		wire.SetLastUse(&r.UnknownTags, g.lastUseMs())
 	}
 	for _, t := range g.shared.Initialized {
 		topic := m.cluster.Topics.TopicByID(t.TopicID)

@@ -18,7 +18,7 @@ const (
 	// With a shorter delete.retention.ms, every fetch would count as an absence.
 	shortestAbsence = 2 * time.Second
 
-	wayOut = "The copy is kept as it is. Open it with gregor mirror failover, or delete the topic here, and it is copied anew"
+	wayOut = "The copy is kept as it is. Open it with gregor mirror failover --topics, or delete the topic here, and it is copied anew"
 )
 
 // errFollowersBehind means that the partition must wait a moment for its followers.
@@ -241,7 +241,7 @@ func (c *cursor) checkAbsence(at *replica.MirrorPosition, now time.Time) error {
 	}
 	return errors.New("the mirror has been behind for longer than delete.retention.ms, and the source has compacted records " +
 		"that are not copied yet. Tombstones may be gone, so deleted keys would stay. The copy is kept as it is. " +
-		"Open it with gregor mirror failover. Or raise delete.retention.ms at the source above the time that a whole copy takes, " +
+		"Open it with gregor mirror failover --topics. Or raise delete.retention.ms at the source above the time that a whole copy takes, " +
 		"and then delete the topic here, and it is copied anew")
 }
 

@@ -34,7 +34,9 @@ func (r *round) checkCoordinators(ctx context.Context, listed *census) (ok bool)
 		"To have that checked, grant the mirror's user Describe on topic " + ident.OffsetsTopic
 	prefix, err := r.describablePrefix(ctx, listed)
 	if request.IsDenial(err) {
-		r.leaveOut(overlooked + ", or on a prefix of the groups' names")
+		if !r.sourceHasNoGroups(ctx) {
+			r.leaveOut(overlooked + ", or on a prefix of the groups' names")
+		}
 		return true
 	}
 	if err != nil {

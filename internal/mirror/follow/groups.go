@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/internal/base/words"
+	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
@@ -75,11 +76,16 @@ func (r *round) ownGroups(ctx context.Context, matches func(group string) bool) 
 			brokers = append(brokers, b.ID)
 		}
 	}
-	q := source.GroupQuery{Matches: matches, TopicNames: map[ident.UUID]string{}, AsksForOwnUse: true}
+	q := source.GroupQuery{Matches: matches, TopicNames: map[ident.UUID]string{}, AsksForOwnCommit: true}
 	for t := range image.MirroredTopics() {
 		q.TopicNames[t.ID] = t.Name
 	}
 	return takeCensus(ctx, r.target.to, brokers, q)
+}
+
+// sourceQuery asks for the source's groups that the mirror copies.
+func (r *round) sourceQuery() source.GroupQuery {
+	return source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
 }
 
 // readGroups returns the source's groups that the mirror copies, and whether none is missing.
@@ -87,7 +93,7 @@ func (r *round) readGroups(ctx context.Context) (groups []source.Group, areListe
 	if r.groups == nil {
 		return nil, true
 	}
-	q := source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
+	q := r.sourceQuery()
 	listed := takeCensus(ctx, r.atSource, r.view.Brokers, q)
 	for _, err := range listed.errs {
 		r.fail("%v", err)
@@ -113,13 +119,29 @@ func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []str
 	image := r.target.Image()
 	isOwn := func(c source.Commit) bool { return !image.Mirrored(c.Topic).IsClosed() }
 	for _, g := range own.groups {
-		if g.HasMembers || g.HasOwnUse || slices.ContainsFunc(g.Offsets, isOwn) {
+		if readsCopies(image, &g) || slices.ContainsFunc(g.Offsets, isOwn) {
 			used = append(used, g.Name)
 		} else if g.Err != nil {
 			unknown[g.Name] = g.Err
 		}
 	}
 	return used, unknown
+}
+
+// readsCopies reports whether a group of this cluster has members, or has used a read-only copy.
+func readsCopies(image *metadata.Image, g *source.Group) bool {
+	isUsed := func(c source.Commit) bool { return isUsedSinceCopy(image, g, c.Topic) }
+	return g.HasMembers || g.HasOwnCommit || slices.ContainsFunc(g.Offsets, isUsed)
+}
+
+// isUsedSinceCopy reports whether a share group has had a member since a topic became a copy. An
+// earlier use does not count, because a reversed cluster has the groups from before its failure.
+func isUsedSinceCopy(image *metadata.Image, g *source.Group, topic string) bool {
+	if g.LastUseMs == 0 {
+		return false
+	}
+	m := image.Mirrored(topic)
+	return m.IsClosed() && g.LastUseMs >= m.SinceMs
 }
 
 // namedGroups names some groups in a message.

@@ -181,7 +181,9 @@ func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name
 	if own[0].Err != nil {
 		return own[0].Err
 	}
-	if own[0].HasOwnUse {
+	image := r.target.Image()
+	isUsed := func(o admin.GroupOffset) bool { return isUsedSinceCopy(image, &own[0], o.Partition.Topic) }
+	if slices.ContainsFunc(offsets, isUsed) {
 		return admin.ErrGroupActive
 	}
 	reached := map[ident.TopicPartition]int64{}

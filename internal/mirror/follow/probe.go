@@ -139,9 +139,8 @@ func (r *round) probeGroups(ctx context.Context) error {
 	if r.groups == nil {
 		return nil
 	}
-	groups, _ := r.readGroups(ctx)
 	var visible []string
-	for _, g := range groups {
+	for _, g := range takeCensus(ctx, r.atSource, r.view.Brokers, r.sourceQuery()).groups {
 		// A user who may describe the cluster sees all groups, but not their offsets.
 		if request.IsDenial(g.Err) {
 			return g.Err

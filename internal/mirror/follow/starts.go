@@ -114,12 +114,18 @@ func (r *round) compareStarts(ctx context.Context) startComparison {
 // It notes in c the copies of which that is unknown.
 func (r *round) ownStarts(ctx context.Context, c *startComparison) map[ident.TopicPartition]int64 {
 	image := r.target.Image()
-	status, _ := mirror.Collect(ctx, r.target.to, mirror.Question{Kind: mirror.AskStatus, Mirror: r.mirror.Name})
-	answers := map[string][]mirror.Partition{}
-	for _, m := range status.Mirrors {
-		for _, t := range m.Topics {
-			answers[t.Name] = t.Partitions
+	answers := r.ownPartitions(ctx, mirror.AskStatus, nil)
+	// Only the size needs the disks, so the leaders are asked for it only if it matters.
+	var limited []string
+	for name, partitions := range answers {
+		hasRemoved := slices.ContainsFunc(partitions, func(p mirror.Partition) bool { return p.Detail.Start > 0 })
+		if hasRemoved && sizeLimit(image.Config(metadata.TopicConfig, name)) >= 0 {
+			limited = append(limited, name)
+			delete(answers, name)
 		}
+	}
+	if len(limited) > 0 {
+		maps.Copy(answers, r.ownPartitions(ctx, mirror.AskLogs, limited))
 	}
 	starts := map[ident.TopicPartition]int64{}
 	for _, t := range r.following {
@@ -144,6 +150,18 @@ func (r *round) ownStarts(ctx context.Context, c *startComparison) map[ident.Top
 		}
 	}
 	return starts
+}
+
+// ownPartitions returns the status of the partitions here, by topic. It lacks what nobody answers.
+func (r *round) ownPartitions(ctx context.Context, kind mirror.Kind, topics []string) map[string][]mirror.Partition {
+	status, _ := mirror.Collect(ctx, r.target.to, mirror.Question{Kind: kind, Mirror: r.mirror.Name, Topics: topics})
+	partitions := map[string][]mirror.Partition{}
+	for _, m := range status.Mirrors {
+		for _, t := range m.Topics {
+			partitions[t.Name] = t.Partitions
+		}
+	}
+	return partitions
 }
 
 // sourceOffsets asks the leaders at the source for an offset of each partition.

@@ -78,12 +78,12 @@ func (r *round) findExpected(ctx context.Context, listed *census, q source.Group
 // returns them without those offsets. After an error, some may be missing.
 func (r *round) expectedGroups(ctx context.Context, listed *census) (expected []source.Group, _ error) {
 	own := r.ownGroups(ctx, func(name string) bool { return r.groups.Matches(name) && !listed.has(name) })
+	image := r.target.Image()
 	follows := r.followingNames()
 	err := cmp.Or(own.errs...)
 	for _, g := range own.groups {
 		err = cmp.Or(err, g.Err)
-		isUsedHere := g.HasMembers || g.HasOwnUse
-		if !isUsedHere && slices.ContainsFunc(g.Offsets, func(c source.Commit) bool { return follows[c.Topic] }) {
+		if !readsCopies(image, &g) && slices.ContainsFunc(g.Offsets, func(c source.Commit) bool { return follows[c.Topic] }) {
 			expected = append(expected, source.Group{Name: g.Name, IsShare: g.IsShare})
 		}
 	}

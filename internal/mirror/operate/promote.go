@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,10 +113,7 @@ func (p *promotion) plan(ctx context.Context, v *view) error {
 	}
 	if err == nil {
 		p.say("%s left to copy.", words.Count(missingRecords(topics, ends), "record"))
-		err = errors.Join(firstError(topics), ends.checkTransactions(), p.checkOmissions(ctx, v))
-	}
-	if err == nil && len(v.Errors) > 0 {
-		err = errors.New(v.Errors[0])
+		err = errors.Join(firstError(topics), ends.checkTransactions(), p.checkRest(ctx, v))
 	}
 	if err != nil {
 		p.say("It would be refused now: %v.", err)
@@ -123,6 +121,18 @@ func (p *promotion) plan(ctx context.Context, v *view) error {
 	p.sayRound(v.Round)
 	p.say("Nothing was changed. Stop the producers and consumers at the source, and add --execute to promote.")
 	return nil
+}
+
+// checkRest returns what is in the way of a promotion, apart from the last records. An ordinary
+// round checks only some partitions and settings, but a paused mirror runs no other.
+func (p *promotion) checkRest(ctx context.Context, v *view) error {
+	var incomplete error
+	if v.State == metadata.MirrorFollowing {
+		incomplete = p.refresh(ctx, v)
+	} else if len(v.Errors) > 0 {
+		incomplete = errors.New(v.Errors[0])
+	}
+	return cmp.Or(p.checkOmissions(ctx, v), incomplete)
 }
 
 func (p *promotion) sayRound(round mirror.Round) {
@@ -167,27 +177,34 @@ func (p *promotion) catchUp(ctx context.Context, v *view) error {
 
 // completeRound copies everything but the records, and fails if something is left out. It returns
 // the mirror as it is afterwards.
-func (p *promotion) completeRound(ctx context.Context) (v *view, err error) {
-	var round mirror.Round
-	err = request.Retry(ctx, lastingError, func() (err error) {
-		round, err = p.round(ctx, p.Mirror, 0)
-		if err == nil {
-			v, err = p.find(ctx, p.Mirror)
-		}
-		if err != nil {
-			return err
-		}
-		return checkCompared(p.selected(v), round)
-	})
-	if err != nil {
+func (p *promotion) completeRound(ctx context.Context) (*view, error) {
+	v := &view{}
+	if err := p.refresh(ctx, v); err != nil {
 		return nil, err
 	}
-	v.Round = round
 	if err := p.checkOmissions(ctx, v); err != nil {
-		p.sayWarnings(round.Warnings)
+		p.sayWarnings(v.Warnings)
 		return nil, err
 	}
 	return v, nil
+}
+
+// refresh makes a broker run a complete round, and puts the result into v. It repeats a round that
+// has errors for a short time, because a new leader or coordinator may need a moment.
+func (p *promotion) refresh(ctx context.Context, v *view) error {
+	return request.Retry(ctx, lastingError, func() error {
+		round, err := p.round(ctx, p.Mirror, 0)
+		if err != nil {
+			return err
+		}
+		now, err := p.find(ctx, p.Mirror)
+		if err != nil {
+			return err
+		}
+		*v = *now
+		v.Round = round
+		return checkCompared(p.selected(v), round)
+	})
 }
 
 // askEnds asks the source where its logs end, for the topics that are closed or named.

@@ -88,8 +88,8 @@ func (p *promotion) checkOpened(ctx context.Context, v *view) error {
 	}
 	// Waiting would not bring the cut back, and the promotion changes nothing for these topics.
 	if len(unknown) > 0 {
-		v.Warnings = append(v.Warnings, fmt.Sprintf("It is unknown whether the source has got records for %s since that was opened here, "+
-			"because the copied records are gone or offline here. Look at the source's last records before you give it up",
+		v.Warnings = append(v.Warnings, fmt.Sprintf("It is unknown whether the source has got records for %s since the promotion or "+
+			"failover here, because the copied records are gone or offline. Look at the source's last records before you give it up",
 			words.SomeNamed("topic", lists.Distinct(unknown), namesShown)))
 	}
 	if len(grown) == 0 {

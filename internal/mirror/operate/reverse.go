@@ -127,7 +127,7 @@ func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mi
 	// Only the operator knows whether the clients of such a topic have moved, or have stayed here.
 	if others := where(former.Topics, func(t *mirror.Topic) bool { return !matches(t.Name) }); len(others) > 0 {
 		o.say("Warning: The reverse leaves out %s, which the other cluster has also opened. "+
-			"If clients use such a topic there, repeat the command with --topics and an expression that matches it.",
+			"If clients use such a topic there, repeat the command with --topics and an expression that also matches it.",
 			words.SomeNamed("topic", mirror.NamesOf(others), namesShown))
 	}
 	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return matches(t.Name) })
@@ -182,6 +182,9 @@ func (f *fork) findCuts() error {
 		case p.Detail.Stable < p.End:
 			// Its producer could still commit, and would be told that it has succeeded.
 			return fmt.Errorf("partition %d has an open transaction here. Let its producer finish, or wait until it times out", i)
+		case p.Detail.TieredTo > cut && !f.theirs.Partitions[i].Detail.IsForkExact:
+			return fmt.Errorf("partition %d must be copied anew, because the other cluster no longer has the records at which it took "+
+				"over. Records in tiered storage cannot be set aside, so save what you need with gregor dump, and delete the topic here", i)
 		case p.Detail.TieredTo > cut:
 			return fmt.Errorf("partition %d has records in tiered storage that the other cluster lacks. Save them with gregor dump, "+
 				"and delete the topic here; it is then copied anew", i)

@@ -15,6 +15,7 @@ import (
 // sayForks says which records a reverse sets aside.
 func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.Topic) {
 	o.say("Reversing mirror %s makes %s read-only here, and lets them follow %s.", m.Name, describe(topics), m.Source)
+	var uncertain []ident.TopicPartition
 	total := int64(0)
 	for _, f := range forks {
 		for i, p := range f.ours.Partitions {
@@ -29,16 +30,21 @@ func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.To
 				o.say("  %s: the failover has aborted the transactions that were open at offset %d. "+
 					"The other cluster has all other records below that offset", name, theirs.Cut)
 			}
-			if only > 0 && !theirs.IsForkExact {
-				o.say("  %s: the other cluster may also lack earlier records, above all those of transactions that were open at offset %d",
-					name, shared)
-			}
 			if f.cuts[i] < shared && p.Detail.LogEnd > p.Detail.Start {
-				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed offset %d", name, shared)
+				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed the takeover", name)
+			}
+			// The true fork may lie anywhere below the reported one, even if this log ends earlier.
+			if !theirs.IsForkExact && min(shared, p.Detail.LogEnd) > p.Detail.Start {
+				uncertain = append(uncertain, name)
 			}
 		}
 	}
 	o.say("This cluster has %s that the other one lacks, and that a reverse sets aside.", words.Count(total, "record"))
+	if len(uncertain) > 0 {
+		o.say("Warning: That count may be too low, because the other cluster can no longer tell where it took over %s. "+
+			"It may lack the last records here, and those of transactions that were open then. Look at what is set aside.",
+			words.SomeNamed("partition", uncertain, namesShown))
+	}
 }
 
 // sayTrimmed says how many records go because the copies will follow the other cluster's log start.

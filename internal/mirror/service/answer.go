@@ -123,7 +123,7 @@ func (s *Service) start(work func()) bool {
 func (s *Service) work(ctx context.Context, q mirror.Question) (a mirror.Answer, err error) {
 	switch q.Kind {
 	case mirror.AskLogs:
-		return s.logs(ctx, q.Topics), nil
+		return s.logs(ctx, q), nil
 	case mirror.AskProbe, mirror.AskFormer:
 		return s.askSource(ctx, q)
 	}
@@ -195,7 +195,7 @@ func former(ctx context.Context, from *source.Cluster, name string) ([]mirror.Mi
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the other cluster cannot be asked for its mirror: %w", err)
+		return nil, fmt.Errorf("the other cluster cannot be asked for its mirror, with the login of --source-config: %w", err)
 	}
 	return status.Mirrors, nil
 }

@@ -9,16 +9,16 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// forksAtOnce is how many partitions look for their fork at the same time. Each may wait for a disk
-// or for the remote store.
-const forksAtOnce = 32
+// searchesAtOnce is how many partitions look for their fork or their size at the same time. Each
+// may wait for a disk or for the remote store.
+const searchesAtOnce = 32
 
-// logs describes the named topics for a reverse, as the topics of a mirror without a name.
-func (s *Service) logs(ctx context.Context, names []string) mirror.Answer {
+// logs describes the named topics as those of one mirror, which has no name in a reverse.
+func (s *Service) logs(ctx context.Context, q mirror.Question) mirror.Answer {
 	image := s.o.Target.Image()
-	var all mirror.Mirror
+	all := mirror.Mirror{Mirror: metadata.Mirror{Name: q.Mirror}}
 	var searches []func()
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.Topics))) {
 		t := image.Topic(name)
 		if t == nil {
 			continue
@@ -30,11 +30,13 @@ func (s *Service) logs(ctx context.Context, names []string) mirror.Answer {
 			at.Error = ""
 			if mirrored != nil && !mirrored.IsClosed() {
 				searches = append(searches, func() { s.addFork(ctx, t.ID, at) })
+			} else if q.Mirror != "" && at.Detail.Start > 0 {
+				searches = append(searches, func() { at.Detail.Bytes = s.sizeOf(t.ID, at.Partition) })
 			}
 		}
 		all.Topics = append(all.Topics, status)
 	}
-	logio.Parallel(len(searches), forksAtOnce, func(i int) { searches[i]() })
+	logio.Parallel(len(searches), searchesAtOnce, func(i int) { searches[i]() })
 	return mirror.Answer{Offset: image.Offset(), Responsible: responsibleIn(image), Mirrors: []mirror.Mirror{all}}
 }
 
@@ -47,4 +49,17 @@ func (s *Service) addFork(ctx context.Context, topic metadata.UUID, status *mirr
 	if err != nil {
 		status.Error = err.Error()
 	}
+}
+
+// sizeOf returns the size of a partition's records, or [mirror.Unknown].
+func (s *Service) sizeOf(topic metadata.UUID, index int32) int64 {
+	p, err := s.o.Replicas.PartitionByID(topic, index)
+	if err != nil {
+		return mirror.Unknown
+	}
+	bytes, err := p.ReadableBytes()
+	if err != nil {
+		return mirror.Unknown
+	}
+	return bytes
 }

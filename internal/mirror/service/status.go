@@ -136,8 +136,7 @@ func (s *Service) topicStatus(
 func (s *Service) partitionStatus(index int32, state *replica.MirrorState) mirror.Partition {
 	return mirror.Partition{Partition: index, Leader: s.o.NodeID, End: state.HighWatermark, Detail: mirror.PartitionDetail{
 		Epoch: state.LeaderEpoch, Start: state.Start, Stable: state.Stable, LogEnd: state.End, Cut: state.Cut,
-		Bytes: state.Bytes, CompactedTo: state.CompactedTo, TieredTo: state.TieredTo, SetAside: state.SetAside,
-		IsBlocked: state.Obstacle != nil,
+		CompactedTo: state.CompactedTo, TieredTo: state.TieredTo, SetAside: state.SetAside, IsBlocked: state.Obstacle != nil,
 	}}
 }
 

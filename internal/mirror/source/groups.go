@@ -27,8 +27,10 @@ type Group struct {
 	Name       string
 	IsShare    bool
 	HasMembers bool
-	// HasOwnUse answers GroupQuery.AsksForOwnUse.
-	HasOwnUse bool
+	// HasOwnCommit answers GroupQuery.AsksForOwnCommit.
+	HasOwnCommit bool
+	// LastUseMs is when a share group of gregor last had a running member, or 0.
+	LastUseMs int64
 	Offsets   []Commit
 	Err       error // Err says why offsets are missing.
 }
@@ -47,8 +49,8 @@ type GroupQuery struct {
 	TopicNames map[ident.UUID]string
 	// RequireStable makes an offset in an open transaction an error.
 	RequireStable bool
-	// AsksForOwnUse asks a target whether its own clients have used a group for a mirrored topic.
-	AsksForOwnUse bool
+	// AsksForOwnCommit asks a target whether its own clients have committed for a mirrored topic.
+	AsksForOwnCommit bool
 }
 
 // Listing has the groups that one broker coordinates. A [Coverage] tells whether the listings of
@@ -111,7 +113,7 @@ func FetchOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Grou
 	for i := range groups {
 		wanted := kmsg.NewOffsetFetchRequestGroup()
 		wanted.Group = groups[i].Name
-		if q.AsksForOwnUse {
+		if q.AsksForOwnCommit {
 			wire.SetOwnUse(&wanted.UnknownTags)
 		}
 		req.Groups = append(req.Groups, wanted)
@@ -158,7 +160,7 @@ func (g *Group) permission() string {
 
 func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, topicNames map[ident.UUID]string) {
 	needs := g.permission()
-	g.HasOwnUse = wire.HasOwnUse(&answer.UnknownTags)
+	g.HasOwnCommit = wire.HasOwnUse(&answer.UnknownTags)
 	g.Err = Refusal(answer.ErrorCode, nil, needs)
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
@@ -191,7 +193,7 @@ func FetchShareOffsets(ctx context.Context, coordinator kmsg.Requestor, groups [
 			continue
 		}
 		g.Err = found[at].Err
-		g.HasOwnUse = found[at].HasOwnUse
+		g.LastUseMs = found[at].LastUseMs
 		if code, ok := errors.AsType[*kerr.Error](g.Err); ok {
 			g.Err = Refusal(code.Code, nil, g.permission())
 		}

@@ -172,7 +172,7 @@ func (v *View) NamesByID() map[ident.UUID]string {
 
 // Locate returns the broker of the source that leads a partition.
 func (v *View) Locate(key copier.Key) copier.Location {
-	const kept = "The copy is kept as it is. Open it with gregor mirror failover, or delete the topic here"
+	const kept = "The copy is kept as it is. Open it with gregor mirror failover --topics, or delete the topic here"
 	var err error
 	switch t := v.Topics[key.Topic]; {
 	case t == nil || errors.Is(t.Err, kerr.UnknownTopicOrPartition):

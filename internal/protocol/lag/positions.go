@@ -18,8 +18,8 @@ type Group struct {
 	Name      string
 	Positions []Position
 	Err       error // why some or all positions are missing
-	// HasOwnUse is set for a share group whose members have read a topic that a mirror copies.
-	HasOwnUse bool
+	// LastUseMs is when a share group last had a running member, or 0. Only gregor tells that.
+	LastUseMs int64
 }
 
 // Committed asks a coordinator for the positions of groups other than share groups. topicName
@@ -62,7 +62,9 @@ func Committed(ctx context.Context, coordinator kmsg.Requestor, names []string, 
 func Shared(ctx context.Context, coordinator kmsg.Requestor, names []string) ([]Group, error) {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	for _, name := range names {
-		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
+		g := kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name}
+		wire.SetOwnUse(&g.UnknownTags)
+		req.Groups = append(req.Groups, g)
 	}
 	resp, err := req.RequestWith(ctx, coordinator)
 	if err != nil || len(resp.Groups) < len(names) {
@@ -70,7 +72,7 @@ func Shared(ctx context.Context, coordinator kmsg.Requestor, names []string) ([]
 	}
 	var groups []Group
 	for _, r := range resp.Groups {
-		g := Group{Name: r.GroupID, Err: kerr.ErrorForCode(r.ErrorCode), HasOwnUse: wire.HasOwnUse(&r.UnknownTags)}
+		g := Group{Name: r.GroupID, Err: kerr.ErrorForCode(r.ErrorCode), LastUseMs: wire.LastUse(&r.UnknownTags)}
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				at := Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.StartOffset}

@@ -297,6 +297,18 @@ func (l *Log) Size() int64 {
 	return l.sealedBytes(list, 0, active) + (*list)[active].size.Load()
 }
 
+// ReadableBytes is like Size, but leaves out the records below the log start. It reads the disk.
+func (l *Log) ReadableBytes() (int64, error) {
+	list := l.segments.Load()
+	first, err := l.Read(l.LocalStartOffset(), l.EndOffset(), 1, true)
+	if err != nil || first.Len() == 0 {
+		return 0, err
+	}
+	defer first.Close()
+	active := len(*list) - 1
+	return l.sealedBytes(list, max(floor(*list, first.start), 0), active) + (*list)[active].size.Load() - first.position, nil
+}
+
 // Segments returns the number of segments.
 func (l *Log) Segments() int { return len(*l.segments.Load()) }
 

@@ -173,9 +173,6 @@ func (t MirrorTarget) RaiseStart(offset int64) error {
 type MirrorState struct {
 	LeaderEpoch                       int32
 	Start, Stable, HighWatermark, End int64
-	// Bytes is the size of a read-only copy that has removed records, including its remote part.
-	// It is -1 if that size is unknown, and 0 for any other log.
-	Bytes int64
 	// Cut is where the mirrored records end, if the topic was ever mirrored.
 	Cut int64
 	// CompactedTo and TieredTo are the offsets below which the log is compacted, and copied to the
@@ -201,26 +198,24 @@ func (p *Partition) MirrorState() (MirrorState, error) {
 	if ld.mirrored != nil {
 		s.Cut = ld.cut()
 	}
-	if ld.mirrored.IsClosed() && s.Start > 0 {
-		s.Bytes = p.totalBytes(l)
-	}
 	return s, nil
 }
 
-// totalBytes returns the size of a log with its remote part, or -1 if that is unknown.
-func (p *Partition) totalBytes(l *log.Log) int64 {
+// ReadableBytes returns the size of the records from the log start on, including the remote ones.
+func (p *Partition) ReadableBytes() (int64, error) {
+	l := p.log.Load()
+	if l == nil {
+		return 0, p.errorf(ErrNotLeader)
+	}
 	// In this order, a segment that leaves the disk meanwhile counts twice, and is never left out.
-	local := l.Size()
-	if !l.HasRemotePart() {
-		return local
+	local, err := OnDisk(p, l.ReadableBytes)
+	if err != nil || !l.HasRemotePart() {
+		return local, err
 	}
 	tier, err := p.tier()
 	if err != nil {
-		return -1
+		return 0, err
 	}
 	remote, err := tier.RemoteBytes(l)
-	if err != nil {
-		return -1
-	}
-	return local + remote
+	return local + remote, err
 }

@@ -38,8 +38,8 @@ type Tier interface {
 	// have uploaded. That may be a record that an unclean election has since dropped. The offset is
 	// -1 if there is none. Newest never blocks.
 	Newest(topic string, id metadata.UUID, index int32) (offset int64, epoch int32, err error)
-	// RemoteBytes returns the size of the fully uploaded segments that begin below the local log
-	// start. It never blocks.
+	// RemoteBytes returns the size of the records between the log start and the local log start.
+	// The share of a segment that reaches beyond those offsets is an estimate. It never blocks.
 	RemoteBytes(l *log.Log) (int64, error)
 }
 

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
 )
 
 // deletionBatch is the maximum number of remote segments that are deleted at once. Each segment has
@@ -159,6 +160,18 @@ func totalBytes(f facts) int64 {
 		total += p.bytesBelow(f.localStart)
 	}
 	return total
+}
+
+// RemoteBytes returns the size of the records between a log's start and its local start. Unlike
+// retention, it leaves out the deleted records of the first segment.
+func RemoteBytes(view catalog.View, lineage catalog.Lineage, localStart int64) (bytes int64) {
+	for p := range pieces(facts{view: view, lineage: lineage}, localStart) {
+		if p.first >= localStart {
+			break
+		}
+		bytes += p.bytesBelow(localStart) - p.bytesBelow(lineage.Start)
+	}
+	return bytes
 }
 
 // startAfterRetention returns the log start offset that retention.ms and retention.bytes require.

@@ -149,6 +149,16 @@ func TestAPromotionSaysThatItCannotCheckAnOpenTopic(t *testing.T) {
 	target.run("mirror promote dr --execute", warning)
 }
 
+// produceLarge writes four records of 600 kB, each of which fills a segment of 1 MiB.
+func (c *cluster) produceLarge(topic string) {
+	c.t.Helper()
+	for key := range byte(4) {
+		value := make([]byte, 600_000)
+		rand.Read(value)
+		kit.Produce(c.t, c.client(), &kgo.Record{Topic: topic, Key: []byte{key}, Value: value})
+	}
+}
+
 // limitedBySize returns a source with four records of 600 kB, all of which its retention.bytes
 // keeps. The paused copy has had a lower limit, and has removed the first record.
 func limitedBySize(t *testing.T, isTiered bool) (source, target *cluster) {
@@ -160,11 +170,7 @@ func limitedBySize(t *testing.T, isTiered bool) (source, target *cluster) {
 	}
 	source, target = start(t, ofSource...), start(t, eagerlyTiered(t.TempDir())...)
 	source.run(create)
-	for range 4 {
-		value := make([]byte, 600_000)
-		rand.Read(value)
-		kit.Produce(t, source.client(), &kgo.Record{Topic: "orders", Value: value})
-	}
+	source.produceLarge("orders")
 	target.follow(source)
 	target.awaitEnd("orders", 4)
 	target.run("mirror pause dr")
@@ -187,4 +193,47 @@ func TestACopyMayLackOnlyTheRecordsBeyondItsLimitInBytes(t *testing.T) {
 			target.run("mirror promote dr --execute")
 		})
 	}
+}
+
+// The deleted records are still in the copy's only segment, which is larger than the limit.
+func TestDeletedRecordsDoNotCountTowardsTheLimitInBytes(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "a b c d")
+	main.run("configs --alter --topic orders --add-config retention.bytes=200")
+	standby.await("configs --describe --topic orders", "retention.bytes=200")
+	standby.run("mirror failover dr --execute")
+	main.deleteBelow("orders", 3)
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.fails("mirror promote dr --execute", "the source keeps older records of topic orders")
+}
+
+// The source's cleaner may run before its retention, and the copy's after it.
+func TestACompactedCopyDeletesNoKeyForItsSize(t *testing.T) {
+	t.Parallel()
+	source := start(t, "log.retention.check.interval.ms=3600000")
+	target := start(t, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
+	const create = "topics --create --config segment.bytes=1048576 --config retention.bytes=1500000 --topic "
+	source.run(create + "keys --config cleanup.policy=compact,delete --config min.compaction.lag.ms=3600000")
+	source.run(create + "plain")
+	source.produceLarge("keys")
+	target.follow(source)
+	target.awaitEnd("keys", 4)
+	source.produceLarge("plain")
+	target.await("get-offsets --topic plain --time earliest", "plain:0:1")
+	target.run("get-offsets --topic keys --time earliest", "keys:0:0")
+	target.run("mirror promote dr --execute")
+	target.await("get-offsets --topic keys --time earliest", "keys:0:1")
+}
+
+// The periodic check has found nothing when the mirror was created.
+func TestThePlanOfAPromotionChecksAllPartitionsAnew(t *testing.T) {
+	t.Parallel()
+	source := start(t, "log.retention.check.interval.ms=3600000")
+	target := start(t, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
+	source.run("topics --create --topic orders --config segment.bytes=1048576 --config retention.bytes=1500000")
+	target.follow(source)
+	source.produceLarge("orders")
+	target.await("get-offsets --topic orders --time earliest", "orders:0:1")
+	source.run("configs --alter --topic orders --add-config retention.bytes=-1")
+	target.run("mirror promote dr", "It would be refused now: the source keeps older records of topic orders")
 }

@@ -231,3 +231,49 @@ func TestAShareGroupGetsTheRecordsThatReplaceAcknowledgedOnes(t *testing.T) {
 		t.Errorf("the share group gets %q, want %q", got, want)
 	}
 }
+
+// The standby has removed the leader epochs that tell where it took over. Its log now starts beyond
+// the end of the main site's.
+func TestAReverseSaysThatItCannotCountTheLostRecords(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "a")
+	standby.run("mirror failover dr --execute")
+	main.produce("orders", "lost")
+	standby.produce("orders", "b c d")
+	standby.deleteBelow("orders", 3)
+	main.run("mirror reverse dr --source "+standby.addr, "That count may be too low", "took over partition orders-0")
+}
+
+func TestAShareGroupThatKeepsReadingAfterAReverseIsLeftAlone(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "a")
+	main.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	consumer := main.client(kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
+	kit.Must(t, consumer.PollFetches(kit.Context(t)).Err())
+	standby.await("share-groups --describe --offsets --group queue", "orders")
+	standby.run("mirror failover dr --execute")
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	consumer.Close()
+	main.await("share-groups --describe --state --group queue", "Empty")
+
+	standby.produce("orders", "b c")
+	standby.await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
+	main.run("mirror promote dr --execute", "The offsets of group queue are not copied")
+}
+
+func TestAShareGroupFromBeforeAReverseFollowsAgain(t *testing.T) {
+	t.Parallel()
+	main, standby := following(t, "a")
+	main.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	main.readShared("", "a")
+	main.await("share-groups --describe --state --group queue", "Empty")
+	standby.run("mirror failover dr --execute")
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	standby.produce("orders", "b c")
+	standby.await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
+	main.run("mirror promote dr --execute")
+	main.produce("orders", "d")
+	if got, want := main.readShared("", "d"), []string{"d"}; !slices.Equal(got, want) {
+		t.Errorf("the share group gets %q, want %q", got, want)
+	}
+}

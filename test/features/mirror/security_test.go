@@ -394,6 +394,21 @@ func TestAnIdleShareGroupThatReadsACopyIsLeftAlone(t *testing.T) {
 	}
 }
 
+func TestAShareGroupOfAnotherTopicDoesNotGetTheOffsetsOfTheSource(t *testing.T) {
+	t.Parallel()
+	source, target := start(t), start(t)
+	source.run("topics --create --topic payments")
+	source.produce("payments", "a")
+	target.run("mirror create dr --topics payments --groups .* --source " + source.addr)
+	target.run("topics --create --topic orders")
+	target.produce("orders", "own")
+	target.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	target.readShared("", "own")
+	target.await("share-groups --describe --state --group queue", "Empty")
+	source.await("share-groups --reset-offsets --to-latest --execute --topic payments --group queue")
+	target.run("mirror promote dr --execute", "The offsets of group queue are not copied")
+}
+
 func TestARestoreSaysHowToOpenACopyWithANewName(t *testing.T) {
 	t.Parallel()
 	_, target := following(t, "a", "deleted.topic.retention.ms=3600000")

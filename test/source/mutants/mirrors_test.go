@@ -417,15 +417,15 @@ var mirrors = []mutation{{
 }, {
 	name: "an idle share group gets the source's ACLs",
 	file: "coordinator/group/epoch_leave.go",
-	old:  "if m.hasSharedCopy(g) {",
-	new:  "if false {",
+	old:  "g.lastUseMs()",
+	new:  "0",
 	pkg:  "test/features/mirror",
 	test: "TestAnIdleShareGroupThatReadsACopyIsLeftAlone",
 }, {
 	name: "a mirror makes a share group of this cluster skip records",
 	file: "mirror/follow/offsets.go",
-	old:  "if own[0].HasOwnUse {",
-	new:  "if false {",
+	old:  "if slices.ContainsFunc(offsets, isUsed) {",
+	new:  "if slices.ContainsFunc(offsets, isUsed) && false {",
 	pkg:  "test/features/mirror",
 	test: "TestAnIdleShareGroupThatReadsACopyIsLeftAlone",
 }, {
@@ -452,8 +452,8 @@ var mirrors = []mutation{{
 }, {
 	name: "the size of a copy lacks its remote part",
 	file: "storage/replica/mirror_target.go",
-	old:  "return local + remote",
-	new:  "return local + 0*remote",
+	old:  "return local + remote, err",
+	new:  "return local + 0*remote, err",
 	pkg:  "test/features/mirror",
 	test: "TestACopyMayLackOnlyTheRecordsBeyondItsLimitInBytes",
 }, {
@@ -470,4 +470,25 @@ var mirrors = []mutation{{
 	new:  "end.Offset >= partition.Detail.Cut:",
 	pkg:  "test/features/mirror",
 	test: "TestATopicThatHasMovedDoesNotHoldUpTheOthers",
+}, {
+	name: "a failover ends a pause too early",
+	file: "mirror/operate/takeover.go",
+	old:  "if v.State == metadata.MirrorPaused {",
+	new:  "if false {",
+	pkg:  "test/features/mirror",
+	test: "TestAFailoverDoesNotEndAPauseBeforeTheTopicsHaveStopped",
+}, {
+	name: "deleted records count towards the size of a copy",
+	file: "storage/log/log.go",
+	old:  " - first.position, nil",
+	new:  ", nil",
+	pkg:  "test/features/mirror",
+	test: "TestDeletedRecordsDoNotCountTowardsTheLimitInBytes",
+}, {
+	name: "a share group from before a reverse counts as used",
+	file: "mirror/follow/groups.go",
+	old:  "g.LastUseMs >= m.SinceMs",
+	new:  "true",
+	pkg:  "test/features/mirror",
+	test: "TestAShareGroupFromBeforeAReverseFollowsAgain",
 }}
