@@ -42,7 +42,7 @@ func (b *Broker) deletePartitionRecords(
 	part, err := b.replicas.Partition(topic, in.Partition)
 	switch {
 	case err != nil:
-	case ident.IsInternal(topic), topic == ident.RemoteLogTopic:
+	case ident.IsOfBrokers(topic):
 		err = kerr.InvalidTopicException
 	case schemausage.Of(b.image(), topic) != nil: // the schema registry's topic, whatever its cleanup policy
 		err = kerr.PolicyViolation

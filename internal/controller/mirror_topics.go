@@ -52,7 +52,7 @@ func (m *machine) beginFollowing(e env, topic string, change metadata.MirrorChan
 	if mirror := m.hard.image.Mirror(change.Mirror); mirror == nil || mirror.State == metadata.MirrorEnded {
 		return nil, refuse(kerr.PolicyViolation, "Mirror %.100q does not exist, or takes no new topics.", change.Mirror)
 	}
-	if ident.IsInternal(topic) || topic == ident.RemoteLogTopic {
+	if ident.IsOfBrokers(topic) {
 		return nil, refuse(kerr.InvalidTopicException, "The internal topic %s cannot be mirrored.", topic)
 	}
 	highest := max(change.SourceEpoch, own, 0)

@@ -29,7 +29,7 @@ func HasTrash(features map[string]VersionRange) bool { return features[TrashFeat
 // SkipsTrash reports whether a topic is always deleted permanently. That applies to the internal
 // topics, which brokers re-create automatically, and whose old state must never come back.
 func SkipsTrash(topic string) bool {
-	return ident.IsInternal(topic) || topic == ident.RemoteLogTopic
+	return ident.IsOfBrokers(topic)
 }
 
 // TrashRefusal returns the error message for a deletion that is refused because a node does not

@@ -141,7 +141,7 @@ func brokersOf(resp *kmsg.MetadataResponse) (ids []int32) {
 
 // IsInternal reports whether a topic belongs to the brokers of its cluster, and so is never copied.
 func IsInternal(t *kmsg.MetadataResponseTopic) bool {
-	return t.IsInternal || ident.IsInternal(*t.Topic) || *t.Topic == ident.RemoteLogTopic
+	return t.IsInternal || ident.IsOfBrokers(*t.Topic)
 }
 
 func topicOf(answer *kmsg.MetadataResponseTopic) *Topic {

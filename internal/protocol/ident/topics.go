@@ -23,3 +23,6 @@ const ProbeTopic = "-any-topic-at-all-"
 func IsInternal(topic string) bool {
 	return topic == OffsetsTopic || topic == TransactionsTopic || topic == ShareStateTopic
 }
+
+// IsOfBrokers reports whether only the brokers write to a topic.
+func IsOfBrokers(topic string) bool { return IsInternal(topic) || topic == RemoteLogTopic }

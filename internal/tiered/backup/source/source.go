@@ -57,7 +57,7 @@ func (b Broker) Observe(ctx context.Context) *backup.Observation {
 	s.NoRegistry = len(s.SchemaIDs) == 0 && image.Topic(s.SchemasTopic) == nil && !schemausage.IsServed(image, s.SchemasTopic)
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
-		if ident.IsInternal(topic.Name) || topic.Name == ident.RemoteLogTopic || len(topic.Partitions) == 0 {
+		if ident.IsOfBrokers(topic.Name) || len(topic.Partitions) == 0 {
 			continue
 		}
 		saved := savedTopic(image, topic, s.TopicDefaults)
