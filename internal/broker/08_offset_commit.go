@@ -74,6 +74,7 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 	from := groupCaller(r)
 	if mirror := metadata.MirrorIn(&req.UnknownTags); mirror != "" {
 		var follow bool
+		from.Mirror = mirror
 		from.MirroredSinceMs, follow = followingSince(image, mirror, known)
 		if !follow {
 			for _, p := range unanswered {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
+	"strings"
 
 	"gregor/internal/config"
 )
@@ -97,6 +98,14 @@ func MirroredOf(settings map[string]string) *Mirrored {
 		return &Mirrored{State: MirrorStopped}
 	}
 	return m
+}
+
+// IgnoresSizeLimit reports whether the settings are those of a copy to which retention.bytes does
+// not apply. The size of a compacted log depends on when its cleaner has run, so the copy would
+// delete keys that the source keeps. It follows the source's log start instead, unless it is
+// protected.
+func IgnoresSizeLimit(settings map[string]string) bool {
+	return strings.Contains(settings["cleanup.policy"], "compact") && !config.IsProtected(settings) && MirroredOf(settings).IsClosed()
 }
 
 // Mirrored returns the mirror's setting of a topic, or nil if the topic was never mirrored.

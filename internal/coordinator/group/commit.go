@@ -21,7 +21,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 		m.out.ReplyNow(t, refuseCommit(req, err))
 		return
 	}
-	if c.MirroredSinceMs > 0 && m.hasOwnCommit(req.Group, c.MirroredSinceMs) {
+	if c.MirroredSinceMs > 0 && m.refusesMirror(req.Group, c) {
 		m.out.ReplyNow(t, refuseCommit(req, kerr.NonEmptyGroup))
 		return
 	}

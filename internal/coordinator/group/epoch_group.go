@@ -60,7 +60,7 @@ type groupSoft struct {
 	// checkMs is when a share group next verifies that the share coordinators still have the state
 	// of its initialized partitions.
 	checkMs int64
-	// heardMs is the time of a share group's last heartbeat, by the wall clock.
+	// heardMs is when a member of a share group last sent a heartbeat, by the wall clock.
 	heardMs int64
 
 	targetSoft

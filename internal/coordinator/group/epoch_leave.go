@@ -69,7 +69,7 @@ func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) 
 	m.dropUnusedRegexes(g)
 	m.updateEpoch(g, true)
 	if len(g.members) == 0 {
-		// Kafka stores no time for an empty group, but a mirror must know when one was used.
+		// Kafka stores no time for an empty group, but a mirror needs that of a share group.
 		m.write(g.targetEpochRecord(g.epoch, g.lastUseMs()))
 		g.soft.assignedMs = 0
 		g.soft.shutdownBy = ""

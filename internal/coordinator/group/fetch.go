@@ -69,7 +69,7 @@ func (m *offsetFetch) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchR
 			if lag.IsAsked(&req.UnknownTags) {
 				r.Topics = m.withTimes(req.Group, r.Topics)
 			}
-			if wire.HasOwnUse(&req.UnknownTags) && m.hasOwnCommitForCopy(req.Group) {
+			if wire.HasOwnUse(&req.UnknownTags) && m.hasOwnCommitForCopy(req.Group, anyMirror) {
 				wire.SetOwnUse(&r.UnknownTags)
 			}
 			addTo(&m.all, req.Group)

@@ -28,20 +28,30 @@ func (m *Machine) hasOwnCommit(group string, sinceMs int64) (found bool) {
 	return found
 }
 
-// copiedSince returns when a topic became a read-only copy, or 0 if it is none.
-func (m *Machine) copiedSince(topic metadata.UUID) (ms int64) {
-	if m.cluster.Mirrored == nil {
-		return 0
-	}
-	if mirrored := m.cluster.Mirrored(topic); mirrored.IsClosed() {
-		return mirrored.SinceMs
-	}
-	return 0
+// refusesMirror reports whether clients have taken a group over from a mirror. A commit for a copy
+// of another mirror counts only like one for any other topic. A group may have read such a copy for
+// years, and must still get its other offsets back after a reverse.
+func (m *Machine) refusesMirror(group string, c Caller) bool {
+	return m.hasOwnCommit(group, c.MirroredSinceMs) || m.hasOwnCommitForCopy(group, c.Mirror)
 }
 
+// copyOf returns the mirror's setting of a topic that is a read-only copy, or nil.
+func (m *Machine) copyOf(topic metadata.UUID) *metadata.Mirrored {
+	if m.cluster.Mirrored == nil {
+		return nil
+	}
+	if mirrored := m.cluster.Mirrored(topic); mirrored.IsClosed() {
+		return mirrored
+	}
+	return nil
+}
+
+// anyMirror is the name that matches each mirror.
+const anyMirror = ""
+
 // hasOwnCommitForCopy reports whether a client has committed an offset of the group for a topic
-// while that topic was a read-only copy.
-func (m *Machine) hasOwnCommitForCopy(group string) bool {
+// while that topic was a read-only copy in a mirror.
+func (m *Machine) hasOwnCommitForCopy(group, mirror string) bool {
 	lastMs := map[metadata.UUID]int64{} // The setting of each topic is parsed only once.
 	m.eachOffsetOf(group, func(_ place, o *offset) {
 		if !o.isMirrored {
@@ -49,7 +59,8 @@ func (m *Machine) hasOwnCommitForCopy(group string) bool {
 		}
 	})
 	for topic, ms := range lastMs {
-		if sinceMs := m.copiedSince(topic); 0 < sinceMs && sinceMs <= ms {
+		copied := m.copyOf(topic)
+		if copied != nil && copied.SinceMs <= ms && (mirror == anyMirror || mirror == copied.Mirror) {
 			return true
 		}
 	}

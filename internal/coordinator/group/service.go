@@ -24,8 +24,9 @@ type Caller struct {
 	// depend only on Principal, ClientHost and the ACLs.
 	Sees func(topic string) bool
 
-	// MirroredSinceMs is above 0 if a mirror sends an OffsetCommit. It is the time since which the
-	// topics of the commit have followed their source.
+	// Mirror names the mirror that sends an OffsetCommit, if any. MirroredSinceMs is then above 0,
+	// and is the time since which the topics of the commit have followed their source.
+	Mirror          string
 	MirroredSinceMs int64
 }
 

@@ -35,7 +35,9 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 	if f != nil {
 		return f
 	}
-	g.soft.heardMs = m.wallMs
+	if g.members[b.member] != nil {
+		g.soft.heardMs = m.wallMs
+	}
 	if b.epoch < 0 {
 		f = m.leaveEpochGroup(g, b)
 		if f == nil {

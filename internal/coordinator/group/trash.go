@@ -186,7 +186,8 @@ func (m *Machine) moveOffset(p place, misplaced map[place]string, newest map[ide
 		moved.committedMs = m.wallMs
 		moved.expiresMs = -1
 		// With its new time, a commit from before a reverse would count as a use of the group.
-		moved.isMirrored = o.isMirrored || o.committedMs < m.copiedSince(o.topicID)
+		copied := m.copyOf(o.topicID)
+		moved.isMirrored = o.isMirrored || copied != nil && o.committedMs < copied.SinceMs
 		m.out.Append(m.config().offsetRecord(to.group, to.topic, to.partition, &moved))
 	}
 	// Delete the offset under its old name only after writing it under the new name. If a failover

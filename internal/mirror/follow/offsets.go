@@ -144,7 +144,7 @@ func (r *round) copyGroup(
 		return last, missing
 	}
 	// Each such group would take a whole timeout, while other offsets and the ACLs wait.
-	if !r.isComplete && lacksCoordinator(image, g.Name) {
+	if lacksCoordinator(image, g.Name) {
 		return copiedGroup{}, errors.New("its partition of " + ident.OffsetsTopic + " has no leader here")
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -152,7 +152,7 @@ func (r *round) copyGroup(
 	client := admin.Client(r.target.Client)
 	var err error
 	if g.IsShare {
-		err = r.advanceShareGroup(ctx, client, g.Name, offsets)
+		err = r.advanceShareGroup(ctx, client, &g, offsets)
 	} else {
 		err = client.MirrorOffsets(ctx, r.mirror.Name, g.Name, offsets)
 	}
@@ -171,7 +171,8 @@ func lacksCoordinator(image *metadata.Image, group string) bool {
 // advanceShareGroup raises the start offsets of a share group that no client uses here. It never
 // lowers one, because the coordinator cannot tell the mirror's request from an operator's, and so
 // would not refuse one that arrives late.
-func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name string, offsets []admin.GroupOffset) error {
+func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, g *source.Group, offsets []admin.GroupOffset) error {
+	name := g.Name
 	broker, err := client.Coordinator(ctx, name)
 	if err != nil {
 		return err
@@ -181,9 +182,12 @@ func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, name
 	if own[0].Err != nil {
 		return own[0].Err
 	}
+	// This is the rule by which a coordinator refuses the mirror's commits for a consumer group.
 	image := r.target.Image()
-	isUsed := func(o admin.GroupOffset) bool { return isUsedSinceCopy(image, &own[0], o.Partition.Topic) }
-	if slices.ContainsFunc(offsets, isUsed) {
+	isUsed := func(c source.Commit) bool {
+		return isUsedSinceCopy(image, &own[0], c.Topic) && image.Mirrored(c.Topic).Mirror == r.mirror.Name
+	}
+	if slices.ContainsFunc(g.Offsets, isUsed) || slices.ContainsFunc(own[0].Offsets, isUsed) {
 		return admin.ErrGroupActive
 	}
 	reached := map[ident.TopicPartition]int64{}

@@ -181,7 +181,7 @@ func deletes(settings map[string]string) bool {
 // sizeLimit returns the retention.bytes that applies to a topic, or a negative number.
 func sizeLimit(settings map[string]string) int64 {
 	bytes, err := strconv.ParseInt(settings["retention.bytes"], 10, 64)
-	if err != nil || !deletes(settings) {
+	if err != nil || !deletes(settings) || metadata.IgnoresSizeLimit(settings) {
 		return -1
 	}
 	return bytes

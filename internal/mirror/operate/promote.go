@@ -124,7 +124,8 @@ func (p *promotion) plan(ctx context.Context, v *view) error {
 }
 
 // checkRest returns what is in the way of a promotion, apart from the last records. An ordinary
-// round checks only some partitions and settings, but a paused mirror runs no other.
+// round checks only some partitions and settings, so this asks for a complete one, unless the
+// mirror runs no rounds.
 func (p *promotion) checkRest(ctx context.Context, v *view) error {
 	var incomplete error
 	if v.State == metadata.MirrorFollowing {

@@ -31,7 +31,8 @@ func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.To
 					"The other cluster has all other records below that offset", name, theirs.Cut)
 			}
 			if f.cuts[i] < shared && p.Detail.LogEnd > p.Detail.Start {
-				o.say("  %s is set aside as a whole and copied anew, because compaction or retention has passed the takeover", name)
+				o.say("  %s is set aside as a whole and copied anew, "+
+					"because compaction or retention has reached the offset at which the other cluster took over", name)
 			}
 			// The true fork may lie anywhere below the reported one, even if this log ends earlier.
 			if !theirs.IsForkExact && min(shared, p.Detail.LogEnd) > p.Detail.Start {
@@ -42,7 +43,7 @@ func (o *Operator) sayForks(m *metadata.Mirror, forks []fork, topics []mirror.To
 	o.say("This cluster has %s that the other one lacks, and that a reverse sets aside.", words.Count(total, "record"))
 	if len(uncertain) > 0 {
 		o.say("Warning: That count may be too low, because the other cluster can no longer tell where it took over %s. "+
-			"It may lack the last records here, and those of transactions that were open then. Look at what is set aside.",
+			"It may lack the last records here, and those of transactions that were open then. Compare the records with gregor consume.",
 			words.SomeNamed("partition", uncertain, namesShown))
 	}
 }

@@ -51,10 +51,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	if v.Has("internal.segment.bytes") { // for tests: may be smaller than segment.bytes allows
 		c.SegmentBytes = v.Int("internal.segment.bytes")
 	}
-	// The size of a compacted log depends on when its cleaner has run. By its own size, a mirror's
-	// copy would delete keys that the source keeps. So it only follows the source's log start,
-	// which a protected copy does not.
-	if c.CleanupCompact && !config.IsProtected(overrides) && metadata.MirroredOf(overrides).IsClosed() {
+	if metadata.IgnoresSizeLimit(overrides) {
 		c.RetentionBytes = -1
 	}
 	switch c.CompressionType {

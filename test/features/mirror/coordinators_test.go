@@ -49,7 +49,7 @@ func TestAGroupWithoutACoordinatorHoldsUpOnlyItsOwnACLs(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	nodes := kit.StartCluster(t, kit.ClusterOptions{Extra: append(slices.Clone(quick),
-		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1",
+		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1", "default.replication.factor=3",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")})
 	target := of(t, nodes.Nodes...)
 	source.run("topics --create --topic orders")
@@ -73,6 +73,8 @@ func TestAGroupWithoutACoordinatorHoldsUpOnlyItsOwnACLs(t *testing.T) {
 	awaitRevoked(served)
 	target.await("mirror status", "the ACLs of group "+orphaned+" are not changed")
 	target.run("acls --list", orphaned)
+	source.commit(orphaned, "orders", 0)
+	target.await("mirror promote dr", "its partition of __consumer_offsets has no leader here")
 	nodes.Node(3).Restart(t)
 	awaitRevoked(orphaned)
 }

@@ -159,35 +159,30 @@ func (c *cluster) produceLarge(topic string) {
 	}
 }
 
-// limitedBySize returns a source with four records of 600 kB, all of which its retention.bytes
-// keeps. The paused copy has had a lower limit, and has removed the first record.
-func limitedBySize(t *testing.T, isTiered bool) (source, target *cluster) {
-	ofSource := []string{"log.retention.check.interval.ms=3600000"}
-	create := "topics --create --topic orders --config segment.bytes=1048576 --config retention.bytes=2000000"
-	if isTiered {
-		ofSource = append(ofSource, "remote.log.storage.url=file://"+t.TempDir(), "remote.log.manager.task.interval.ms=3600000")
-		create += " --config remote.storage.enable=true --config local.retention.bytes=1"
-	}
-	source, target = start(t, ofSource...), start(t, eagerlyTiered(t.TempDir())...)
-	source.run(create)
+// limitedBySize returns a source with four large records in one segment, which no limit in bytes
+// can remove. The copy has a segment for each record, and has removed the first one.
+func limitedBySize(t *testing.T, settings string) (source, target *cluster) {
+	source = start(t, "remote.log.storage.url=file://"+t.TempDir())
+	target = start(t, append(eagerlyTiered(t.TempDir()), "log.segment.bytes=1048576")...)
+	source.run("topics --create --topic orders --config retention.bytes=1500000 " + settings)
 	source.produceLarge("orders")
 	target.follow(source)
 	target.awaitEnd("orders", 4)
-	target.run("mirror pause dr")
-	target.run("configs --alter --topic orders --add-config retention.bytes=1500000")
 	target.await("get-offsets --topic orders --time earliest", "orders:0:1")
 	return source, target
 }
 
 func TestACopyMayLackOnlyTheRecordsBeyondItsLimitInBytes(t *testing.T) {
 	t.Parallel()
-	for name, isTiered := range map[string]bool{"local": false, "tiered": true} {
+	for name, c := range map[string]struct{ settings, localStart string }{
+		"local":  {"", "orders:0:1"},
+		"tiered": {"--config remote.storage.enable=true --config local.retention.bytes=1", "orders:0:3"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			source, target := limitedBySize(t, isTiered)
-			if isTiered {
-				target.await("get-offsets --topic orders --time earliest-local", "orders:0:3")
-			}
+			source, target := limitedBySize(t, c.settings)
+			target.await("get-offsets --topic orders --time earliest-local", c.localStart)
+			source.run("configs --alter --topic orders --add-config retention.bytes=2000000")
 			target.fails("mirror promote dr --execute", "the source keeps older records of topic orders")
 			source.run("configs --alter --topic orders --add-config retention.bytes=1500000")
 			target.run("mirror promote dr --execute")
@@ -236,4 +231,18 @@ func TestThePlanOfAPromotionChecksAllPartitionsAnew(t *testing.T) {
 	target.await("get-offsets --topic orders --time earliest", "orders:0:1")
 	source.run("configs --alter --topic orders --add-config retention.bytes=-1")
 	target.run("mirror promote dr", "It would be refused now: the source keeps older records of topic orders")
+}
+
+// The copy is large only because its cleaner has not run.
+func TestTheSizeOfACompactedCopyExcusesNoMissingKey(t *testing.T) {
+	t.Parallel()
+	main, standby := start(t, "log.retention.check.interval.ms=3600000"), start(t, "log.retention.check.interval.ms=3600000")
+	main.run("topics --create --topic orders --config cleanup.policy=compact,delete --config retention.bytes=1")
+	main.produce("orders", "a b c")
+	standby.follow(main)
+	standby.awaitEnd("orders", 3)
+	standby.run("mirror failover dr --execute")
+	main.deleteBelow("orders", 1)
+	main.run("mirror reverse dr --execute --source " + standby.addr)
+	main.fails("mirror promote dr --execute", "the source keeps older records of topic orders")
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
@@ -420,4 +421,35 @@ func TestARestoreSaysHowToOpenACopyWithANewName(t *testing.T) {
 	target.run("trash restore orders --as old --execute", "gregor mirror failover dr --topics old")
 	target.run("mirror failover dr --topics old --execute")
 	target.produce("old", "b")
+}
+
+// The topic payments becomes a copy only after both groups have read the copy of orders.
+func TestAGroupThatReadsOneCopyGetsNoOffsetsForAnother(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	target.commit("billing", "orders", 1)
+	target.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	target.readShared("", "a")
+	target.await("share-groups --describe --state --group queue", "Empty")
+	source.run("topics --create --topic payments")
+	source.produce("payments", "b")
+	source.commit("billing", "payments", 1)
+	source.await("share-groups --reset-offsets --to-latest --execute --topic payments --group queue")
+	target.run("mirror promote dr --execute", "The offsets of groups billing, queue are not copied")
+}
+
+// A consumer of the source may send its last heartbeat here, after its address has changed.
+func TestAStrangersHeartbeatDoesNotStopTheOffsetsOfAShareGroup(t *testing.T) {
+	t.Parallel()
+	source, target := following(t, "a")
+	source.await("share-groups --reset-offsets --to-earliest --execute --topic orders --group queue")
+	target.await("share-groups --describe --offsets --group queue", "orders")
+	leave := &kmsg.ShareGroupHeartbeatRequest{GroupID: "queue", MemberID: "stranger", MemberEpoch: -1}
+	if resp := kit.MustGet(leave.RequestWith(kit.Context(t), target.client().Broker(1))); resp.ErrorCode != kerr.UnknownMemberID.Code {
+		t.Fatalf("the heartbeat gets the error %d, want UNKNOWN_MEMBER_ID", resp.ErrorCode)
+	}
+	source.await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
+	if output := target.run("mirror promote dr --execute"); strings.Contains(output, "not copied") {
+		t.Errorf("the group counts as used:\n%s", output)
+	}
 }

@@ -221,8 +221,8 @@ var mirrors = []mutation{{
 }, {
 	name: "an offset in the trash counts as a use of its group",
 	file: "coordinator/group/trash.go",
-	old:  " || o.committedMs < m.copiedSince(o.topicID)",
-	new:  "",
+	old:  "copied != nil && o.committedMs < copied.SinceMs",
+	new:  "copied != nil && false",
 	pkg:  "test/features/mirror",
 	test: "TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup",
 }, {
@@ -424,8 +424,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a mirror makes a share group of this cluster skip records",
 	file: "mirror/follow/offsets.go",
-	old:  "if slices.ContainsFunc(offsets, isUsed) {",
-	new:  "if slices.ContainsFunc(offsets, isUsed) && false {",
+	old:  "&& image.Mirrored(c.Topic).Mirror == r.mirror.Name",
+	new:  "&& false",
 	pkg:  "test/features/mirror",
 	test: "TestAnIdleShareGroupThatReadsACopyIsLeftAlone",
 }, {
