@@ -34,8 +34,8 @@ var mirrors = []mutation{{
 	file: "coordinator/group/mirrored.go",
 	old:  "found || !o.isMirrored && o.committedMs >= sinceMs",
 	new:  "false",
-	pkg:  "test/features/mirror",
-	test: "TestOffsetsAreCopiedUntilTheGroupIsUsedOnTheTarget",
+	pkg:  "internal/coordinator/group",
+	test: "TestAMirrorCommitsUntilAClientHas",
 }, {
 	name: "a takeover of some topics opens all",
 	file: "mirror/operate/takeover.go",
