@@ -154,6 +154,9 @@ func (r *round) ownStarts(ctx context.Context, c *startComparison) map[ident.Top
 
 // ownPartitions returns the status of the partitions here, by topic. It lacks what nobody answers.
 func (r *round) ownPartitions(ctx context.Context, kind mirror.Kind, topics []string) map[string][]mirror.Partition {
+	// A broker with a slow disk keeps saying that its answer is pending, so no request times out.
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	status, _ := mirror.Collect(ctx, r.target.to, mirror.Question{Kind: kind, Mirror: r.mirror.Name, Topics: topics})
 	partitions := map[string][]mirror.Partition{}
 	for _, m := range status.Mirrors {
