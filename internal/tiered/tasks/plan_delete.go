@@ -149,27 +149,25 @@ func totalBytes(f facts) int64 {
 	if f.config.RetentionBytes < 0 {
 		return 0
 	}
-	total := f.localBytes
 	if f.localStart == f.lineage.Start {
-		return total
+		return f.localBytes
 	}
-	for p := range pieces(f, f.localStart) {
-		if p.first >= f.localStart {
-			break
-		}
-		total += p.bytesBelow(f.localStart)
-	}
-	return total
+	return f.localBytes + remoteBytesFrom(f, 0)
 }
 
 // RemoteBytes returns the size of the records between a log's start and its local start. Unlike
 // retention, it leaves out the deleted records of the first segment.
-func RemoteBytes(view catalog.View, lineage catalog.Lineage, localStart int64) (bytes int64) {
-	for p := range pieces(facts{view: view, lineage: lineage}, localStart) {
-		if p.first >= localStart {
+func RemoteBytes(view catalog.View, lineage catalog.Lineage, localStart int64) int64 {
+	return remoteBytesFrom(facts{view: view, lineage: lineage, localStart: localStart}, lineage.Start)
+}
+
+// remoteBytesFrom returns the size of the remote records between an offset and the local start.
+func remoteBytesFrom(f facts, from int64) (bytes int64) {
+	for p := range pieces(f, f.localStart) {
+		if p.first >= f.localStart {
 			break
 		}
-		bytes += p.bytesBelow(localStart) - p.bytesBelow(lineage.Start)
+		bytes += p.bytesBelow(f.localStart) - p.bytesBelow(from)
 	}
 	return bytes
 }
