@@ -130,18 +130,26 @@ func (r *round) usedHere(ctx context.Context, names map[string]bool) (used []str
 
 // readsCopies reports whether a group of this cluster has members, or has used a read-only copy.
 func readsCopies(image *metadata.Image, g *source.Group) bool {
-	isUsed := func(c source.Commit) bool { return isUsedSinceCopy(image, g, c.Topic) }
-	return g.HasMembers || g.HasOwnCommit || slices.ContainsFunc(g.Offsets, isUsed)
+	return g.HasMembers || g.HasOwnCommit || len(mirrorsUsedBy(image, g, g.Offsets)) > 0
 }
 
-// isUsedSinceCopy reports whether a share group has had a member since a topic became a copy. An
-// earlier use does not count, because a reversed cluster has the groups from before its failure.
-func isUsedSinceCopy(image *metadata.Image, g *source.Group, topic string) bool {
+// mirrorsUsedBy returns the mirrors of those topics among the offsets that were already copies when
+// a share group last had a member. An earlier use does not count, because a reversed cluster has
+// the groups from before its failure.
+func mirrorsUsedBy(image *metadata.Image, g *source.Group, offsets []source.Commit) (names []string) {
 	if g.LastUseMs == 0 {
-		return false
+		return nil
 	}
-	m := image.Mirrored(topic)
-	return m.IsClosed() && g.LastUseMs >= m.SinceMs
+	topics := map[string]bool{} // The setting of each topic is parsed only once.
+	for _, c := range offsets {
+		topics[c.Topic] = true
+	}
+	for topic := range topics {
+		if m := image.Mirrored(topic); m.IsClosed() && g.LastUseMs >= m.SinceMs {
+			names = append(names, m.Mirror)
+		}
+	}
+	return names
 }
 
 // namedGroups names some groups in a message.

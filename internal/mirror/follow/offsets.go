@@ -183,11 +183,8 @@ func (r *round) advanceShareGroup(ctx context.Context, client admin.Client, g *s
 		return own[0].Err
 	}
 	// This is the rule by which a coordinator refuses the mirror's commits for a consumer group.
-	image := r.target.Image()
-	isUsed := func(c source.Commit) bool {
-		return isUsedSinceCopy(image, &own[0], c.Topic) && image.Mirrored(c.Topic).Mirror == r.mirror.Name
-	}
-	if slices.ContainsFunc(g.Offsets, isUsed) || slices.ContainsFunc(own[0].Offsets, isUsed) {
+	used := mirrorsUsedBy(r.target.Image(), &own[0], slices.Concat(g.Offsets, own[0].Offsets))
+	if slices.Contains(used, r.mirror.Name) {
 		return admin.ErrGroupActive
 	}
 	reached := map[ident.TopicPartition]int64{}

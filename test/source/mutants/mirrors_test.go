@@ -424,8 +424,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a mirror makes a share group of this cluster skip records",
 	file: "mirror/follow/offsets.go",
-	old:  "&& image.Mirrored(c.Topic).Mirror == r.mirror.Name",
-	new:  "&& false",
+	old:  "slices.Contains(used, r.mirror.Name)",
+	new:  "slices.Contains(used, r.mirror.Name) && false",
 	pkg:  "test/features/mirror",
 	test: "TestAnIdleShareGroupThatReadsACopyIsLeftAlone",
 }, {
