@@ -21,7 +21,10 @@ import (
 //	from Open        this cluster's clients
 type Mirrored struct {
 	Mirror string
-	State  MirrorState
+	// Restore is set instead of Mirror if gregor backup restore has created the topic. It is a label
+	// by which the tool recognizes the topic in a later run.
+	Restore string `json:",omitempty"`
+	State   MirrorState
 	// SourceID is the topic's id at the source. It is zero if the source has no topic ids.
 	SourceID TextUUID
 
@@ -59,6 +62,9 @@ func (m *Mirrored) IsClosed() bool { return m != nil && m.State != MirrorOpen }
 
 // Follows reports whether the topic takes the records of its source. m may be nil.
 func (m *Mirrored) Follows() bool { return m != nil && m.State == MirrorFollowing }
+
+// IsRestoring reports whether the topic is being restored from a backup. m may be nil.
+func (m *Mirrored) IsRestoring() bool { return m.IsClosed() && m.Restore != "" }
 
 // LastCaughtUpMs returns the latest time at which a compacted topic is known to have lacked no
 // tombstone of the source. m may be nil.
@@ -161,6 +167,8 @@ const (
 type MirrorChange struct {
 	Step   MirrorStep
 	Mirror string
+	// Restore is set instead of Mirror for a topic that is restored from a backup.
+	Restore string `json:",omitempty"`
 	// TopicID is the id of the topic in this cluster. It is zero for StepCreate.
 	TopicID TextUUID `json:",omitzero"`
 	// SourceID and SourceEpoch are the topic's id and its highest leader epoch at the source.
