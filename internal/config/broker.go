@@ -288,9 +288,9 @@ func (v *Values) doubts() []Warning {
 	return list
 }
 
-// nearest returns a known broker key within an edit distance of two from name, or "".
-func nearest(name string) string {
-	for _, k := range Keys(ScopeBroker) {
+// Nearest returns a key of the scope within an edit distance of two from name, or "".
+func Nearest(scope Scope, name string) string {
+	for _, k := range Keys(scope) {
 		if d := len(k.Name) - len(name); d >= -2 && d <= 2 && distance(name, k.Name) <= 2 {
 			return k.Name
 		}

@@ -49,9 +49,9 @@ var securityWords = []string{
 // unknownWarning returns the warning for an unknown setting, and suggests a similar known name if
 // there is one.
 func unknownWarning(name string) string {
-	near := nearest(strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(name)))
-	if m := listenerPrefix.FindStringSubmatch(name); m != nil && nearest(m[2]) != "" {
-		near = "listener.name." + m[1] + "." + nearest(m[2])
+	near := Nearest(ScopeBroker, strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(name)))
+	if m := listenerPrefix.FindStringSubmatch(name); m != nil && Nearest(ScopeBroker, m[2]) != "" {
+		near = "listener.name." + m[1] + "." + Nearest(ScopeBroker, m[2])
 	}
 	message := "unknown setting, ignored"
 	if IsAboutSecurity(name) || IsAboutSecurity(near) {

@@ -1,0 +1,165 @@
+package spec
+
+import (
+	"context"
+	"slices"
+
+	"gregor/internal/base/lists"
+	"gregor/internal/base/words"
+	"gregor/internal/protocol/request"
+)
+
+// A controller refuses a request that makes it write more than 10,000 records.
+const recordsAtOnce = 2000
+
+// unit has the changes that one entry of a request makes together, and that get one answer.
+type unit []*Change
+
+// answer stores the cluster's answer.
+func (u unit) answer(code int16, message *string) {
+	for _, c := range u {
+		c.err = request.Answer(code, message)
+	}
+}
+
+// refuse makes the cluster's answer the reason why the changes are not made.
+func (u unit) refuse() {
+	for _, c := range u {
+		c.Refusal = words.Printable(c.err.Error(), 1000)
+	}
+}
+
+// records estimates how many records the controller writes for the unit.
+func (u unit) records() int {
+	n := len(u)
+	if c := u[0]; c.Part == Topics && (c.Key == "" || c.Key == PartitionsKey) {
+		n += int(c.topic.Partitions) + len(c.topic.Settings)
+	}
+	return n
+}
+
+// step is a kind of changes that the same request makes.
+type step struct {
+	takes func(*Change) bool
+	// send answers each unit, or fails.
+	send func(s *session, ctx context.Context, units []unit, validateOnly bool) error
+	// canValidate says that the request can be checked without being carried out.
+	canValidate bool
+}
+
+// steps returns the order of the changes.
+//
+// ACLs come last, and those on the cluster after all others: only they decide whether the caller
+// may go on changing ACLs. Denials are created before permissions and removed after them, so that
+// nobody gains access halfway.
+func steps() []step {
+	isTopicSetting := func(c *Change) bool {
+		return c.Part == Topics && !slices.Contains([]string{"", PartitionsKey, ReplicasKey}, c.Key)
+	}
+	isTopic := func(action Action, key string) func(*Change) bool {
+		return func(c *Change) bool { return c.Part == Topics && c.Action == action && c.Key == key }
+	}
+	all := []step{
+		{func(c *Change) bool { return isTopicSetting(c) && !c.isLate }, (*session).alterSettings, true},
+		{func(c *Change) bool { return c.Part == Settings }, (*session).alterSettings, true},
+		{func(c *Change) bool { return isTopicSetting(c) && c.isLate }, (*session).alterSettings, true},
+		{isTopic(Create, ""), (*session).createTopics, true},
+		{isTopic(Alter, PartitionsKey), (*session).createPartitions, true},
+		{func(c *Change) bool { return c.Part == Groups }, (*session).alterSettings, true},
+		{func(c *Change) bool { return c.Part == Quotas }, (*session).alterQuotas, true},
+		{isTopic(Remove, ""), (*session).deleteTopics, false},
+	}
+	// A request may name a user only once.
+	for _, removes := range []bool{false, true} {
+		for _, mechanism := range Mechanisms[1:] {
+			takes := func(c *Change) bool { return c.Part == Users && c.Key == mechanism && (c.Action == Remove) == removes }
+			all = append(all, step{takes: takes, send: (*session).alterUsers})
+		}
+	}
+	elsewhere := func(action Action, denies bool) func(*Change) bool {
+		return func(c *Change) bool {
+			return c.Part == ACLs && c.Action == action && !c.acl.isOnCluster() && c.acl.denies() == denies
+		}
+	}
+	onCluster := func(action Action) func(*Change) bool {
+		return func(c *Change) bool { return c.Part == ACLs && c.Action == action && c.acl.isOnCluster() }
+	}
+	return append(all,
+		step{takes: elsewhere(Create, true), send: (*session).createACLs},
+		step{takes: elsewhere(Create, false), send: (*session).createACLs},
+		step{takes: elsewhere(Remove, false), send: (*session).deleteACLs},
+		step{takes: elsewhere(Remove, true), send: (*session).deleteACLs},
+		step{takes: onCluster(Create), send: (*session).createACLs},
+		step{takes: onCluster(Remove), send: (*session).deleteACLs},
+	)
+}
+
+// batches divides the changes of a step into requests.
+func (st step) batches(changes []*Change) (batches [][]unit) {
+	var units []unit
+	index := map[string]int{}
+	for _, c := range lists.Filter(changes, st.takes) {
+		if i, exists := index[c.Name]; exists && c.Part != ACLs {
+			units[i] = append(units[i], c)
+			continue
+		}
+		index[c.Name] = len(units)
+		units = append(units, unit{c})
+	}
+	if len(units) > 0 && units[0][0].Part == ACLs {
+		slices.SortStableFunc(units, func(a, b unit) int { return lists.FalseFirst(b[0].acl.denies(), a[0].acl.denies()) })
+	}
+	records := recordsAtOnce
+	for _, u := range units {
+		if records+u.records() > recordsAtOnce {
+			batches, records = append(batches, nil), 0
+		}
+		batches[len(batches)-1] = append(batches[len(batches)-1], u)
+		records += u.records()
+	}
+	return batches
+}
+
+// run sends the changes that are not refused yet, and calls refused for each unit that the cluster
+// refuses. It stops after the request for which refused has returned an error.
+func (s *session) run(ctx context.Context, changes []*Change, validateOnly bool, refused func(unit) error) error {
+	changes = lists.Filter(changes, func(c *Change) bool { return c.Refusal == "" })
+	for _, st := range steps() {
+		if validateOnly && !st.canValidate {
+			continue
+		}
+		for _, batch := range st.batches(changes) {
+			err := s.sendUntilAnswered(ctx, st, batch, validateOnly)
+			for _, u := range batch {
+				for _, c := range u {
+					c.IsDone = c.err == nil && !validateOnly
+				}
+				if u[0].err != nil && err == nil {
+					err = refused(u)
+				}
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *session) sendUntilAnswered(ctx context.Context, st step, open []unit, validateOnly bool) error {
+	return request.Retry(ctx, patience, func() error {
+		for _, u := range open {
+			for _, c := range u {
+				c.err = request.ErrIncomplete
+			}
+		}
+		if err := st.send(s, ctx, open, validateOnly); err != nil {
+			return err
+		}
+		open = lists.Filter(open, func(u unit) bool { return request.IsTransient(u[0].err) })
+		if len(open) > 0 {
+			return open[0][0].err
+		}
+		return nil
+	})
+}
