@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"gregor/internal/base/health"
+	"gregor/internal/metadata/backupwire"
 	"gregor/internal/metadata/trash"
 	"gregor/internal/network/refusal"
 	"gregor/internal/network/server"
@@ -55,6 +56,10 @@ func (b *Broker) describeCluster(ctx context.Context, r *server.Request) {
 	}
 	if trash.AsksForList(req) {
 		b.listTrash(r, resp)
+	}
+	if backupwire.IsAsked(&req.UnknownTags) {
+		b.answerForBackup(ctx, r, resp)
+		return
 	}
 	if b.answerAboutMirrors(ctx, r, resp) {
 		return

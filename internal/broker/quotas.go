@@ -159,3 +159,13 @@ func isInternode(key kmsg.Key) bool {
 	}
 	return false
 }
+
+// countProduceQuota counts a request other than Produce that brings records.
+func (b *Broker) countProduceQuota(r *server.Request) {
+	if !b.quotas.produced.IsOn() {
+		return
+	}
+	if wait := b.quotas.produced.Count(&accountsOf(r).produced, quotaClient(r), float64(r.Size()), b.now()); wait > 0 {
+		r.Conn.Mute(wait)
+	}
+}

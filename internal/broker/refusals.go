@@ -28,7 +28,7 @@ func reasonOf(err error) refusal.Reason {
 		if errors.As(err, new(schemaError)) {
 			return refusal.Schema
 		}
-		if errors.Is(err, replica.ErrMirrored) {
+		if errors.Is(err, replica.ErrMirrored) || errors.Is(err, replica.ErrRestoring) {
 			return refusal.ReadOnlyCopy
 		}
 		return refusal.InvalidRecord

@@ -40,10 +40,8 @@ func (b *Broker) registryClientAPI(serve RegistryClients) api {
 // admitRegistryClient returns the topic of a request, if the client may send the request. Any
 // client can name any topic here, so the request must store nothing that Produce would refuse.
 func (b *Broker) admitRegistryClient(r *server.Request, req *sequencer.Request) (topic string, err error) {
-	if len(req.Batch) > 0 && b.quotas.produced.IsOn() {
-		if wait := b.quotas.produced.Count(&accountsOf(r).produced, quotaClient(r), float64(r.Size()), b.now()); wait > 0 {
-			r.Conn.Mute(wait)
-		}
+	if len(req.Batch) > 0 {
+		b.countProduceQuota(r)
 	}
 	partition, err := b.partition(true, "", req.TopicID, 0)
 	if err != nil {

@@ -108,7 +108,8 @@ func (d *topicDeletion) remove(topic *metadata.Topic) *apiError {
 	if err := d.checkRemoteLogDeletion(topic.Name); err != nil {
 		return err
 	}
-	if err := d.guardSchemas(topic.Name, kerr.PolicyViolation, "cannot be deleted"); err != nil {
+	isRestoring := d.hard.image.Mirrored(topic.Name).IsRestoring() // Then its schemas are in the backup.
+	if err := d.guardSchemas(topic.Name, kerr.PolicyViolation, "cannot be deleted"); err != nil && !isRestoring {
 		return err
 	}
 	record, err := d.removal(topic)

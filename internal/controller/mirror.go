@@ -124,7 +124,10 @@ func (m *machine) checkMirrorsAreHonoured() *apiError {
 // checkKnowsMirrors refuses the registration of a broker that would accept writes to a mirrored
 // topic.
 func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError {
-	if slices.ContainsFunc(features, func(f metadata.RecordFeature) bool { return f.Name == metadata.MirrorFeature }) {
+	if err := m.checkKnowsRestores(features); err != nil {
+		return err
+	}
+	if hasFeature(features, metadata.MirrorFeature) {
 		return nil
 	}
 	if topic := m.closedTopic(""); topic != "" {
@@ -132,6 +135,10 @@ func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError
 			"the mirrored topic %s. Open the topics first, with gregor mirror promote or failover.", topic)
 	}
 	return nil
+}
+
+func hasFeature(features []metadata.RecordFeature, name string) bool {
+	return slices.ContainsFunc(features, func(f metadata.RecordFeature) bool { return f.Name == name })
 }
 
 // isMirroredACL reports whether one of the mirrors has created an ACL.

@@ -48,8 +48,12 @@ func (b *topicBatch) beginMirrored(topic string, configs map[string]string, part
 // beginFollowing returns the state of a topic that is created by a mirror, or reversed. own is the
 // topic's highest leader epoch so far.
 func (m *machine) beginFollowing(e env, topic string, change metadata.MirrorChange, own int32) (*metadata.Mirrored, *apiError) {
-	// A request that was on its way during a failover must not leave a topic that nobody opens.
-	if mirror := m.hard.image.Mirror(change.Mirror); mirror == nil || mirror.State == metadata.MirrorEnded {
+	if change.Restore != "" {
+		if err := m.checkNewRestore(topic, change); err != nil {
+			return nil, err
+		}
+	} else if mirror := m.hard.image.Mirror(change.Mirror); mirror == nil || mirror.State == metadata.MirrorEnded {
+		// A request that was on its way during a failover must not leave a topic that nobody opens.
 		return nil, refuse(kerr.PolicyViolation, "Mirror %.100q does not exist, or takes no new topics.", change.Mirror)
 	}
 	if ident.IsOfBrokers(topic) {
@@ -60,7 +64,7 @@ func (m *machine) beginFollowing(e env, topic string, change metadata.MirrorChan
 		return nil, refuse(kerr.InvalidConfig, "Topic %s has the leader epoch %d, which leaves no room for higher ones.", topic, highest)
 	}
 	return &metadata.Mirrored{
-		Mirror: change.Mirror, State: metadata.MirrorFollowing, SourceID: change.SourceID,
+		Mirror: change.Mirror, Restore: change.Restore, State: metadata.MirrorFollowing, SourceID: change.SourceID,
 		Own: own, First: highest + sourceEpochMargin, SinceMs: e.wallMs(), Cuts: change.Cuts,
 	}, m.checkMirrorsAreHonoured()
 }
@@ -135,13 +139,18 @@ func noteTombstoneRetention(e env, mirrored *metadata.Mirrored, old, next map[st
 func (m *machine) nextMirrored(
 	e env, topic *metadata.Topic, before *metadata.Mirrored, change metadata.MirrorChange,
 ) (*metadata.Mirrored, *apiError) {
-	if change.Step == metadata.StepReverse && !before.IsClosed() {
+	// A delayed request must not take a topic a second time, after its restore has ended.
+	isRestored := change.Restore != "" && before != nil && before.Restore == change.Restore
+	if change.Step == metadata.StepReverse && !before.IsClosed() && !isRestored {
 		if len(change.Cuts) != len(topic.Partitions) || slices.Min(change.Cuts) < 0 {
 			return nil, refuse(kerr.InvalidConfig, "The partitions of topic %s have changed. Repeat the command.", topic.Name)
 		}
 		return m.beginFollowing(e, topic.Name, change, highestEpoch(topic))
 	}
-	if before == nil || before.Mirror != change.Mirror {
+	if err := checkRestoreStep(topic.Name, before, change); err != nil {
+		return nil, err
+	}
+	if before == nil || before.Mirror != change.Mirror || before.Restore != change.Restore {
 		return nil, refuse(kerr.PolicyViolation, "Topic %s does not belong to mirror %.100q.", topic.Name, change.Mirror)
 	}
 	after := *before
@@ -166,13 +175,13 @@ func (m *machine) nextMirrored(
 	case move{metadata.MirrorStopped, metadata.StepOpen}:
 		after.State = metadata.MirrorOpen
 		after.Open = highestEpoch(topic) + 1
-		after.Forced = change.Forced
+		after.Forced = change.Forced || after.Restore != "" // The saved cluster has gone on after the backup.
 	case move{metadata.MirrorFollowing, metadata.StepReverse}, move{metadata.MirrorFollowing, metadata.StepResume},
 		move{metadata.MirrorStopped, metadata.StepStop},
 		move{metadata.MirrorOpen, metadata.StepStop}, move{metadata.MirrorOpen, metadata.StepOpen}:
 	default:
-		return nil, refuse(kerr.PolicyViolation, "Topic %s is %s, so the step %.20q of mirror %s is not possible.",
-			topic.Name, before.State, change.Step, before.Mirror)
+		return nil, refuse(kerr.PolicyViolation, "Topic %s is %s, so the step %.20q of %s is not possible.",
+			topic.Name, before.State, change.Step, before.Owner())
 	}
 	return &after, nil
 }
@@ -188,6 +197,8 @@ func highestEpoch(topic *metadata.Topic) (highest int32) {
 // the mirror that has sent the request, or "".
 func checkMirroredGrowth(topic string, mirrored *metadata.Mirrored, sender string) *apiError {
 	switch {
+	case mirrored.IsRestoring():
+		return refuse(kerr.PolicyViolation, "Topic %s %s.", topic, metadata.BeingRestored)
 	case sender != "" && (!mirrored.Follows() || mirrored.Mirror != sender):
 		return refuse(kerr.PolicyViolation, "Topic %s does not follow mirror %.100q.", topic, sender)
 	case sender == "" && mirrored.IsClosed():

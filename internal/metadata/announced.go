@@ -11,6 +11,7 @@ import (
 const (
 	ProtectionFeature = "gregor.deletion.protection" // the node honours deletion.protection
 	TrashFeature      = "gregor.trash"               // the node supports the trash for deleted topics
+	BackupFeature     = "gregor.backup"              // the node can restore a topic from a backup
 	// SettingFeaturePrefix begins a feature name that announces a setting from the node's
 	// properties file: gregor.setting.NAME=VALUE.
 	SettingFeaturePrefix = "gregor.setting."
@@ -22,7 +23,7 @@ const (
 // NodeFeatures returns the feature names with which a node announces its capabilities and the given
 // settings. They are written to the metadata log, so settings must not contain secrets.
 func NodeFeatures(settings map[string]string) []string {
-	names := []string{ProtectionFeature, TrashFeature, MirrorFeature}
+	names := []string{ProtectionFeature, TrashFeature, MirrorFeature, BackupFeature}
 	for name, value := range settings {
 		names = append(names, SettingFeaturePrefix+name+"="+value)
 	}

@@ -196,14 +196,17 @@ func (i *Image) Mirror(name string) *Mirror {
 
 // NodeWithoutMirrors returns a registered node that would let clients write to a mirrored topic, as
 // "broker 2" or "controller 9". It returns "" if there is none.
-func (i *Image) NodeWithoutMirrors() string {
+func (i *Image) NodeWithoutMirrors() string { return i.NodeWithout(MirrorFeature) }
+
+// NodeWithout is like NodeWithoutMirrors, for any feature that nodes announce.
+func (i *Image) NodeWithout(feature string) string {
 	for b := range i.Brokers() {
-		if b.Features[MirrorFeature].Max == 0 {
+		if b.Features[feature].Max == 0 {
 			return fmt.Sprint("broker ", b.ID)
 		}
 	}
 	for c := range i.Controllers() {
-		if c.Features[MirrorFeature].Max == 0 {
+		if c.Features[feature].Max == 0 {
 			return fmt.Sprint("controller ", c.ID)
 		}
 	}

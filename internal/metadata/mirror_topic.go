@@ -63,8 +63,22 @@ func (m *Mirrored) IsClosed() bool { return m != nil && m.State != MirrorOpen }
 // Follows reports whether the topic takes the records of its source. m may be nil.
 func (m *Mirrored) Follows() bool { return m != nil && m.State == MirrorFollowing }
 
+// MaxRestoreLabelBytes limits [Mirrored.Restore].
+const MaxRestoreLabelBytes = 200
+
+// BeingRestored follows the name of a topic in the errors of an unfinished restore.
+const BeingRestored = "is being restored from a backup; if that has stopped, run gregor backup restore again, or delete the topic"
+
 // IsRestoring reports whether the topic is being restored from a backup. m may be nil.
 func (m *Mirrored) IsRestoring() bool { return m.IsClosed() && m.Restore != "" }
+
+// Owner names what fills the topic, for a message.
+func (m *Mirrored) Owner() string {
+	if m.Restore != "" {
+		return "a restore"
+	}
+	return "mirror " + m.Mirror
+}
 
 // LastCaughtUpMs returns the latest time at which a compacted topic is known to have lacked no
 // tombstone of the source. m may be nil.

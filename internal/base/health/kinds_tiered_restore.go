@@ -42,8 +42,8 @@ func restoreKinds() []Description {
 		Kind:        RestoreUnfinished,
 		Severity:    Warning,
 		GracePeriod: 10 * time.Minute,
-		Summary:     "The restore of a topic from the remote store has begun and has not ended, so retention does not work on it.",
-		Advice:      "Run gregor tiered restore --execute again. It goes on where it has stopped.",
+		Summary:     "The restore of a topic has begun and has not ended, so retention does not work on it.",
+		Advice:      "Run gregor backup restore or gregor tiered restore again, with --execute. It goes on where it has stopped.",
 	}, {
 		Kind:        LeaderWaitsForStore,
 		Severity:    Error,

@@ -17,7 +17,7 @@ func OnMirrors(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	if !concernsMirror(req) || c.MayCluster(toAlter) {
 		return nil, nil
 	}
-	return controller.RefusalText(req, kerr.ClusterAuthorizationFailed, "Changing a mirror needs Alter on the cluster."), nil
+	return controller.RefusalText(req, kerr.ClusterAuthorizationFailed, "Changing a mirror or restoring a backup needs Alter on the cluster."), nil
 }
 
 func concernsMirror(r kmsg.Request) bool {

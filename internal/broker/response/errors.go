@@ -34,6 +34,8 @@ var kafkaErrors = []struct {
 	{err: replica.ErrMovedToTier, kafka: kerr.OffsetMovedToTieredStorage},
 	{err: replica.ErrTierUnavailable, kafka: kerr.KafkaStorageError}, // clients retry, and keep their position
 	{err: replica.ErrMirrored, kafka: kerr.PolicyViolation, withText: true},
+	{err: replica.ErrRestoring, kafka: kerr.PolicyViolation, withText: true},
+	{err: replica.ErrOtherRestore, kafka: kerr.PolicyViolation, withText: true},
 	{err: replica.ErrPolicy, kafka: kerr.PolicyViolation},
 	{err: log.ErrOffsetOutOfRange, kafka: kerr.OffsetOutOfRange},
 	{err: log.ErrDirOffline, kafka: kerr.KafkaStorageError},

@@ -101,6 +101,8 @@ func ask(ctx context.Context, broker kmsg.Requestor, q Question) (Answer, error)
 		return Answer{}, request.Transient(err)
 	case resp.ErrorCode == kerr.UnsupportedVersion.Code:
 		return Answer{}, ErrUnsupported
+	case resp.ErrorCode == kerr.CorruptMessage.Code: // The same batches would be refused again.
+		return Answer{}, request.ErrorOf(resp.ErrorCode, resp.ErrorMessage)
 	case resp.ErrorCode != 0:
 		return Answer{}, request.Answer(resp.ErrorCode, resp.ErrorMessage)
 	}

@@ -16,7 +16,7 @@ import (
 
 const (
 	// MaxLabelBytes limits the label of a restore, which must not be empty.
-	MaxLabelBytes = 200
+	MaxLabelBytes = metadata.MaxRestoreLabelBytes
 	// MaxAppendBytes limits the batches of one Append, without the last of them.
 	MaxAppendBytes = 16 << 20
 	// partitionsPerStep keeps the records of a step within what the controller writes at once.
@@ -55,6 +55,19 @@ func NewTopic(topic kmsg.CreateTopicsRequestTopic, label string, sourceEpoch int
 	return topic
 }
 
+// TakeSchemasTopic begins a restore in the existing topic of the cluster's schema registry, which
+// cannot be deleted. The topic keeps its id and its settings, and its records are set aside. So the
+// caller must have seen that it has no schema. The controller refuses with TOPIC_ALREADY_EXISTS if
+// the brokers serve no registry from the topic, or have given out an id. It needs the permissions of
+// [Step].
+func TakeSchemasTopic(ctx context.Context, broker kmsg.Requestor, topic request.Topic, label string, sourceEpoch int32) error {
+	change := metadata.MirrorChange{
+		Step: metadata.StepReverse, Restore: label, TopicID: metadata.TextUUID(topic.ID), SourceEpoch: sourceEpoch, Cuts: []int64{0},
+	}
+	edits := request.ConfigEdits{topic.Name: {request.SetConfig(config.MirrorKey, change.String())}}
+	return request.AlterConfigs(ctx, transiently(broker), request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, edits), request.Answer)
+}
+
 // Restores returns the topics that are or were restored, as the broker knows them, sorted by name.
 // It needs Alter or DescribeConfigs on the cluster.
 func Restores(ctx context.Context, broker kmsg.Requestor) ([]Restore, error) {
@@ -72,7 +85,8 @@ var ErrBehind = errors.New("the log ends below the offset that the restore has r
 // Append appends whole batches with their offsets to a partition of a following topic, and returns
 // where the log ends once all of it is committed. It skips batches below the end, and allows gaps.
 // So it needs to know the offset from, which the caller believes the log has reached, and returns
-// [ErrBehind] with the real end otherwise. It needs Alter on the cluster and Write on the topic.
+// [ErrBehind] with the real end otherwise, unless from is at most start. It needs Alter on the
+// cluster and Write on the topic. A wrong checksum is CORRUPT_MESSAGE, which is not transient here.
 //
 // Afterwards it raises the log start offset to start, unless the log ends before that. Without
 // batches, a log that ends before start moves its end there too. To ask only for the end, give 0 for

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"time"
 
 	"gregor/internal/protocol/record"
 )
@@ -80,13 +79,4 @@ func compare(ours, theirs record.Batch, end int64) likeness {
 		}
 	}
 	return result
-}
-
-// emptyBatch returns a batch without records that takes one offset.
-func emptyBatch(offset int64, now time.Time) record.Batch {
-	builder := record.NewBuilder(record.BuilderOptions{})
-	builder.Append(now.UnixMilli(), nil, nil)
-	b := builder.Build().Emptied()
-	b.SetBaseOffset(offset)
-	return b
 }

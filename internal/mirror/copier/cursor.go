@@ -249,7 +249,7 @@ func (c *cursor) checkAbsence(at *replica.MirrorPosition, now time.Time) error {
 func (c *cursor) append(batches []byte, at *replica.MirrorPosition, sourceEnd int64, now time.Time) error {
 	isSkipping := c.asked > at.End
 	if isSkipping && len(batches) == 0 && sourceEnd == c.asked {
-		batches = emptyBatch(c.asked-1, now) // An empty log must still end where the source ends.
+		batches = record.EmptyBatch(c.asked-1, now.UnixMilli()) // An empty log must still end where the source ends.
 	}
 	if at.End == at.Start {
 		c.CaughtUpAt = now // An empty log has no key whose tombstone it could miss.

@@ -31,7 +31,7 @@ type ledPartition struct {
 // Elected is called when this broker begins to lead a partition. It does not block.
 func (s *Service) Elected(p *replica.Partition, epoch int32) {
 	target, mirrored := p.AsMirrorTarget(epoch)
-	if !mirrored.IsClosed() {
+	if !mirrored.IsClosed() || mirrored.IsRestoring() {
 		return
 	}
 	s.mu.Lock()

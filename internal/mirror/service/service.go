@@ -87,6 +87,11 @@ func (s *Service) Close() {
 func (s *Service) Publish(delta *metadata.Delta, image *metadata.Image) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// The controller leaves the producer ids of a source or a backup far behind. This broker's block
+	// is older.
+	if before := delta.Base().NextProducerID(); image.NextProducerID()-before >= metadata.ProducerIDMargin {
+		s.o.SkipProducerIDs(before + metadata.ProducerIDMargin)
+	}
 	isChanged := delta.ConfigChanged(metadata.BrokerConfig, "")
 	if s.ctx.Err() != nil || !isChanged && len(s.mirrors) == 0 {
 		return
@@ -96,10 +101,6 @@ func (s *Service) Publish(delta *metadata.Delta, image *metadata.Image) {
 		for _, name := range slices.Concat(names, slices.Collect(maps.Keys(s.mirrors))) {
 			s.define(name, image.Mirror(name))
 		}
-	}
-	// The controller leaves the source's producer ids far behind. This broker's block is older.
-	if next := image.NextProducerID(); len(s.mirrors) > 0 && next-delta.Base().NextProducerID() >= metadata.ProducerIDMargin {
-		s.o.SkipProducerIDs(delta.Base().NextProducerID() + metadata.ProducerIDMargin)
 	}
 	isResponsible := responsibleIn(image) == s.o.NodeID
 	for _, m := range s.mirrors {

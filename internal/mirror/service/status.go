@@ -49,6 +49,9 @@ func (s *Service) report(image *metadata.Image, q mirror.Question, onProgress pr
 		}
 	}
 	for t, mirrored := range mirroredAmong(image, q.Topics) {
+		if mirrored.Restore != "" {
+			continue
+		}
 		if mirrored.Mirror == name || name == "" && (byName[mirrored.Mirror] != nil || mirrored.IsClosed()) {
 			m := find(mirrored.Mirror)
 			m.Topics = append(m.Topics, s.topicStatus(image, &m.Mirror, t, mirrored, onProgress))

@@ -214,6 +214,10 @@ func (r *Request) Release() {
 	}
 }
 
+// Recycle is like Release, but lets the buffer be reused although the API is not [API.Pooled].
+// Nothing may point into the request any more.
+func (r *Request) Recycle() { r.frame.Release() }
+
 // ReadInner decodes a request that is embedded in r, as in an Envelope, and charges its memory to
 // r.
 func (r *Request) ReadInner(api *API, h wire.RequestHeader, body []byte) (kmsg.Request, error) {

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"math"
 	"slices"
 
 	"gregor/internal/config"
@@ -54,6 +55,9 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	if metadata.IgnoresSizeLimit(overrides) {
 		c.RetentionBytes = -1
 	}
+	if metadata.MirroredOf(overrides).IsRestoring() {
+		keepWhileRestoring(c)
+	}
 	switch c.CompressionType {
 	case "gzip":
 		if level := v.Int("compression.gzip.level"); level != -1 { // -1: the default of the library
@@ -98,6 +102,16 @@ func keepForever(c *log.Config) {
 	c.CleanupCompact = false
 	c.CleanupDelete = true
 	c.Tiering = log.Tiering{}
+}
+
+// keepWhileRestoring suspends retention and compaction, which would judge by half a log, and would
+// delete old records before the operator has seen them. Local retention goes on, so that a tiered
+// topic may be larger than the disks.
+func keepWhileRestoring(c *log.Config) {
+	c.RetentionMs = -1
+	c.RetentionBytes = -1
+	c.MinCompactionLagMs = math.MaxInt64
+	c.MaxCompactionLagMs = math.MaxInt64
 }
 
 // Cleaner returns the settings of the log cleaner.

@@ -26,3 +26,12 @@ func (b Batch) Placeholder() Batch {
 	e.sum()
 	return e
 }
+
+// EmptyBatch returns a batch without records that takes one offset.
+func EmptyBatch(offset, timestampMs int64) Batch {
+	builder := NewBuilder(BuilderOptions{})
+	builder.Append(timestampMs, nil, nil)
+	b := builder.Build().Emptied()
+	b.SetBaseOffset(offset)
+	return b
+}

@@ -22,6 +22,8 @@ type Leadership struct {
 	Epoch   int32
 
 	uncleanEpoch int32 // the last leader epoch known to have begun with an unclean election, or 0
+	// restoredEpoch is the leader epoch in which a finished restore from a backup began, or 0.
+	restoredEpoch int32
 }
 
 // Position is how far a log has been read.

@@ -45,10 +45,13 @@ func leadershipOf(image *metadata.Image, topic *metadata.Topic) Leadership {
 	}
 	p := topic.Partitions[0]
 	l := Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: p.Leader, Epoch: p.LeaderEpoch, uncleanEpoch: p.UncleanEpoch()}
-	// After the failover of a mirror, records may use ids whose schemas have never arrived. That is
-	// the same loss as after an unclean election.
+	// After the failover of a mirror or a restore, clients may use ids whose schemas have never
+	// arrived. That is the same loss as after an unclean election.
 	if m := image.Mirrored(topic.Name); m != nil && m.Forced {
 		l.uncleanEpoch = max(l.uncleanEpoch, m.Open)
+		if m.Restore != "" {
+			l.restoredEpoch = m.First
+		}
 	}
 	return l
 }

@@ -91,6 +91,8 @@ func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error
 	}
 	switch {
 	case r.machine == nil || !r.leadership.exists():
+	case l.TopicID == r.leadership.TopicID && l.restoredEpoch != r.leadership.restoredEpoch:
+		// A backup has replaced the records, of which none was a schema.
 	case l.TopicID != r.leadership.TopicID:
 		r.reportLoss("the topic was deleted and created again")
 	default:

@@ -1,6 +1,10 @@
 package replica
 
-import "errors"
+import (
+	"errors"
+
+	"gregor/internal/metadata"
+)
 
 // The errors of this package, with the Kafka error for clients. Errors of package log are returned
 // unchanged.
@@ -36,6 +40,10 @@ var (
 	// ErrMirrored: the topic takes only the records of its mirror (POLICY_VIOLATION, which clients
 	// do not retry).
 	ErrMirrored = errors.New("is a read-only copy in mirror")
+	// ErrRestoring is the same for a topic that is being restored from a backup, and ErrOtherRestore
+	// for the batches of another restore, or of one that has stopped.
+	ErrRestoring    = errors.New(metadata.BeingRestored)
+	ErrOtherRestore = errors.New("takes no more records of this restore")
 	// ErrMovedToTier: a follower asks for records that only the remote tier has
 	// (OFFSET_MOVED_TO_TIERED_STORAGE).
 	ErrMovedToTier = errors.New("the offset has moved to tiered storage")

@@ -39,6 +39,8 @@ type leader struct {
 	mirrorObstacle error
 	// setAside counts the offsets that a reverse took out of the log when this epoch began.
 	setAside int64
+	// restoring orders the appends of a restore from a backup.
+	restoring sync.Mutex
 
 	mu             sync.Mutex
 	partitionEpoch int32

@@ -47,6 +47,8 @@ func (ld *leader) checkNotMirrored() error {
 		return nil
 	case ld.epoch < m.Epoch():
 		return ld.p.errorf(ErrNotLeader) // The next role is on its way.
+	case m.IsRestoring():
+		return fmt.Errorf("topic %s %w", ld.p.topic, ErrRestoring)
 	case m.IsClosed():
 		return fmt.Errorf("topic %s %w %s; write to the source, or open the topic with gregor mirror promote or failover",
 			ld.p.topic, ErrMirrored, m.Mirror)

@@ -78,6 +78,9 @@ func (p *Partition) setHistoryAside(l *log.Log, m *metadata.Mirrored, mp *metada
 	if l.EndOffset() <= cut {
 		return nil
 	}
+	if m.Restore != "" {
+		return l.TruncateAndKeepAll(cut, "the topic is restored from a backup")
+	}
 	return l.TruncateAndKeepAll(cut, fmt.Sprintf("mirror %s was reversed, and the other cluster does not have these records", m.Mirror))
 }
 

@@ -88,21 +88,23 @@ func (t MirrorTarget) BatchAt(offset int64) (record.Batch, error) {
 // place. That field is outside the checksum. If the error is ErrLeftBehind, the caller must not
 // reuse the memory of the batches.
 func (t MirrorTarget) Append(batches []byte) error {
-	return t.write(func(l *log.Log) error {
-		for len(batches) > 0 {
-			size, records, err := t.stamp(batches, l.Config().SegmentBytes)
-			if err == nil {
-				_, err = l.AppendStreamed(batches[:size], t.ld.epoch)
-			}
-			if err != nil {
-				return err
-			}
-			t.ld.p.traffic.RecordsIn.Add(records)
-			t.ld.p.traffic.BytesIn.Add(int64(size))
-			batches = batches[size:]
+	return t.write(func(l *log.Log) error { return t.appendTo(l, batches) })
+}
+
+func (t MirrorTarget) appendTo(l *log.Log, batches []byte) error {
+	for len(batches) > 0 {
+		size, records, err := t.stamp(batches, l.Config().SegmentBytes)
+		if err == nil {
+			_, err = l.AppendStreamed(batches[:size], t.ld.epoch)
 		}
-		return nil
-	})
+		if err != nil {
+			return err
+		}
+		t.ld.p.traffic.RecordsIn.Add(records)
+		t.ld.p.traffic.BytesIn.Add(int64(size))
+		batches = batches[size:]
+	}
+	return nil
 }
 
 // stamp sets the leader epoch of as many batches as fit into maxBytes, but of at least one.

@@ -1,6 +1,10 @@
 package replica
 
-import "fmt"
+import (
+	"fmt"
+
+	"gregor/internal/metadata"
+)
 
 // A topic that is restored from the remote tier is created empty, with TopicConfig.Restoring set.
 // Each leader then moves its log end past the last remote segment, and its followers start from
@@ -12,8 +16,11 @@ import "fmt"
 
 // checkReadable refuses reads from clients during a restore from the remote store, with the
 // retriable ErrNotLeader. Reads are allowed once every in-sync follower has advanced its log end
-// offset past the remote records.
+// offset past the remote records. During a restore from a backup, they are refused until its end.
 func (ld *leader) checkReadable(fromFollower bool) error {
+	if !fromFollower && ld.mirrored.IsRestoring() {
+		return fmt.Errorf("%w: %s %s", ErrNotLeader, ld.p.subject(), metadata.BeingRestored)
+	}
 	if fromFollower || !ld.p.config.Load().Restoring || ld.followersContinued() {
 		return nil
 	}
