@@ -13,7 +13,21 @@ import (
 // EndTxn: versions 0-5 (KIP-98; KIP-588 PRODUCER_FENCED from 2; KIP-890 from 5: the response
 // contains the producer id and epoch for the next transaction). The response waits until the
 // decision is committed to the coordinator's log. The markers are written afterwards.
+//
+// A backup may hold the request back for a moment; see txnHold.
 func (b *Broker) endTxn(_ context.Context, r *server.Request) {
+	if !b.hold.isOn.Load() {
+		b.passEndTxn(r)
+		return
+	}
+	// The hold may end, and answer the request, as soon as that is queued. So this comes first.
+	r.OnEnd(nil, b.hold.stop)
+	if !b.hold.enqueue(func() { b.passEndTxn(r) }) {
+		b.passEndTxn(r)
+	}
+}
+
+func (b *Broker) passEndTxn(r *server.Request) {
 	req := r.Body.(*kmsg.EndTxnRequest)
 	version := int16(0)
 	if r.Version >= 5 {

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/backupwire"
@@ -39,6 +42,11 @@ func (b *Broker) answerForBackup(ctx context.Context, r *server.Request, resp *k
 		b.countProduceQuota(r)
 		err = needOnCluster(client, toAlter, "Restoring a topic needs Alter on the cluster.")
 		answer = func() (backupwire.Answer, error) { return b.appendRestored(ctx, r, client, q) }
+	case q.Kind == backupwire.AskHold, q.Kind == backupwire.AskIsHeld, q.Kind == backupwire.AskRelease:
+		err = needOnCluster(client, toDescribeConfigs, "Holding transactions back needs DescribeConfigs on the cluster.")
+		answer = func() (backupwire.Answer, error) { return b.hold.answer(q), nil }
+	case q.Kind == backupwire.AskReadSecrets:
+		answer = func() (backupwire.Answer, error) { return b.readSecrets(client) }
 	default:
 		err = kerr.UnsupportedVersion
 	}
@@ -127,6 +135,26 @@ func checkRestoredBatches(batches []byte) error {
 		next, rest = b.NextOffset(), after
 	}
 	return nil
+}
+
+// readSecrets blocks until the audit log has the request. Without an authorizer everybody may replace
+// a secret, but no request reveals one. So super.users counts there too.
+func (b *Broker) readSecrets(client caller) (a backupwire.Answer, err error) {
+	resource := audit.Resource{Type: "cluster", Name: acl.ClusterName, Result: audit.Success}
+	if slices.Contains(b.config.Load().SuperUsers(), client.Client.Principal) {
+		a.Secrets = backupwire.SecretsOf(b.image())
+	} else {
+		err = refused{kerr.ClusterAuthorizationFailed, "Only a user in super.users may read the secrets."}
+		resource.Result = audit.ResultOf(kerr.ClusterAuthorizationFailed.Code)
+	}
+	if b.audit == nil {
+		return a, err
+	}
+	event := audit.Event{Client: b.auditClient(client), Request: "ReadSecrets", Resources: []audit.Resource{resource}}
+	if receipt := b.audit.Change(event, false); receipt != nil {
+		receipt.Wait()
+	}
+	return a, err
 }
 
 func (b *Broker) reportRestores(report health.Report) {

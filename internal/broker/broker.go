@@ -117,6 +117,7 @@ type Broker struct {
 	searches    searchQueue
 	backlog     backlog.Service
 	producerIDs producerIDs
+	hold        txnHold
 	failures    health.Recent // recent failures, for ReportProblems
 	shareWork   groupLocks    // serializes changeShareState for each group
 	telemetry   telemetry.Receiver

@@ -161,9 +161,8 @@ func (n *node) apis() []api {
 			authorize.CheckedByHandler(toDescribeTokens, users), change.None},
 		{server.API{Key: kmsg.DescribeUserSCRAMCredentials, Min: 0, Max: 0, Serve: n.describeUserScramCredentials},
 			authorize.OnCluster(toDescribe), change.None},
-		// KIP-554
-		{server.API{Key: kmsg.AlterUserSCRAMCredentials, Min: 0, Max: 0, Serve: n.forward, Enveloped: true},
-			authorize.OnCluster(toAlter), change.ScramUsers},
+		{server.API{Key: kmsg.AlterUserSCRAMCredentials, Min: 0, Max: 0, Serve: n.alterUserScramCredentials, Enveloped: true},
+			authorize.All(authorize.OnCluster(toAlter), authorize.OnSecrets), change.ScramUsers},
 		// KIP-584, KIP-778
 		{server.API{Key: kmsg.UpdateFeatures, Min: 0, Max: 2, Serve: n.forward, Enveloped: true},
 			authorize.OnCluster(toAlter), change.Features},

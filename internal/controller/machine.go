@@ -3,6 +3,7 @@ package controller
 import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/backupwire"
 	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -171,6 +172,9 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	case *kmsg.AlterClientQuotasRequest:
 		return m.alterClientQuotas(e, r)
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		if backupwire.IsAsked(&r.UnknownTags) {
+			return m.addSecrets(e, r)
+		}
 		return m.alterScram(r)
 	case *kmsg.CreateACLsRequest:
 		return m.createACLs(e, r)

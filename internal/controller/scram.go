@@ -8,6 +8,7 @@ import (
 	"hash"
 
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/backupwire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,6 +110,9 @@ func scramUsers(req *kmsg.AlterUserSCRAMCredentialsRequest) (users []string) {
 			seen[user] = true
 			users = append(users, user)
 		}
+	}
+	if backupwire.IsAsked(&req.UnknownTags) {
+		add("") // The response has no other place for an error.
 	}
 	for _, d := range req.Deletions {
 		add(d.Name)

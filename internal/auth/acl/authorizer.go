@@ -69,6 +69,9 @@ func (r Reason) String() string {
 	return "no ACL fits"
 }
 
+// IsSuperUser reports whether a principal is in super.users.
+func (a *Authorizer) IsSuperUser(principal string) bool { return a.superUsers[principal] }
+
 // Authorize decides whether the client may perform op on the named resource.
 func (a *Authorizer) Authorize(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Reason {
 	if len(a.superUsers) > 0 && a.superUsers[c.Principal] {

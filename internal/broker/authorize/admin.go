@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"gregor/internal/broker/response"
+	"gregor/internal/controller"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/backupwire"
 	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -199,4 +201,12 @@ func OnConfigs(op kmsg.ACLOperation) Rule {
 		}
 		panic("no configurations in " + kmsg.NameForKey(r.Key()))
 	}
+}
+
+// OnSecrets lets only a super user add the secrets of a backup.
+func OnSecrets(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	if !backupwire.IsAsked(&req.(*kmsg.AlterUserSCRAMCredentialsRequest).UnknownTags) || c.Authorizer.IsSuperUser(c.Client.Principal) {
+		return nil, nil
+	}
+	return controller.RefusalText(req, kerr.ClusterAuthorizationFailed, "Only a super user may add the secrets of a backup."), nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -187,9 +188,12 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 	}
 	partitions := s.runtime.Partitions()
 	slices.Sort(partitions)
-	s.runtime.Broadcast(partitions, &list{f}, func(r Reply, err error) {
+	var listed []int32
+	event := &list{f}
+	s.runtime.SubmitAll(partitions, func(int32) Event { return event }, func(partition int32, r Reply, err error) {
 		switch {
 		case err == nil:
+			listed = append(listed, partition)
 			resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
 		case coordinator.Code(err) != kerr.NotCoordinator: // a partition that has moved is listed by its new leader
 			resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
@@ -197,7 +201,9 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 	}, func() {
 		if resp.ErrorCode != 0 {
 			resp.TransactionStates = nil
+			listed = nil
 		}
+		wire.SetListedTxnPartitions(req, resp, max(s.partitions.Load(), 0), listed)
 		done(resp)
 	})
 }

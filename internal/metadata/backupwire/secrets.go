@@ -2,9 +2,11 @@ package backupwire
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 
+	"gregor/internal/base/tagged"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
@@ -13,8 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// credentialsPerRequest keeps the records of a request within what the controller writes at once.
-const credentialsPerRequest = 1000
+const (
+	// credentialsPerRequest keeps the records of a request within what the controller writes at once.
+	credentialsPerRequest = 1000
+	maxAdditionBytes      = 1 << 20
+)
 
 // ErrNotSuperUser means that the user may neither read nor add secrets.
 var ErrNotSuperUser = errors.New("the user is not in super.users")
@@ -44,19 +49,15 @@ func SecretsOf(image *metadata.Image) *Secrets {
 		s.Credentials = append(s.Credentials, Credential{c.Name, c.Mechanism, c.Salt, c.StoredKey, c.ServerKey, c.Iterations})
 	}
 	for name, value := range image.Config(metadata.BrokerConfig, "") {
-		if IsSecretSetting(name) {
+		if !config.IsMirrorSetting(name) && config.MayBeSecret(config.ScopeBroker, name) {
 			s.Settings[name] = value
 		}
 	}
 	return s
 }
 
-// IsSecretSetting reports whether a cluster-wide setting belongs in Secrets.
-func IsSecretSetting(name string) bool {
-	return !config.IsMirrorSetting(name) && config.MayBeSecret(config.ScopeBroker, name)
-}
-
-// ReadSecrets returns the secrets of the broker's cluster.
+// ReadSecrets returns the secrets of the broker's cluster. The user must be in super.users, even if
+// the cluster has no authorizer.
 func ReadSecrets(ctx context.Context, broker kmsg.Requestor) (*Secrets, error) {
 	a, err := ask(ctx, broker, Question{Kind: AskReadSecrets})
 	switch {
@@ -75,9 +76,18 @@ type Addition struct {
 	Execute bool `json:"execute"`
 }
 
+// AdditionIn returns the addition of a request. It returns false if there is no valid one.
+func AdditionIn(req *kmsg.AlterUserSCRAMCredentialsRequest) (a Addition, isValid bool) {
+	text, _ := tagged.Value(&req.UnknownTags, questionTag)
+	if len(text) > maxAdditionBytes || len(req.Deletions)+len(req.Upsertions) > 0 || json.Unmarshal(text, &a) != nil {
+		return Addition{}, false
+	}
+	return a, true
+}
+
 // AddSecrets adds the credentials and settings that the cluster lacks, and counts them. Without
 // execute it only counts. kept names those that the cluster has with another value, as "user NAME
-// (MECHANISM)" or "setting NAME".
+// (MECHANISM)" or "setting NAME". With an authorizer, the user must be in super.users.
 func AddSecrets(ctx context.Context, broker kmsg.Requestor, s *Secrets, execute bool) (added int, kept []string, _ error) {
 	var parts []Secrets
 	for credentials := range slices.Chunk(s.Credentials, credentialsPerRequest) {

@@ -2,9 +2,12 @@ package change
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/audit"
+	"gregor/internal/metadata/backupwire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -65,6 +68,9 @@ var scramMechanisms = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 
 // ScramUsers defines how to audit AlterUserScramCredentials.
 var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest) {
+	if addition, _ := backupwire.AdditionIn(req); addition.Execute {
+		askToAdd(r, &addition.Secrets)
+	}
 	for _, d := range req.Deletions {
 		r.ask(named("user", d.Name), func(res *resource) { res.setting(nameOf(d.Mechanism, scramMechanisms), "delete", nil) })
 	}
@@ -75,10 +81,27 @@ var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest
 		})
 	}
 }, func(r *Record, resp *kmsg.AlterUserSCRAMCredentialsResponse) {
+	if backupwire.IsAsked(&resp.UnknownTags) {
+		r.answerRest(0)
+	}
 	for _, result := range resp.Results {
+		if result.User == "" { // The secrets of a backup have one result.
+			r.refuseRest(result.ErrorCode)
+		}
 		r.answer(named("user", result.User), result.ErrorCode, nil)
 	}
 })
+
+// askToAdd records the secrets of a backup, which are set only where the cluster has none.
+func askToAdd(r *Record, s *backupwire.Secrets) {
+	const operation = "set-if-absent"
+	for _, c := range s.Credentials {
+		r.ask(named("user", c.User), func(res *resource) { res.setting(nameOf(c.Mechanism, scramMechanisms), operation, new(hidden)) })
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
+		r.ask(named("broker", ""), func(res *resource) { res.setting(name, operation, new(hidden)) })
+	}
+}
 
 // token identifies the delegation token within an audit record. It needs no name, because a request
 // concerns only one token. The audit log shows a token's id, but never its HMAC, which is the

@@ -3,6 +3,7 @@ package zk
 import (
 	"gregor/internal/controller/journal/zk/zkdata"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/backupwire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,6 +21,10 @@ type entityKeys map[string][]string
 func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, known entityKeys) {
 	switch req := req.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		// The secrets of a backup wait for a tool's earlier changes, but never replace them.
+		if addition, _ := backupwire.AdditionIn(req); addition.Execute && resp == nil {
+			k.addSecrets(&addition.Secrets)
+		}
 		resp, _ := resp.(*kmsg.AlterUserSCRAMCredentialsResponse)
 		k.addCredentials(req, resp)
 	case *kmsg.AlterConfigsRequest:
@@ -32,6 +37,17 @@ func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, known ent
 }
 
 func (k entityKeys) add(entity string, keys ...string) { k[entity] = append(k[entity], keys...) }
+
+func (k entityKeys) addSecrets(s *backupwire.Secrets) {
+	for _, c := range s.Credentials {
+		if c.User != "" {
+			k.add(zkdata.UserPath(c.User), zkdata.ScramNames[c.Mechanism])
+		}
+	}
+	for name := range s.Settings {
+		k.add(brokerConfigPath(""), name)
+	}
+}
 
 func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) {
 	refused := map[string]bool{}
