@@ -617,8 +617,8 @@ groups:
         for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: The restore of a topic from the remote store has begun and has not ended, so retention does not work on it."
-          description: "Run gregor tiered restore --execute again. It goes on where it has stopped."
+          summary: "{{ $labels.instance }}: The restore of a topic has begun and has not ended, so retention does not work on it."
+          description: "Run gregor backup restore or gregor tiered restore again, with --execute. It goes on where it has stopped."
           manual: docs/reference/problems.md#restore_unfinished
       - alert: LeaderWaitsForStore
         expr: gregor_problems{kind="leader_waits_for_store"} > 0

@@ -137,8 +137,8 @@ func checkRestoredBatches(batches []byte) error {
 	return nil
 }
 
-// readSecrets blocks until the audit log has the request. Without an authorizer everybody may replace
-// a secret, but no request reveals one. So super.users counts there too.
+// readSecrets blocks until the audit log has the request. Without an authorizer everybody may
+// replace a secret, but no request reveals one. So super.users counts there too.
 func (b *Broker) readSecrets(client caller) (a backupwire.Answer, err error) {
 	resource := audit.Resource{Type: "cluster", Name: acl.ClusterName, Result: audit.Success}
 	if slices.Contains(b.config.Load().SuperUsers(), client.Client.Principal) {

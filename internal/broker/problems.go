@@ -3,7 +3,8 @@ package broker
 import "gregor/internal/base/health"
 
 // ReportProblems reports recent failures to create a coordinator's internal topic, to prepare the
-// topics or share state of a group, and to obtain producer ids. It also reports unfinished restores.
+// topics or share state of a group, and to obtain producer ids. It also reports unfinished
+// restores.
 func (b *Broker) ReportProblems(report health.Report) {
 	b.reportRestores(report)
 	image := b.image()

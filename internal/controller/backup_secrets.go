@@ -55,7 +55,8 @@ func (m *machine) addCredentials(credentials []backupwire.Credential, answer *ba
 			return nil, refuse(kerr.DuplicateResource, "The secrets have two credentials for %.120s.", name)
 		case old == nil:
 			records = append(records, &metadata.UserScramCredentialRecord{
-				Name: c.User, Mechanism: c.Mechanism, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
+				Name: c.User, Mechanism: c.Mechanism, Salt: c.Salt, Iterations: c.Iterations,
+				StoredKey: c.StoredKey, ServerKey: c.ServerKey,
 			})
 		case !bytes.Equal(old.StoredKey, c.StoredKey): // The key depends on the salt and the iterations too.
 			answer.Kept = append(answer.Kept, name)

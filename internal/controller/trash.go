@@ -17,8 +17,8 @@ import (
 // topic there.
 func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRecord, *apiError) {
 	r := &metadata.RemoveTopicRecord{TopicID: topic.ID}
-	// A topic that is still being restored, from tiered storage or from a backup, does not go to the
-	// trash. Deleting it just cancels the restore.
+	// A topic that is still being restored, from tiered storage or from a backup, does not go to
+	// the trash. Deleting it just cancels the restore.
 	_, isRestoring := d.hard.image.Restoring(topic.Name)
 	isRestoring = isRestoring || d.hard.image.Mirrored(topic.Name).IsRestoring()
 	if d.trash.retentionMs == 0 || isRestoring || metadata.SkipsTrash(topic.Name) {

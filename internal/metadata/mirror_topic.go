@@ -21,8 +21,8 @@ import (
 //	from Open        this cluster's clients
 type Mirrored struct {
 	Mirror string
-	// Restore is set instead of Mirror if gregor backup restore has created the topic. It is a label
-	// by which the tool recognizes the topic in a later run.
+	// Restore is set instead of Mirror if gregor backup restore has created the topic. It is a
+	// label by which the tool recognizes the topic in a later run.
 	Restore string `json:",omitempty"`
 	State   MirrorState
 	// SourceID is the topic's id at the source. It is zero if the source has no topic ids.

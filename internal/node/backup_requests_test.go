@@ -40,7 +40,9 @@ func TestAHoldDelaysTheEndOfATransactionButNotAStop(t *testing.T) {
 		open = describe()
 		kit.Eventually(t, func() error { return backupwire.Hold(ctx, client, token) })
 		conn := kit.Dial(t, n.Addr(""))
-		req := &kmsg.EndTxnRequest{Version: 5, TransactionalID: "tx", ProducerID: open.ProducerID, ProducerEpoch: open.ProducerEpoch, Commit: true}
+		req := &kmsg.EndTxnRequest{
+			Version: 5, TransactionalID: "tx", ProducerID: open.ProducerID, ProducerEpoch: open.ProducerEpoch, Commit: true,
+		}
 		conn.Send(req)
 		if !conn.Silent(30*time.Millisecond) || describe().State != "Ongoing" || !kit.MustGet(backupwire.IsHeld(ctx, client, token)) {
 			t.Fatalf("the commit is not held back: %+v", describe())
@@ -61,7 +63,8 @@ func TestAHoldDelaysTheEndOfATransactionButNotAStop(t *testing.T) {
 	list := kmsg.NewPtrListTransactionsRequest()
 	wire.AskForListedTxnPartitions(list)
 	kit.Eventually(t, func() error {
-		if listed, _ := wire.ListedTxnPartitions(kit.MustGet(list.RequestWith(ctx, client.SeedBrokers()[0]))); !slices.Equal(listed, []bool{true, true}) {
+		listed, _ := wire.ListedTxnPartitions(kit.MustGet(list.RequestWith(ctx, client.SeedBrokers()[0])))
+		if !slices.Equal(listed, []bool{true, true}) {
 			return fmt.Errorf("the list of transactions covers %v, want both partitions", listed)
 		}
 		return nil

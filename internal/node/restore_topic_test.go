@@ -289,7 +289,9 @@ func TestRetentionAndCompactionWaitForTheEndOfARestore(t *testing.T) {
 		"remote.log.storage.url="+kit.FileURL(t.TempDir()), "remote.log.manager.task.interval.ms=20",
 		"rlmm.config.remote.log.metadata.topic.num.partitions=1", "rlmm.config.remote.log.metadata.topic.replication.factor=1")
 	client := kit.Client(t, n.Addr(""))
-	segments := func(topic string) int { return len(kit.MustGet(filepath.Glob(filepath.Join(dir, topic+"-0", "*.log")))) }
+	segments := func(topic string) int {
+		return len(kit.MustGet(filepath.Glob(filepath.Join(dir, topic+"-0", "*.log"))))
+	}
 	fill := func(topic string, settings map[string]string) *topicRestore {
 		settings["internal.segment.bytes"] = "100"
 		r := beginRestore(t, client, topic, 1, settings)
@@ -297,8 +299,7 @@ func TestRetentionAndCompactionWaitForTheEndOfARestore(t *testing.T) {
 		return r
 	}
 	isCompacted := func(topic string) bool {
-		first := kit.MustGet(filepath.Glob(filepath.Join(dir, topic+"-0", "*0.log")))
-		return segments(topic) < 4 || len(first) == 0 || segmentBytes(t, filepath.Join(dir, topic+"-0")) < 4*int64(len(savedBatch(0, 0, "a")))
+		return segmentBytes(t, filepath.Join(dir, topic+"-0")) < 4*int64(len(savedBatch(0, 0, "a")))
 	}
 	compacted := fill("compacted", map[string]string{"cleanup.policy": "compact"})
 	expiring := fill("expiring", map[string]string{})
@@ -311,8 +312,8 @@ func TestRetentionAndCompactionWaitForTheEndOfARestore(t *testing.T) {
 	if isCompacted(compacted.Topic) || segments(expiring.Topic) != 4 {
 		t.Error("a topic has lost records before the end of its restore")
 	}
-	forever := request.ConfigEdits{"tiered": {request.SetConfig("retention.ms", "-1")}}
-	kit.Must(t, request.AlterConfigs(kit.Context(t), client, request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, forever), request.Answer))
+	forever := request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, request.ConfigEdits{"tiered": {request.SetConfig("retention.ms", "-1")}})
+	kit.Must(t, request.AlterConfigs(kit.Context(t), client, forever, request.Answer))
 	tiered.append(4, 0, 6, savedBatch(4, 1, "open"), savedBatch(5, 0, "e"))
 	tiered.finish()
 	tiered.wantRecords(n.Addr(""), "0:a 1:b 2:c 3:d 5:e")

@@ -17,7 +17,8 @@ func OnMirrors(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	if !concernsMirror(req) || c.MayCluster(toAlter) {
 		return nil, nil
 	}
-	return controller.RefusalText(req, kerr.ClusterAuthorizationFailed, "Changing a mirror or restoring a backup needs Alter on the cluster."), nil
+	const text = "Changing a mirror needs Alter on the cluster, and so does restoring a backup."
+	return controller.RefusalText(req, kerr.ClusterAuthorizationFailed, text), nil
 }
 
 func concernsMirror(r kmsg.Request) bool {

@@ -3,7 +3,8 @@
 //
 // They are tagged fields of requests that change nothing without them. So Apache Kafka and older
 // releases take no harm, and each call returns [ErrUnsupported] there. The caller limits the wait,
-// and repeats a call whose error is transient (see [request.IsTransient]). Each call can be repeated.
+// and repeats a call whose error is transient (see [request.IsTransient]). Each call can be
+// repeated.
 //
 // A restored topic has the states of a mirrored one; see [metadata.Mirrored]. The tool:
 //  1. creates it with [NewTopic], or finds it in [Restores] by its label;

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// questionTag has a Question or an Answer as JSON. batchesTag has the batches of AskAppend, which
-	// are so neither encoded nor copied.
+	// questionTag has a Question or an Answer as JSON. batchesTag has the batches of AskAppend,
+	// which are so neither encoded nor copied.
 	questionTag      = 26620
 	batchesTag       = 26621
 	maxQuestionBytes = 4 << 10

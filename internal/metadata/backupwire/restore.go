@@ -58,8 +58,8 @@ func NewTopic(topic kmsg.CreateTopicsRequestTopic, label string, sourceEpoch int
 // TakeSchemasTopic begins a restore in the existing topic of the cluster's schema registry, which
 // cannot be deleted. The topic keeps its id and its settings, and its records are set aside. So the
 // caller must have seen that it has no schema. The controller refuses with TOPIC_ALREADY_EXISTS if
-// the brokers serve no registry from the topic, or have given out an id. It needs the permissions of
-// [Step].
+// the brokers serve no registry from the topic, or have given out an id. It needs the permissions
+// of [Step].
 func TakeSchemasTopic(ctx context.Context, broker kmsg.Requestor, topic request.Topic, label string, sourceEpoch int32) error {
 	change := metadata.MirrorChange{
 		Step: metadata.StepReverse, Restore: label, TopicID: metadata.TextUUID(topic.ID), SourceEpoch: sourceEpoch, Cuts: []int64{0},
@@ -78,8 +78,8 @@ func Restores(ctx context.Context, broker kmsg.Requestor) ([]Restore, error) {
 	return a.Restores, err
 }
 
-// ErrBehind means that a log lacks records that it has had, as after an unclean election. The caller
-// must go on from the end that Append has returned.
+// ErrBehind means that a log lacks records that it has had, as after an unclean election. The
+// caller must go on from the end that Append has returned.
 var ErrBehind = errors.New("the log ends below the offset that the restore has reached")
 
 // Append appends whole batches with their offsets to a partition of a following topic, and returns
@@ -89,13 +89,14 @@ var ErrBehind = errors.New("the log ends below the offset that the restore has r
 // cluster and Write on the topic. A wrong checksum is CORRUPT_MESSAGE, which is not transient here.
 //
 // Afterwards it raises the log start offset to start, unless the log ends before that. Without
-// batches, a log that ends before start moves its end there too. To ask only for the end, give 0 for
-// from and start: a log that has moved to start cannot take a batch that begins before it.
+// batches, a log that ends before start moves its end there too. To ask only for the end, give 0
+// for from and start: a log that has moved to start cannot take a batch that begins before it.
 func Append(
 	ctx context.Context, leader kmsg.Requestor, topic request.Topic, partition int32, label string, from int64, batches []byte, start int64,
 ) (end int64, _ error) {
 	a, err := ask(ctx, leader, Question{
-		Kind: AskAppend, TopicID: metadata.TextUUID(topic.ID), Partition: partition, Label: label, From: from, Start: start, Batches: batches,
+		Kind: AskAppend, TopicID: metadata.TextUUID(topic.ID), Partition: partition, Label: label,
+		From: from, Start: start, Batches: batches,
 	})
 	if a.IsBehind {
 		return a.End, ErrBehind

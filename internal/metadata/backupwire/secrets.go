@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// credentialsPerRequest keeps the records of a request within what the controller writes at once.
+	// credentialsPerRequest keeps the records of a request within what the controller writes at
+	// once.
 	credentialsPerRequest = 1000
 	maxAdditionBytes      = 1 << 20
 )

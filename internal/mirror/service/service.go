@@ -87,8 +87,8 @@ func (s *Service) Close() {
 func (s *Service) Publish(delta *metadata.Delta, image *metadata.Image) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// The controller leaves the producer ids of a source or a backup far behind. This broker's block
-	// is older.
+	// The controller leaves the producer ids of a source or a backup far behind. This broker's
+	// block is older.
 	if before := delta.Base().NextProducerID(); image.NextProducerID()-before >= metadata.ProducerIDMargin {
 		s.o.SkipProducerIDs(before + metadata.ProducerIDMargin)
 	}

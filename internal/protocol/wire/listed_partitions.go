@@ -62,8 +62,8 @@ func SetListedTxnPartitions(req *kmsg.ListTransactionsRequest, resp *kmsg.ListTr
 	setListed(&req.UnknownTags, &resp.UnknownTags, total, listed)
 }
 
-// ListedTxnPartitions is like [ListedPartitions], for __transaction_state. While that topic does not
-// exist, isListed is empty.
+// ListedTxnPartitions is like [ListedPartitions], for __transaction_state. While that topic does
+// not exist, isListed is empty.
 func ListedTxnPartitions(resp *kmsg.ListTransactionsResponse) (isListed []bool, isKnown bool) {
 	return listedIn(&resp.UnknownTags)
 }

@@ -40,8 +40,8 @@ var (
 	// ErrMirrored: the topic takes only the records of its mirror (POLICY_VIOLATION, which clients
 	// do not retry).
 	ErrMirrored = errors.New("is a read-only copy in mirror")
-	// ErrRestoring is the same for a topic that is being restored from a backup, and ErrOtherRestore
-	// for the batches of another restore, or of one that has stopped.
+	// ErrRestoring is the same for a topic that is being restored from a backup, and
+	// ErrOtherRestore for the batches of another restore, or of one that has stopped.
 	ErrRestoring    = errors.New(metadata.BeingRestored)
 	ErrOtherRestore = errors.New("takes no more records of this restore")
 	// ErrMovedToTier: a follower asks for records that only the remote tier has

@@ -124,6 +124,9 @@ func (p *Partition) abortThoseOfSource(l *log.Log, m *metadata.Mirrored, open []
 		if _, err := l.AppendMarker(abortMarker(t.State), leaderEpoch); err != nil {
 			return nil, err
 		}
+		if m.Restore != "" {
+			continue // Any backup of a running cluster has open transactions, so they get no warning.
+		}
 		p.manager.logger.Warn("aborting a transaction that was open at the source of a mirror; other partitions may have its commit",
 			"topic", p.topic, "partition", p.index, "producer_id", t.ProducerID, "first_offset", t.CurrentTxnStartOffset)
 	}

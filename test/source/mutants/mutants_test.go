@@ -22,7 +22,7 @@ type mutation struct {
 	test     string
 }
 
-var mutations = slices.Concat(balancing, backups, dumps, durability, streams, folders, mirrors, outages,
+var mutations = slices.Concat(balancing, backupRequests, backups, dumps, durability, streams, folders, mirrors, outages,
 	oldClients, ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash)
 
 func allMutants() (all []Mutant) {

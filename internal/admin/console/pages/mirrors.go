@@ -284,11 +284,11 @@ func noteReadOnlyCopy(ctx context.Context, r *Request, p *view.Page, topic strin
 }
 
 // write produces a record. The client drops the broker's message, but only a mirrored topic refuses
-// a record for a policy.
+// a record for a policy, or one that is being restored from a backup.
 func (r *Request) write(ctx context.Context, rec *kgo.Record) error {
 	err := r.Kafka.Produce(ctx, rec)
 	if errors.Is(err, kerr.PolicyViolation) {
-		return invalid("Topic %s is a read-only copy in a mirror. %s (%w)", rec.Topic, readOnlyAdvice, err)
+		return invalid("Topic %s is a read-only copy in a mirror, unless it is being restored. %s (%w)", rec.Topic, readOnlyAdvice, err)
 	}
 	return err
 }
