@@ -312,7 +312,8 @@ func TestRetentionAndCompactionWaitForTheEndOfARestore(t *testing.T) {
 	if isCompacted(compacted.Topic) || segments(expiring.Topic) != 4 {
 		t.Error("a topic has lost records before the end of its restore")
 	}
-	forever := request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, request.ConfigEdits{"tiered": {request.SetConfig("retention.ms", "-1")}})
+	edits := request.ConfigEdits{"tiered": {request.SetConfig("retention.ms", "-1")}}
+	forever := request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, edits)
 	kit.Must(t, request.AlterConfigs(kit.Context(t), client, forever, request.Answer))
 	tiered.append(4, 0, 6, savedBatch(4, 1, "open"), savedBatch(5, 0, "e"))
 	tiered.finish()
