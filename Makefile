@@ -31,7 +31,7 @@ WAITING := ./internal/controller/journal/... ./internal/node ./internal/storage/
 # `make race` tests every package except the following ones.
 # These only drive other processes, so the detector would see no code of a server. It would also keep e2e/memory from making its load.
 NORACE := test/(e2e/memory|failures/.*|interop|release/.*|protocol/(groups|datapath|admin))
-NORACE += test/features/(console|security|balance|tiered|trash|monitoring)
+NORACE += test/features/(apply|console|security|balance|tiered|trash|monitoring)
 # These have one goroutine, and would take up to ten times as long. test/sim/nodes runs too many nodes, on one processor.
 NORACE += test/(sim|sim/nodes|docs|docs/page|source/style) internal/(auth/keystore|admin/balance/plan|zookeeper/tree)
 NORACE += internal/registry/(avro|protobuf|jsonschema|jsontree|formats|subjects)

@@ -30,6 +30,7 @@ var Goals = []h.Goal{
 	{Text: "1,000 consumers: time to form a group", Case: "consumers", Figure: Together, Server: "gregor", Beside: "apache", Ratio: 0.5},
 	{Text: "1,000 consumers: time to replace one", Case: "consumers", Figure: OneLess, Server: "gregor", Beside: "apache", Ratio: 0.5},
 	{Text: "10,000 groups: memory", Case: "many-groups", Figure: h.RSS, Server: "gregor", Beside: "apache", Ratio: 0.25},
+	{Text: "gregor apply of 5,000 unchanged topics", Case: "apply", Figure: h.Millis, Server: "gregor", Ratio: 2000},
 	{Text: "login, ACLs and quotas, large batches: throughput", Case: "large-paired",
 		Figure: h.MBps, Server: "gregor-login", Beside: "gregor", Ratio: 0.97, Paired: true},
 	{Text: "login, ACLs and quotas, small requests: throughput", Case: "small-paired",

@@ -21,6 +21,7 @@ func Tools() []harness.Case {
 	return []harness.Case{
 		{Name: "list", Title: "kafka-topics --list of 100 topics, each project's own on its own server", NoTopic: true, Measure: list,
 			Main: harness.Millis, Show: []string{ScriptMs}},
+		applyCase(),
 	}
 }
 

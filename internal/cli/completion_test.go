@@ -18,7 +18,7 @@ func TestServerOptionsAreCompletedAfterADash(t *testing.T) {
 	}{
 		{"up", "--", []string{
 			"--help", "--version", "--data", "--port", "--brokers", "--secure", "--tiered", "--registry-port", "--log-level",
-			"--topic", "--override",
+			"--topic", "--file", "--override",
 		}},
 		{"up", "", nil},
 		{"server-start", "-", []string{

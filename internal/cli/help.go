@@ -15,7 +15,7 @@ var helpGroups = []struct{ title, commands string }{
 	{"Get started", "up consume produce topics consumer-groups profile doctor tutorial"},
 	{"Records and schemas", "dump load schemas get-offsets delete-records trash"},
 	{"Groups and transactions", "groups share-groups streams-groups streams-application-reset transactions"},
-	{"Settings and security", "configs client-metrics secure acls delegation-tokens"},
+	{"Settings and security", "configs export apply client-metrics secure acls delegation-tokens"},
 	{"Run servers", "server-start server-stop storage schema-registry-start schema-registry-stop"},
 	{"Operate a cluster", "balance decommission reassign-partitions leader-election log-dirs cluster metadata-quorum features " +
 		"broker-api-versions migrate mirror"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"gregor/internal/cli/acls"
+	"gregor/internal/cli/apply"
 	"gregor/internal/cli/balance"
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/configs"
@@ -96,6 +97,8 @@ func Commands() []tool.Command {
 		migrate.Command(),
 		tiered.Command(),
 		trash.Command(),
+		apply.ExportCommand(),
+		apply.Command(),
 		mirror.Command(),
 		profile.Command(),
 		schemas.Command(),

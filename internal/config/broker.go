@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/words"
 )
 
 // ErrUnknownKey is returned for unknown names where only known ones are allowed.
@@ -291,32 +293,11 @@ func (v *Values) doubts() []Warning {
 // Nearest returns a key of the scope within an edit distance of two from name, or "".
 func Nearest(scope Scope, name string) string {
 	for _, k := range Keys(scope) {
-		if d := len(k.Name) - len(name); d >= -2 && d <= 2 && distance(name, k.Name) <= 2 {
+		if d := len(k.Name) - len(name); d >= -2 && d <= 2 && words.Distance(name, k.Name) <= 2 {
 			return k.Name
 		}
 	}
 	return ""
-}
-
-// distance is the number of letters to insert, delete or replace to get from a to b.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
 
 // checkBroker checks combinations of keys, the quorum and the listeners.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/config/jvm"
 )
 
@@ -252,7 +253,7 @@ func (c *javaCheck) misplaced(o jvm.Option) error {
 func isMisspelled(name, known string) bool {
 	name, known = strings.ToLower(name), strings.ToLower(known)
 	allowed := min(len(known)/10, 2)
-	return max(len(name)-len(known), len(known)-len(name)) <= allowed && distance(name, known) <= allowed
+	return max(len(name)-len(known), len(known)-len(name)) <= allowed && words.Distance(name, known) <= allowed
 }
 
 func refuseJava(o jvm.Option, why string) error {

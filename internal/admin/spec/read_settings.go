@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"gregor/internal/base/words"
 	"gregor/internal/config"
@@ -32,30 +33,54 @@ func (p Part) resourceType() (kmsg.ConfigResourceType, kmsg.ConfigSource) {
 
 // describe calls each with the settings or the error of every resource, until it fails.
 func (r *reader) describe(ctx context.Context, part Part, names []string, each func(string, []request.Config, error) error) error {
-	kind, _ := part.resourceType()
-	for some := range slices.Chunk(names, describedAtOnce) {
-		resp, err := ask(ctx, r.to(anyBroker), request.NewDescribeConfigs(kind, some), func(a *kmsg.DescribeConfigsResponse) error {
-			if len(a.Resources) < len(some) {
-				return request.ErrIncomplete
-			}
-			for _, result := range a.Resources {
-				err := request.Answer(result.ErrorCode, result.ErrorMessage)
-				if request.IsTransient(err) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return err
+	ctx, cancel := context.WithCancel(ctx)
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer cancel()
+	type answer struct {
+		resp *kmsg.DescribeConfigsResponse
+		err  error
+	}
+	// The broker works on the next request while this process decodes a response.
+	var pending []chan answer
+	for chunks := slices.Collect(slices.Chunk(names, describedAtOnce)); len(chunks)+len(pending) > 0; {
+		if len(chunks) > 0 && len(pending) < 2 {
+			some, answered := chunks[0], make(chan answer, 1)
+			chunks, pending = chunks[1:], append(pending, answered)
+			requests.Go(func() {
+				resp, err := r.describeSome(ctx, part, some)
+				answered <- answer{resp, err}
+			})
+			continue
 		}
-		for _, result := range resp.Resources {
+		next := <-pending[0]
+		pending = pending[1:]
+		if next.err != nil {
+			return next.err
+		}
+		for _, result := range next.resp.Resources {
 			if err := each(result.ResourceName, result.Configs, request.ErrorOf(result.ErrorCode, result.ErrorMessage)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+func (r *reader) describeSome(ctx context.Context, part Part, names []string) (*kmsg.DescribeConfigsResponse, error) {
+	kind, _ := part.resourceType()
+	return ask(ctx, r.to(anyBroker), request.NewDescribeConfigs(kind, names), func(a *kmsg.DescribeConfigsResponse) error {
+		if len(a.Resources) < len(names) {
+			return request.ErrIncomplete
+		}
+		for _, result := range a.Resources {
+			err := request.Answer(result.ErrorCode, result.ErrorMessage)
+			if request.IsTransient(err) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // own returns the settings that a resource has itself, without its secrets.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
@@ -46,20 +45,25 @@ func (r *reader) readTopics(ctx context.Context) error {
 
 // inherited returns the values that a topic takes from the brokers. Equal results are one map.
 func inherited(described []request.Config, shared map[string]map[string]string) map[string]string {
-	described = slices.DeleteFunc(slices.Clone(described), func(c request.Config) bool {
-		return c.Source == kmsg.ConfigSourceDynamicTopicConfig || c.Value == nil || c.IsSensitive || isState(Topics, c.Name)
-	})
-	var all strings.Builder
-	for _, c := range described {
-		all.WriteString(c.Name + "=" + *c.Value + "\x00")
+	isInherited := func(c *request.Config) bool {
+		return c.Source != kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !c.IsSensitive
 	}
-	values := shared[all.String()]
+	key := make([]byte, 0, 2048)
+	for i := range described {
+		if c := &described[i]; isInherited(c) {
+			key = append(append(key, c.Name...), '=')
+			key = append(append(key, *c.Value...), 0)
+		}
+	}
+	values := shared[string(key)]
 	if values == nil {
 		values = map[string]string{}
 		for _, c := range described {
-			values[c.Name] = *c.Value
+			if isInherited(&c) && !isState(Topics, c.Name) {
+				values[c.Name] = *c.Value
+			}
 		}
-		shared[all.String()] = values
+		shared[string(key)] = values
 	}
 	return values
 }

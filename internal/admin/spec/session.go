@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client returns the requestor for a broker, or for any broker if the id is negative.
+// Client returns the requestor for a broker, or for any broker if the id is negative. It is used
+// concurrently.
 type Client = func(broker int32) kmsg.Requestor
 
 const (

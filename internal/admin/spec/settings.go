@@ -43,7 +43,7 @@ func CheckKey(part Part, key string) error {
 		return fmt.Errorf("%s is internal, or belongs to an operation such as a reassignment; remove it", key)
 	}
 	if k := config.Lookup(part.scope(), key); k != nil && k.Sensitive() {
-		return fmt.Errorf("%s is a secret, which does not belong into this file; set it with kafka-configs.sh", key)
+		return fmt.Errorf("%s is a secret, which does not belong into this file; set it with gregor configs", key)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"gregor/internal/base/logging"
+	"gregor/internal/cli/apply"
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/container/images"
 	"gregor/internal/cli/storage"
@@ -24,9 +25,16 @@ func runContainerBroker(ctx context.Context, c *container.Container, log logOpti
 	if err != nil {
 		return err
 	}
+	var file *apply.File
+	if path := os.Getenv(clusterFileVariable); path != "" {
+		if file, err = apply.ReadForStart(path, os.Getenv); err != nil {
+			return fmt.Errorf("%s: %w", clusterFileVariable, err)
+		}
+	}
 	b := &broker{command: containerCommand, log: log}
 	b.options = node.Options{InContainer: true, FitCoordinatorTopics: s.FitCoordinatorTopics}
 	b.started = func(ctx context.Context, n *node.Node, logs *logging.Logs) {
+		applyFile(ctx, n, file, logs.Part("container"))
 		createTopics(ctx, n, s.Topics, logs.Part("container"))
 		logReady(logs, images.Broker, int(n.NodeID()))
 	}

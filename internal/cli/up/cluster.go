@@ -47,6 +47,13 @@ func (s *start) runCluster(ctx context.Context, l *layout) int {
 		if err != nil {
 			return err
 		}
+		var ids []int32
+		for _, b := range l.Brokers() {
+			ids = append(ids, int32(b.ID))
+		}
+		if err := s.applyFile(ctx, l.Bootstrap(), ids, props, out.Line); err != nil {
+			return err
+		}
 		if err := s.createTopics(ctx, l.Bootstrap(), props, out.Line); err != nil {
 			return err
 		}

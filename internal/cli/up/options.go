@@ -24,7 +24,7 @@ func Command(serve func()) tool.Command {
 // options are the options of up.
 type options struct {
 	*tool.Flags
-	data, port, brokers, level, secure, tiered, registry, topic, override *tool.Flag
+	data, port, brokers, level, secure, tiered, registry, topic, file, override *tool.Flag
 }
 
 func newOptions() *options {
@@ -42,11 +42,12 @@ func newOptions() *options {
 			"1011, which is 8081 for 9092, or a free port if that one is busy.")
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
 	f.topic = f.String("topic", "NAME[:PARTITIONS]", "Create this topic unless it exists. May be repeated.").Repeatable()
+	f.file = f.String("file", "FILE", "Make the cluster match this file of gregor apply. It removes nothing.")
 	f.override = f.String("override", "KEY=VALUE", "A setting of the brokers, for this start only. May be repeated.").Repeatable()
 	f.Examples = []string{
 		"gregor up", "gregor up --data /tmp/k --port 19092",
 		"gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered",
-		"gregor up --topic orders:3 --override auto.create.topics.enable=false",
+		"gregor up --topic orders:3 --override auto.create.topics.enable=false", "gregor up --file cluster.yaml",
 	}
 	return f
 }
@@ -59,7 +60,7 @@ func (f *options) commandWith(changes ...string) string {
 		changed[pair[0]] = pair[1]
 	}
 	args := []string{"up"}
-	for _, flag := range []*tool.Flag{f.secure, f.tiered, f.brokers, f.port, f.registry, f.level, f.data} {
+	for _, flag := range []*tool.Flag{f.secure, f.tiered, f.brokers, f.port, f.registry, f.level, f.data, f.file} {
 		value, isChanged := changed[flag.Names[0]]
 		if !isChanged && !flag.Seen() {
 			continue

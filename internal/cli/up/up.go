@@ -15,6 +15,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/base/words"
+	"gregor/internal/cli/apply"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/server"
@@ -36,6 +37,7 @@ type start struct {
 	logLevel       slog.Level
 	registryChoice registryChoice
 	topics         []wantedTopic
+	described      *apply.File // nil without --file
 	overrides      map[string]string
 }
 
@@ -84,6 +86,11 @@ func (s *start) parse(args []string) (err error) {
 	}
 	if s.topics, err = parseTopics(s.topic.Values()); err != nil {
 		return err
+	}
+	if s.file.Seen() {
+		if s.described, err = apply.ReadForStart(s.file.Value(), s.io.Getenv); err != nil {
+			return err
+		}
 	}
 	if s.overrides, err = parseOverrides(s.override.Values()); err != nil {
 		return err
@@ -158,7 +165,11 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 		return s.fail(err)
 	}
 	say := func(line string) { fmt.Fprintln(io.Out, line) }
-	if err := s.createTopics(ctx, []string{n.Addr("")}, nil, say); err != nil {
+	err = s.applyFile(ctx, []string{n.Addr("")}, nil, nil, say)
+	if err == nil {
+		err = s.createTopics(ctx, []string{n.Addr("")}, nil, say)
+	}
+	if err != nil {
 		ended, end := context.WithCancel(ctx)
 		end()
 		server.ServeUntil(ended, n, io)

@@ -122,6 +122,18 @@ scaleDown:
   podLabels: {}
   podAnnotations: {}
 
+# After each install and upgrade, a Job runs gregor apply with this file. It removes nothing, and restarts no broker.
+clusterFile:
+  # The text of the file, as from --set-file clusterFile.content=cluster.yaml. Its passwords can be in secretName or extraEnvVarsSecret.
+  content: ""
+  # The port of the listener that the Job uses.
+  port: 9092
+  # A file in the Secret of secretName, with the client's settings for TLS and the login.
+  commandConfig: ""
+  # These win over podLabels and podAnnotations, as for scaleDown.
+  podLabels: {}
+  podAnnotations: {}
+
 storage:
   # An upgrade with a larger size prints the commands that grow the volumes.
   size: 10Gi

@@ -46,6 +46,7 @@ func TestInKubernetes(t *testing.T) {
 		{"BadUpgradeIsRolledBack", soak, kubernetes.Run, badUpgradeIsRolledBack},
 		{"ReleasedChartGrows", soak, kubernetes.Run, releasedChartGrows},
 		{"ScaleDownKeepsRecords", soak, kubernetes.Run, scaleDownKeepsRecords},
+		{"ClusterFileIsApplied", soak, kubernetes.Run, clusterFileIsApplied},
 		{"UninstallEndsWaitingPods", soak, kubernetes.Run, uninstallEndsWaitingPods},
 		{"FrozenNodeIsKilled", soak, kubernetes.Run, frozenNodeIsKilled},
 		{"PodsDeletedTogetherTakeTurns", soak, kubernetes.Run, podsDeletedTogetherTakeTurns},

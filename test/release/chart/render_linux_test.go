@@ -51,6 +51,9 @@ func TestValuesReachTheObjects(t *testing.T) {
 		{"--set metrics.podMonitor.enabled=true -n shop", "kind: PodMonitor.*port: web.*gregor/shop/gregor", "interval"},
 		{"--set sasl.existingSecret=s,externalAccess.enabled=true", "map=EXTERNAL:BROKER.*EXTERNAL:SASL_PLAINTEXT", ":PLAINTEXT"},
 		{`--set 'config.remote\.log\.storage\.url=s3://id:word@bucket'`, "kind: Secret", "kind: ConfigMap"},
+		{"--set-file clusterFile.content=../../features/apply/testdata/cluster.yaml --set secretName=s,clusterFile.commandConfig=admin",
+			`cluster.yaml: "# To.*post-install,post-upgrade.*gregor-cluster-file.*- --execute.*secrets/admin.*mountPath: /mnt/cluster-file`,
+			"--prune"},
 		{"--set replicas=5,scaleDown.from=4", "replicas: 5", "kind: Job"},
 		{"--set scaleDown.from=5,scaleDown.enabled=false", "replicas: 3", "kind: Job"},
 		{jobs + ",scaleDown.commandConfig=admin,scaleDown.port=9094,scaleDown.throttle=1000000000",
@@ -75,6 +78,7 @@ func TestBadValuesAreRefusedWithTheirName(t *testing.T) {
 		"sasl.client.users={a}":     "sasl.existingSecret",
 
 		"sasl.existingSecret=s,listeners.client.protocol=SSL": "no listener asks",
+		"sasl.existingSecret=s,clusterFile.content=a":         "clusterFile.commandConfig",
 
 		`config.node\.id=1`:                          "node.id differs",
 		`config.controller\.quorum\.voters=0@a:1`:    "the chart sets controller.quorum.voters",

@@ -1,0 +1,73 @@
+package spec
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func binding(permission, principal, operation, resource, name string) ACL {
+	return ACL{
+		Principal: principal, Host: "*", Operation: operation, Permission: permission, Resource: resource, Pattern: "LITERAL", Name: name,
+	}
+}
+
+func TestPruningKeepsWhatTheClusterNeeds(t *testing.T) {
+	scram := map[string]int32{"SCRAM-SHA-512": 4096}
+	has := &Reading{Cluster: Cluster{
+		Settings: settingsOf("min.insync.replicas=2 num.io.threads=9"),
+		Topics: []Topic{
+			{Name: "_schemas"}, {Name: "audit"}, {Name: "copy"}, {Name: "old"},
+			{Name: "stays", Settings: settingsOf("deletion.protection=true segment.ms=5")},
+		},
+		ACLs: []ACL{
+			binding("ALLOW", "User:a", "READ", "TOPIC", "copy"), binding("ALLOW", "User:a", "READ", "GROUP", "g"),
+			binding("ALLOW", "User:a", "READ", "TOPIC", "old"), binding("ALLOW", "User:me", "ALTER", "CLUSTER", "kafka-cluster"),
+			binding("ALLOW", "User:b", "CLUSTER_ACTION", "CLUSTER", "kafka-cluster"),
+		},
+		Users: []User{{Name: "a", Iterations: scram}, {Name: "broker", Iterations: scram}, {Name: "me", Iterations: scram}},
+	}}
+	wanted := &Cluster{Settings: map[string]string{}, Topics: []Topic{{Name: "stays"}}, ACLs: []ACL{}, Users: []User{}}
+	removed := []string{"setting num.io.threads", "topic stays: segment.ms", "topic old", "ACL allow User:a READ on topic old"}
+	for file, want := range map[string][]string{
+		"audit.log.topic=audit super.users=User:x;User:broker":        append(removed, "user a: SCRAM-SHA-512"),
+		"audit.log.topic=audit " + brokersLoginKey + "=SCRAM-SHA-512": removed,
+	} {
+		k := keeper{
+			has: has, caller: "me", ownTopics: map[string]bool{}, needed: map[string]bool{},
+			mirrored: map[string]bool{"copy": true}, hasMirror: true,
+		}
+		k.learnSettings([]layers{{kmsg.ConfigSourceStaticBrokerConfig: settingsOf(file)}})
+		var got []string
+		for _, c := range compare(has, wanted) {
+			if k.reason(c) == "" {
+				got = append(got, c.Place.String())
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with %s, pruning removes %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestDenialsComeFirstAndTheClustersACLsShareTheLastRequest(t *testing.T) {
+	wanted := []ACL{
+		binding("ALLOW", "User:a", "ALTER", "CLUSTER", "kafka-cluster"), binding("ALLOW", "User:*", "READ", "TOPIC", "t"),
+		binding("DENY", "User:b", "ALL", "CLUSTER", "kafka-cluster"), binding("DENY", "User:b", "READ", "TOPIC", "t"),
+	}
+	changes := compare(&Reading{}, &Cluster{ACLs: wanted})
+	var got [][]ACL
+	for _, st := range steps() {
+		for _, batch := range st.batches(changes) {
+			var request []ACL
+			for _, u := range batch {
+				request = append(request, *u[0].acl)
+			}
+			got = append(got, request)
+		}
+	}
+	if want := [][]ACL{{wanted[3]}, {wanted[1]}, {wanted[2], wanted[0]}}; !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got the requests %v, want %v", got, want)
+	}
+}
