@@ -1,5 +1,7 @@
 package chart
 
+import "gregor/test/kit"
+
 func clusterFileIsApplied(r release) {
 	file := func(partitions string) string {
 		return " --set-literal 'clusterFile.content=topics: [{name: t, replicas: 3, partitions: " + partitions + "}]'"
@@ -9,5 +11,5 @@ func clusterFileIsApplied(r release) {
 	r.keepsPods("gregor-0 gregor-1 gregor-2", func() { r.Sh(upgrade + file("3")) })
 	r.Sh(topics+" --describe --topic t", "PartitionCount: 3")
 	r.Sh("! " + upgrade + file("many"))
-	r.Sh("kubectl logs job/gregor-apply", "cluster.yaml line 1: partitions")
+	kit.AwaitText(r.t, r.Log, "cluster.yaml line 1: partitions")
 }
