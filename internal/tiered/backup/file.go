@@ -1,25 +1,19 @@
 package backup
 
 import (
-	"bytes"
-	"compress/gzip"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/packed"
 )
 
 const (
 	fileVersion = 1
-	// maxFileBytes limits an object, both before and after decompression. It allows about five
-	// million committed offsets.
-	maxFileBytes = 512 << 20
 	// maxPartitions limits the partition count of a saved topic. It equals the number of partitions
 	// that the controller can create in one request.
 	maxPartitions = 1_000_000
@@ -27,7 +21,7 @@ const (
 
 // ErrUnreadable is wrapped by the errors for backup objects that are damaged or have an unknown
 // format.
-var ErrUnreadable = errors.New("the backup cannot be read")
+var ErrUnreadable = packed.ErrUnreadable
 
 // ID is the id of a topic or a segment. JSON encodes it as a string.
 type ID = metadata.TextUUID
@@ -178,31 +172,16 @@ func (f *File) fingerprint() (string, error) {
 		timeless.Schemas = &SchemasCopy{Segment: f.Schemas.Segment}
 	}
 	text, err := json.Marshal(timeless)
-	return checksumOf(text), err
+	return packed.Checksum(text), err
 }
 
 // Encode serializes the backup file as gzipped JSON. The gzip checksum lets readers detect damage.
-func (f *File) Encode() ([]byte, error) { return pack(f) }
-
-func pack(value any) ([]byte, error) {
-	var packed bytes.Buffer
-	packer := gzip.NewWriter(&packed)
-	text, err := json.Marshal(value)
-	if err != nil {
-		return nil, err
-	}
-	if len(text) > maxFileBytes {
-		return nil, fmt.Errorf("the backup has %d bytes, and a restore reads at most %d", len(text), maxFileBytes)
-	}
-	_, err = packer.Write(text)
-	err = errors.Join(err, packer.Close())
-	return packed.Bytes(), err
-}
+func (f *File) Encode() ([]byte, error) { return packed.Encode(f) }
 
 // Decode parses a backup file that [File.Encode] has serialized.
 func Decode(content []byte) (*File, error) {
 	var f File
-	err := unpack(content, &f)
+	err := packed.Decode(content, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -215,22 +194,4 @@ func Decode(content []byte) (*File, error) {
 		}
 	}
 	return &f, nil
-}
-
-func unpack(content []byte, into any) error {
-	var text []byte
-	unpacker, err := gzip.NewReader(bytes.NewReader(content))
-	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(unpacker, maxFileBytes+1))
-	}
-	if len(text) > maxFileBytes {
-		return fmt.Errorf("%w: it has more than %d bytes", ErrUnreadable, maxFileBytes)
-	}
-	if err == nil {
-		err = json.Unmarshal(text, into)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %v", ErrUnreadable, err)
-	}
-	return nil
 }

@@ -3,8 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,11 +13,11 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/owner"
+	"gregor/internal/tiered/packed"
 )
 
 const (
 	generationsFolder = owner.Folder + "generations/"
-	keyTimeFormat     = "20060102T150405.000Z"
 
 	// The object key of each [Generation] ends with a label. A record of data loss has lossLabel. A
 	// backup that refers to a stored copy of the registry's schemas has the id of that copy. Any
@@ -53,11 +51,6 @@ type Generation struct {
 	label    string
 }
 
-func checksumOf(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:16])
-}
-
 func labelOf(f *File) string {
 	if f.Schemas == nil {
 		return plainLabel
@@ -71,7 +64,7 @@ func (g Generation) isLoss() bool { return g.label == lossLabel }
 func (g Generation) Key(prefix string) string {
 	return fmt.Sprintf("%s%s%s/%s%d/%012d_%s_%s_%s%s",
 		prefix, generationsFolder, g.Cluster, namePrefix, g.Broker, g.Number,
-		g.At.UTC().Format(keyTimeFormat), g.checksum, g.label, nameSuffix)
+		g.At.UTC().Format(packed.KeyTime), g.checksum, g.label, nameSuffix)
 }
 
 func parseGeneration(prefix, key string) (g Generation, ok bool) {
@@ -85,7 +78,7 @@ func parseGeneration(prefix, key string) (g Generation, ok bool) {
 	g = Generation{Broker: int32(broker), checksum: parts[2], label: parts[3]}
 	g.Cluster, _ = ident.ParseUUID(path[0])
 	g.Number, _ = strconv.ParseInt(parts[0], 10, 64)
-	g.At, _ = time.Parse(keyTimeFormat, parts[1])
+	g.At, _ = time.Parse(packed.KeyTime, parts[1])
 	return g, g.Key(prefix) == key
 }
 
@@ -146,16 +139,5 @@ func (s series) lastNumber() int64 {
 
 // Read downloads this version of the backup file. It returns ErrUnreadable if the file is damaged.
 func (g Generation) Read(ctx context.Context, store objstore.Store, prefix string) (*File, error) {
-	return readChecked(ctx, store, prefix, g, Decode)
-}
-
-func readChecked[T any](
-	ctx context.Context, store objstore.Store, prefix string, g Generation, decode func([]byte) (*T, error),
-) (*T, error) {
-	return read(ctx, store, g.Key(prefix), func(content []byte) (*T, error) {
-		if checksumOf(content) != g.checksum {
-			return nil, fmt.Errorf("%w: it does not have the checksum that its key states", ErrUnreadable)
-		}
-		return decode(content)
-	})
+	return packed.ReadChecked(ctx, store, g.Key(prefix), g.checksum, Decode)
 }

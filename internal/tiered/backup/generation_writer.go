@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/tiered/packed"
 )
 
 // thinAfter is how many backup generations a broker writes before it prunes its old generations
@@ -72,7 +73,7 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 		return err
 	}
 	own := all[w.o.Broker]
-	last, err := read(ctx, w.store, key, Decode)
+	last, err := packed.Read(ctx, w.store, key, Decode)
 	if err != nil && !isMissingOrDamaged(err) {
 		return err
 	}
@@ -135,7 +136,7 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 		if object.Key == w.key {
 			continue
 		}
-		f, err := read(ctx, w.store, object.Key, Decode)
+		f, err := packed.Read(ctx, w.store, object.Key, Decode)
 		if err == nil {
 			files = append(files, f)
 		} else if !isMissingOrDamaged(err) && !errors.Is(err, objstore.ErrRefused) {
@@ -200,12 +201,12 @@ func (w *Writer) putGeneration(ctx context.Context, f *File) error {
 }
 
 func (w *Writer) putChecked(ctx context.Context, g Generation, value any) error {
-	content, err := pack(value)
+	content, err := packed.Encode(value)
 	if err != nil {
 		return err
 	}
 	g.Cluster = w.o.Cluster().MetadataTopic
-	g.checksum = checksumOf(content)
+	g.checksum = packed.Checksum(content)
 	return w.put(ctx, g.Key(w.o.Bucket.Prefix()), content)
 }
 

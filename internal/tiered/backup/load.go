@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -15,14 +14,12 @@ import (
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/owner"
+	"gregor/internal/tiered/packed"
 )
 
 const (
 	namePrefix = "broker-"
-	nameSuffix = ".json.gz"
-	// readTries is how many times an object is read before it counts as damaged. A single read may
-	// return wrong bytes for an intact object.
-	readTries = 3
+	nameSuffix = packed.Suffix
 )
 
 func fileName(broker int32) string { return fmt.Sprintf("%s%d%s", namePrefix, broker, nameSuffix) }
@@ -97,7 +94,7 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 // to c. It also adds the broker's newest readable generation, unless c has a file that is as new.
 func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
 	for _, g := range c.series[broker].losses {
-		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)
+		loss, err := packed.ReadChecked(ctx, store, g.Key(prefix), g.checksum, decodeLoss)
 		switch {
 		case err == nil:
 			c.Losses = append(c.Losses, loss)
@@ -166,7 +163,7 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 	if !strings.HasPrefix(name, namePrefix) || !strings.HasSuffix(name, nameSuffix) {
 		return nil
 	}
-	f, err := read(ctx, store, key, Decode)
+	f, err := packed.Read(ctx, store, key, Decode)
 	switch {
 	case err == nil:
 		c.Files = append(c.Files, f)
@@ -176,42 +173,6 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 		return err
 	}
 	return nil
-}
-
-// read downloads and decodes one object, with retries. Each object is retried on its own, because
-// an unreliable store might never deliver all objects of a backup without an error.
-func read[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
-	var f *T
-	damaged := 0
-	err := inventory.Retry(ctx, func() (err error) {
-		for ; damaged < readTries; damaged++ {
-			f, err = readOnce(ctx, store, key, decode)
-			if !errors.Is(err, ErrUnreadable) {
-				return err
-			}
-		}
-		return inventory.Final(err)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("reading %s in %s: %w", key, store, err)
-	}
-	return f, nil
-}
-
-func readOnce[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
-	body, err := store.Get(ctx, key, 0, -1)
-	if errors.Is(err, objstore.ErrArchived) {
-		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	content, err := io.ReadAll(io.LimitReader(body, maxFileBytes))
-	if err != nil {
-		return nil, err
-	}
-	return decode(content)
 }
 
 // Read loads the metadata backups under a prefix of the remote store, with retries. It returns them

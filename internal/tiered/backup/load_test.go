@@ -10,6 +10,7 @@ import (
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner"
+	"gregor/internal/tiered/packed"
 )
 
 // storeWithFaultyReads returns a store with one file for each broker. Its reads cycle through the
@@ -60,7 +61,7 @@ func TestTriesForOneObjectDoNotMultiply(t *testing.T) {
 		"throttled": {storetest.Fault{Err: storetest.ErrThrottled}, 8, storetest.ErrThrottled},
 		"refused":   {storetest.Fault{Err: objstore.ErrRefused}, 1, objstore.ErrRefused},
 		"missing":   {storetest.Fault{Err: objstore.ErrNotFound}, 1, nil},
-		"damaged":   {storetest.Fault{Corrupt: true}, readTries, nil},
+		"damaged":   {storetest.Fault{Corrupt: true}, packed.ReadTries, nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store := storeWithFaultyReads(t, 1, c.fault)

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/packed"
 )
 
 // Loss records that a new leader lacks data that an earlier backup contains. Possible causes are a
@@ -41,7 +42,7 @@ type LostLog struct {
 
 func decodeLoss(content []byte) (*Loss, error) {
 	var l Loss
-	return &l, unpack(content, &l)
+	return &l, packed.Decode(content, &l)
 }
 
 // HasRecordsOf reports whether the loss includes records of a topic, or may include them.

@@ -18,8 +18,8 @@ var backups = []mutation{{
 	test: "TestANewLeaderRecordsWhatItLacks",
 }, {
 	name: "a generation is not compared with its checksum",
-	file: "tiered/backup/generation.go",
-	old:  "checksumOf(content) != g.checksum",
+	file: "tiered/packed/packed.go",
+	old:  "Checksum(content) != checksum",
 	new:  "false",
 	pkg:  "internal/tiered/backup",
 	test: "TestADamagedGenerationIsNamed",
