@@ -3,6 +3,7 @@ package cli
 import (
 	"gregor/internal/cli/acls"
 	"gregor/internal/cli/apply"
+	"gregor/internal/cli/backup"
 	"gregor/internal/cli/balance"
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/configs"
@@ -100,6 +101,7 @@ func Commands() []tool.Command {
 		apply.ExportCommand(),
 		apply.Command(),
 		mirror.Command(),
+		backup.Command(),
 		profile.Command(),
 		schemas.Command(),
 		cub.Command("cub"),

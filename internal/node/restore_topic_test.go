@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/config"
 	"gregor/internal/metadata/backupwire"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/ident"
@@ -37,7 +39,9 @@ type topicRestore struct {
 const restoreLabel = "generation 1"
 
 func createRestored(t *testing.T, client *kgo.Client, name string, replicas int16, settings map[string]string) error {
-	topic := backupwire.NewTopic(request.NewTopic(name, 1, replicas, settings), restoreLabel, 7)
+	all := map[string]string{config.MirrorKey: backupwire.NewTopicSetting(restoreLabel, 7)}
+	maps.Copy(all, settings)
+	topic := request.NewTopic(name, 1, replicas, all)
 	_, err := request.CreateTopic(kit.Context(t), client, request.NewCreateTopic(topic, kit.Patience), request.Answer)
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/base/when"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
+	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
 )
 
@@ -71,8 +72,8 @@ func (c dumpCommand) save(ctx context.Context, streams tool.IO, d *client.Destin
 		return dump.Saved{}, notWritten(c.file.Value(), err)
 	}
 	defer file.Abort()
-	status := newProgress(streams.Err)
-	defer status.end()
+	status := screen.NewProgress(streams.Err)
+	defer status.End()
 	topic, hangUp, err := c.connect(ctx, streams, d, status)
 	if err != nil {
 		return dump.Saved{}, err

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/admin/records/dump"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
+	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
 )
 
@@ -87,8 +88,8 @@ func (c loadCommand) load(ctx context.Context, streams tool.IO, d *client.Destin
 		return dump.Loaded{}, fmt.Errorf("%s cannot be read: %w", c.file.Value(), tool.Cause(err))
 	}
 	defer func() { _ = content.Close() }()
-	status := newProgress(streams.Err)
-	defer status.end()
+	status := screen.NewProgress(streams.Err)
+	defer status.End()
 	file, err := dump.Verify(ctx, content, sizeBytes, status)
 	if err != nil {
 		return dump.Loaded{}, fmt.Errorf("%s: %w", c.file.Value(), err)

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/records/dump"
 	"gregor/internal/admin/records/scan"
 	"gregor/internal/cli/client"
+	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
 )
 
@@ -45,7 +46,7 @@ func (o options) resolve() (*client.Destination, error) {
 }
 
 // connect returns the topic of the command line, and a function that closes the connections.
-func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destination, p *progress) (dump.Topic, func(), error) {
+func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destination, p *screen.Progress) (dump.Topic, func(), error) {
 	patience, err := client.Duration(d.Props, "default.api.timeout.ms", defaultPatience)
 	t := dump.Topic{Name: o.flags.Rest[0], NoSchemas: o.noSchemas.Seen(), Patience: patience, Reporter: p}
 	if err == nil && !t.NoSchemas {

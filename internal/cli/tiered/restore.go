@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/when"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/restore"
 )
@@ -78,7 +79,6 @@ func buildRestore(f *tool.Flags) tool.Action {
 func (f restoreFlags) options() (restore.Options, error) {
 	o := restore.Options{
 		LocalTopics: f.localTopics.Seen(),
-		Settings:    map[string]string{},
 		WithGaps:    f.withGaps.Seen(),
 		AfterGaps:   f.afterGaps.Seen(),
 		NoOffsets:   f.noOffsets.Seen(),
@@ -103,21 +103,37 @@ func (f restoreFlags) options() (restore.Options, error) {
 	if err != nil {
 		return o, err
 	}
-	if f.replicas.Seen() && (f.replicas.Int() < 1 || f.replicas.Int() > math.MaxInt16) {
-		return o, tool.Usagef("Option replication-factor is %d, but must be from 1 to the number of brokers", f.replicas.Int())
+	o.Replicas, o.Settings, err = Overrides(f.replicas, f.set)
+	if err == nil {
+		err = checkStaysTiered(o)
 	}
-	o.Replicas = int16(f.replicas.Int())
-	for _, pair := range f.set.Values() {
+	return o, err
+}
+
+func checkStaysTiered(o restore.Options) error {
+	if _, isSet := o.Settings[config.TieredKey]; isSet {
+		return tool.Usagef("Option set cannot change %s", config.TieredKey)
+	}
+	return nil
+}
+
+// Overrides reads the options --replication-factor and --set of a restore.
+func Overrides(replicas, set *tool.Flag) (factor int16, settings map[string]string, _ error) {
+	if replicas.Seen() && (replicas.Int() < 1 || replicas.Int() > math.MaxInt16) {
+		return 0, nil, tool.Usagef("Option replication-factor is %d, but must be from 1 to the number of brokers", replicas.Int())
+	}
+	settings = map[string]string{}
+	for _, pair := range set.Values() {
 		key, value, isPair := strings.Cut(pair, "=")
 		if !isPair || key == "" {
-			return o, tool.Usagef("Option set is %q, but must be key=value", pair)
+			return 0, nil, tool.Usagef("Option set is %q, but must be key=value", pair)
 		}
-		if key == metadata.RestoreKey || key == "remote.storage.enable" {
-			return o, tool.Usagef("Option set cannot change %s", key)
+		if key == metadata.RestoreKey || key == config.MirrorKey {
+			return 0, nil, tool.Usagef("Option set cannot change %s", key)
 		}
-		o.Settings[key] = value
+		settings[key] = value
 	}
-	return o, nil
+	return int16(replicas.Int()), settings, nil
 }
 
 func (s *session) restore(ctx context.Context, o restore.Options, execute bool) error {

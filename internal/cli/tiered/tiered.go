@@ -64,12 +64,26 @@ func newReadingOptions(f *tool.Flags) *options {
 	return o
 }
 
+// ErrInterrupted ends a command that can be continued.
+//
+//nolint:staticcheck // a sentence for the user
+var ErrInterrupted = &tool.ExitError{
+	Code: tool.Interrupted, Err: errors.New("Interrupted. The same command goes on where this one has stopped."),
+}
+
 // session holds the connection and the output of one invocation of a subcommand.
 type session struct {
 	cluster admin.Client
 	bucket  *layout.Bucket
 	text    io.Writer
 	json    io.Writer // nil without --output json
+}
+
+func newSession(streams tool.IO) *session {
+	if streams.JSONOnly {
+		return &session{text: streams.Err, json: streams.Out}
+	}
+	return &session{text: streams.Out}
 }
 
 // run connects to the cluster and to the store, and calls do.
@@ -80,11 +94,7 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option",
 			tool.HideSecret(o.flags.Rest[0]))
 	}
-	s := &session{text: streams.Out}
-	if streams.JSONOnly {
-		s.text = streams.Err
-		s.json = streams.Out
-	}
+	s := newSession(streams)
 	kafka, hangUp, err := o.connection.DialForLong(ctx, streams)
 	if err != nil {
 		return err
@@ -99,8 +109,7 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	s.bucket = layout.New(storage.Store, storage.Layout)
 	err = do(s)
 	if err != nil && ctx.Err() != nil {
-		//nolint:staticcheck // a sentence for the user
-		return &tool.ExitError{Code: tool.Interrupted, Err: errors.New("Interrupted. The same command goes on where this one has stopped.")}
+		return ErrInterrupted
 	}
 	if errors.Is(err, layout.ErrNoKey) {
 		return fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)

@@ -7,7 +7,7 @@
 // repeated.
 //
 // A restored topic has the states of a mirrored one; see [metadata.Mirrored]. The tool:
-//  1. creates it with [NewTopic], or finds it in [Restores] by its label;
+//  1. creates it with [NewTopicSetting], or finds it in [Restores] by its label;
 //  2. fills each partition with [Append];
 //  3. takes the [Step] to Stopped, which aborts the open transactions, and waits for [Obeyed];
 //  4. commits the offsets of the groups;

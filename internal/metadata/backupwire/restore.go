@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -45,14 +44,11 @@ type Restore struct {
 	Ready []int32 `json:",omitempty"`
 }
 
-// NewTopic returns the entry of CreateTopics that begins a restore. sourceEpoch is the highest
-// leader epoch that the saved topic had. Creating it needs Alter on the cluster. A cluster that
-// cannot restore refuses the entry.
-func NewTopic(topic kmsg.CreateTopicsRequestTopic, label string, sourceEpoch int32) kmsg.CreateTopicsRequestTopic {
-	change := metadata.MirrorChange{Step: metadata.StepCreate, Restore: label, SourceEpoch: sourceEpoch}
-	setting := kmsg.CreateTopicsRequestTopicConfig{Name: config.MirrorKey, Value: new(change.String())}
-	topic.Configs = append(slices.Clip(topic.Configs), setting)
-	return topic
+// NewTopicSetting returns the value of gregor.mirror with which CreateTopics begins a restore.
+// sourceEpoch is the highest leader epoch that the saved topic had. Creating the topic needs Alter
+// on the cluster. A cluster that cannot restore refuses the setting.
+func NewTopicSetting(label string, sourceEpoch int32) string {
+	return metadata.MirrorChange{Step: metadata.StepCreate, Restore: label, SourceEpoch: sourceEpoch}.String()
 }
 
 // TakeSchemasTopic begins a restore in the existing topic of the cluster's schema registry, which

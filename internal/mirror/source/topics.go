@@ -51,14 +51,19 @@ func (c *Cluster) DescribeAll(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
+	return all.Widen(func(broker int32) (*View, error) { return c.describeAt(ctx, broker, nil) })
+}
+
+// Widen adds the view of each broker to v, and returns v.
+func (v *View) Widen(describe func(broker int32) (*View, error)) (*View, error) {
 	// The answers may add brokers to the list.
-	for asked := 0; asked < len(all.Brokers); {
-		brokers := all.Brokers[asked:]
+	for asked := 0; asked < len(v.Brokers); {
+		brokers := v.Brokers[asked:]
 		views := make([]*View, len(brokers))
 		errs := make([]error, len(brokers))
 		var asking sync.WaitGroup
 		for i, id := range brokers {
-			asking.Go(func() { views[i], errs[i] = c.describeAt(ctx, id, nil) })
+			asking.Go(func() { views[i], errs[i] = describe(id) })
 		}
 		asking.Wait()
 		asked += len(brokers)
@@ -66,13 +71,13 @@ func (c *Cluster) DescribeAll(ctx context.Context) (*View, error) {
 			if errs[i] != nil {
 				return nil, fmt.Errorf("broker %d of the source: %w", brokers[i], errs[i])
 			}
-			if err := all.add(view); err != nil {
+			if err := v.add(view); err != nil {
 				return nil, err
 			}
 		}
 	}
-	slices.Sort(all.Brokers)
-	return all, nil
+	slices.Sort(v.Brokers)
+	return v, nil
 }
 
 // add adds the brokers, topics, partitions and leaders that only the other view has.
@@ -121,13 +126,18 @@ func (c *Cluster) describeAt(ctx context.Context, broker int32, names []string) 
 	if err := c.learn(resp); err != nil {
 		return nil, err
 	}
+	return ViewOf(resp), nil
+}
+
+// ViewOf converts a response of any cluster.
+func ViewOf(resp *kmsg.MetadataResponse) *View {
 	v := &View{ClusterID: clusterIDOf(resp), Brokers: brokersOf(resp), Topics: map[string]*Topic{}}
 	for i := range resp.Topics {
 		if name := resp.Topics[i].Topic; name != nil && metadata.ValidateTopicName(*name) == nil {
 			v.Topics[*name] = topicOf(&resp.Topics[i])
 		}
 	}
-	return v, nil
+	return v
 }
 
 // brokersOf returns the sorted ids of the brokers in a response.

@@ -25,22 +25,28 @@ const (
 	brokerTimeout  = 15 * time.Second
 )
 
-// to returns the requestor for a broker, with a timeout for each request.
-func (c Client) to(broker int32) kmsg.Requestor {
+// To returns the requestor for a broker, with a timeout for each request.
+func (c Client) To(broker int32) kmsg.Requestor {
 	return request.WithTimeout(c(broker), requestTimeout)
 }
 
 // answer converts a response's error code and message to an error, like [request.Answer]. The last
 // argument names the required permission, for the message of an authorization error.
 func answer(code int16, message *string, needs string) error {
-	return explainDenial(request.Answer(code, message), needs)
+	return ExplainDenial(request.Answer(code, message), needs)
 }
 
-// explainDenial gives an authorization error a message that names the required permission. It
+// ExplainDenial gives an authorization error a message that names the required permission. It
 // returns other errors unchanged.
-func explainDenial(err error, needs string) error {
+func ExplainDenial(err error, needs string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok && request.IsDenial(code) {
 		return request.ErrorOf(code.Code, new("the user needs "+needs))
 	}
 	return err
+}
+
+// IsRefusal reports whether an error is a final answer of the cluster.
+func IsRefusal(err error) bool {
+	code, isAnswer := errors.AsType[*kerr.Error](err)
+	return isAnswer && !code.Retriable
 }

@@ -46,7 +46,7 @@ type Topic struct {
 // may not describe one of the topics, so that a hidden topic is never mistaken for a missing topic.
 // It does not retry.
 func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error) {
-	resp, err := request.Metadata(ctx, c.to(AnyBroker), slices.Compact(slices.Sorted(slices.Values(topics)))...)
+	resp, err := request.Metadata(ctx, c.To(AnyBroker), slices.Compact(slices.Sorted(slices.Values(topics)))...)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error
 
 // DescribeAll is like Describe, but returns all topics that the user may describe.
 func (c Client) DescribeAll(ctx context.Context) (*Cluster, error) {
-	resp, err := request.AllMetadata(ctx, c.to(AnyBroker))
+	resp, err := request.AllMetadata(ctx, c.To(AnyBroker))
 	if err != nil {
 		return nil, err
 	}
@@ -95,13 +95,14 @@ func (c *Cluster) Has(p tiered.Partition) bool {
 	return topic != nil && topic.ID == p.TopicID
 }
 
-func (c *Cluster) leaderOf(p tiered.Partition) (int32, error) {
+// LeaderOf returns the leader of a partition, or -1 and a transient error.
+func (c *Cluster) LeaderOf(p tiered.Partition) (int32, error) {
 	if !c.Has(p) || int(p.Index) >= len(c.Topics[p.Topic].Leaders) {
-		return 0, request.Transient(fmt.Errorf("the cluster does not have %s", p))
+		return -1, request.Transient(fmt.Errorf("the cluster does not have %s", p))
 	}
 	leader := c.Topics[p.Topic].Leaders[p.Index]
 	if leader < 0 {
-		return 0, request.Transient(fmt.Errorf("%s has no leader", p))
+		return -1, request.Transient(fmt.Errorf("%s has no leader", p))
 	}
 	return leader, nil
 }
@@ -131,15 +132,20 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 	return who, partitions, err
 }
 
+// LeaderOf asks for the leader of a partition. It returns -1 with an error, and does not retry.
+func (c Client) LeaderOf(ctx context.Context, p tiered.Partition) (int32, error) {
+	cluster, err := c.Describe(ctx, p.Topic)
+	if err != nil {
+		return -1, err
+	}
+	return cluster.LeaderOf(p)
+}
+
 // atLeader calls attempt with the current leader of a partition, and retries after transient
 // errors.
 func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(leader int32) error) error {
 	return request.Retry(ctx, RetryTimeout, func() error {
-		cluster, err := c.Describe(ctx, p.Topic)
-		if err != nil {
-			return err
-		}
-		leader, err := cluster.leaderOf(p)
+		leader, err := c.LeaderOf(ctx, p)
 		if err != nil {
 			return err
 		}
@@ -182,7 +188,7 @@ func (c Client) addOffsets(ctx context.Context, offsets map[tiered.Partition]int
 	var failure error
 	led := map[int32][]tiered.Partition{}
 	for _, p := range lacking {
-		leader, err := cluster.leaderOf(p)
+		leader, err := cluster.LeaderOf(p)
 		if err != nil {
 			failure = err
 			continue
@@ -205,7 +211,7 @@ func (c Client) listOffsets(
 	for _, p := range partitions {
 		names = append(names, ident.TopicPartition{Topic: p.Topic, Partition: p.Index})
 	}
-	listed, err := request.ListOffsets(ctx, c.to(leader), request.NewListOffsets(timestamp, names...))
+	listed, err := request.ListOffsets(ctx, c.To(leader), request.NewListOffsets(timestamp, names...))
 	if err != nil {
 		return err
 	}
@@ -215,7 +221,7 @@ func (c Client) listOffsets(
 		if err == nil {
 			offsets[p] = offset
 		} else if failure == nil {
-			err = explainDenial(err, "Describe on topic "+p.Topic)
+			err = ExplainDenial(err, "Describe on topic "+p.Topic)
 			failure = fmt.Errorf("broker %d does not tell the offsets of %s: %w", leader, p, err)
 		}
 	}

@@ -72,7 +72,7 @@ func (c Client) findCoordinator(ctx context.Context, group string) (int32, error
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKey = group
 	req.CoordinatorKeys = []string{group}
-	resp, err := req.RequestWith(ctx, c.to(AnyBroker))
+	resp, err := req.RequestWith(ctx, c.To(AnyBroker))
 	if err != nil {
 		return 0, err
 	}
@@ -103,7 +103,7 @@ func (c Client) commit(ctx context.Context, coordinator int32, mirror, group str
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
-	resp, err := req.RequestWith(ctx, c.to(coordinator))
+	resp, err := req.RequestWith(ctx, c.To(coordinator))
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 			Partition: o.Partition.Index, StartOffset: o.Offset,
 		})
 	}
-	resp, err := req.RequestWith(ctx, c.to(coordinator))
+	resp, err := req.RequestWith(ctx, c.To(coordinator))
 	if err != nil {
 		return err
 	}
@@ -148,9 +148,9 @@ func (c Client) GroupSettings(ctx context.Context, group string) (settings map[s
 	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeGroupConfig, []string{group})
 	isInherited := func(s request.Config) bool { return s.Source != kmsg.ConfigSourceGroupConfig }
 	err = request.Retry(ctx, RetryTimeout, func() error {
-		configs, err := request.DescribeConfigs(ctx, c.to(AnyBroker), req, request.Answer)
+		configs, err := request.DescribeConfigs(ctx, c.To(AnyBroker), req, request.Answer)
 		settings, _ = settingsOf(slices.DeleteFunc(configs, isInherited))
-		return explainDenial(err, "DescribeConfigs on the group")
+		return ExplainDenial(err, "DescribeConfigs on the group")
 	})
 	return settings, err
 }

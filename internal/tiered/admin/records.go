@@ -66,9 +66,9 @@ func (c Client) fetch(ctx context.Context, leader int32, p tiered.Partition, fro
 	defer cancel()
 	wanted := request.FetchFrom(p.Index, request.NoEpoch, from, fetchBytes)
 	req := request.NewFetch(request.Topic{Name: p.Topic, ID: p.TopicID}, fetchBytes, wanted)
-	got := request.Fetch(ctx, c.to(leader), req)[0]
+	got := request.Fetch(ctx, c.To(leader), req)[0]
 	if got.Err != nil {
-		return explainDenial(got.Err, "Read on topic "+p.Topic)
+		return ExplainDenial(got.Err, "Read on topic "+p.Topic)
 	}
 	return visitBatches(got.Batches, visit)
 }
@@ -121,7 +121,7 @@ func (c Client) AppendAt(ctx context.Context, p tiered.Partition, records iter.S
 
 func (c Client) newProducer(ctx context.Context, p tiered.Partition) (producer record.Producer, err error) {
 	err = request.Retry(ctx, RetryTimeout, func() error {
-		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.to(AnyBroker))
+		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.To(AnyBroker))
 		if err != nil {
 			return err
 		}
@@ -157,8 +157,8 @@ func (c Client) appendBatch(ctx context.Context, p tiered.Partition, producer re
 func (c Client) produce(ctx context.Context, p tiered.Partition, batch record.Batch) (offset int64, err error) {
 	err = c.atLeader(ctx, p, func(leader int32) error {
 		topic := request.Topic{Name: p.Topic, ID: p.TopicID}
-		offset, err = request.Produce(ctx, c.to(leader), topic, p.Index, batch, brokerTimeout)
-		return explainDenial(err, "Write on topic "+p.Topic)
+		offset, err = request.Produce(ctx, c.To(leader), topic, p.Index, batch, brokerTimeout)
+		return ExplainDenial(err, "Write on topic "+p.Topic)
 	})
 	return offset, err
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -8,6 +9,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
+	"gregor/internal/tiered/backup"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,8 +63,8 @@ func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) 
 	req := request.NewCreateTopic(topic, brokerTimeout)
 	req.ValidateOnly = validateOnly
 	err = request.Retry(ctx, RetryTimeout, func() error {
-		result, err = request.CreateTopic(ctx, c.to(AnyBroker), req, request.Answer)
-		return explainDenial(err, "Create on topic "+t.Name+" and Alter on the cluster")
+		result, err = request.CreateTopic(ctx, c.To(AnyBroker), req, request.Answer)
+		return ExplainDenial(err, "Create on topic "+t.Name+" and Alter on the cluster")
 	})
 	return result, err
 }
@@ -73,7 +75,7 @@ func (c Client) TopicSettings(ctx context.Context, topics []string, keys ...stri
 	all := map[string]map[string]string{}
 	for names := range slices.Chunk(topics, topicsAtOnce) {
 		req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, names, keys...)
-		resp, err := req.RequestWith(ctx, c.to(AnyBroker))
+		resp, err := req.RequestWith(ctx, c.To(AnyBroker))
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +104,7 @@ func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string,
 	for _, broker := range slices.Sorted(slices.Values(cluster.Brokers)) {
 		req := request.NewDescribeBrokerConfigs(broker)
 		var resp *kmsg.DescribeConfigsResponse
-		resp, err = req.RequestWith(ctx, c.to(broker))
+		resp, err = req.RequestWith(ctx, c.To(broker))
 		if err == nil && len(resp.Resources) == 1 {
 			r := resp.Resources[0]
 			settings, hidden = settingsOf(slices.DeleteFunc(r.Configs, isDefault))
@@ -110,6 +112,13 @@ func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string,
 		}
 	}
 	return nil, nil, err
+}
+
+// SchemasTopic returns the topic in which the brokers look for schemas. If they do not tell, it
+// returns the default.
+func (c Client) SchemasTopic(ctx context.Context) string {
+	settings, _, _ := c.BrokerSettings(ctx)
+	return cmp.Or(settings["schema.registry.topic"], backup.DefaultSchemasTopic)
 }
 
 func isDefault(s kmsg.DescribeConfigsResponseResourceConfig) bool {
@@ -144,7 +153,7 @@ func alteration(kind kmsg.ConfigResourceType, name string, set map[string]string
 
 func (c Client) alter(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, what string) error {
 	return request.Retry(ctx, RetryTimeout, func() error {
-		return explainDenial(request.AlterConfigs(ctx, c.to(AnyBroker), req, request.Answer), "AlterConfigs on "+what)
+		return ExplainDenial(request.AlterConfigs(ctx, c.To(AnyBroker), req, request.Answer), "AlterConfigs on "+what)
 	})
 }
 

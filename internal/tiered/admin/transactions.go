@@ -41,7 +41,7 @@ type activeProducer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
 func (c Client) producers(ctx context.Context, leader int32, p tiered.Partition) ([]activeProducer, error) {
 	req := request.NewDescribeProducers(ident.TopicPartition{Topic: p.Topic, Partition: p.Index})
-	resp, err := req.RequestWith(ctx, c.to(leader))
+	resp, err := req.RequestWith(ctx, c.To(leader))
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (c Client) writeMarker(ctx context.Context, leader int32, p tiered.Partitio
 	marker.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: p.Topic, Partitions: []int32{p.Index}}}
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{marker}
-	resp, err := req.RequestWith(ctx, c.to(leader))
+	resp, err := req.RequestWith(ctx, c.To(leader))
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func (c Client) findByID(ctx context.Context, cluster *Cluster, ids map[metadata
 	for id := range ids {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{TopicID: id})
 	}
-	resp, err := req.RequestWith(ctx, c.to(AnyBroker))
+	resp, err := req.RequestWith(ctx, c.To(AnyBroker))
 	if err != nil {
 		return err
 	}

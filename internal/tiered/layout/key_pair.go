@@ -41,10 +41,36 @@ func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {
 	if !public.Equal(&private.PublicKey) {
 		return KeyPair{}, errors.New("the public key does not belong to the private key")
 	}
-	if public.N.BitLen() < minKeyBits {
-		return KeyPair{}, fmt.Errorf("the key has %d bits, which is too few; use 2048 or more", public.N.BitLen())
+	return pairOf(private)
+}
+
+// LoadPrivateKey is like [LoadKeyPair], but takes the public key from the private one.
+func LoadPrivateKey(privatePEM []byte) (KeyPair, error) {
+	private, err := parsePrivateKey(privatePEM)
+	if err != nil {
+		return KeyPair{}, err
+	}
+	return pairOf(private)
+}
+
+func pairOf(private *rsa.PrivateKey) (KeyPair, error) {
+	if private.N.BitLen() < minKeyBits {
+		return KeyPair{}, fmt.Errorf("the key has %d bits, which is too few; use 2048 or more", private.N.BitLen())
 	}
 	return KeyPair{private: private}, nil
+}
+
+// NewDataKey returns a random key for AES-256, also in the form that only this pair can decrypt.
+func (k KeyPair) NewDataKey() (dataKey, wrapped []byte, err error) {
+	dataKey = make([]byte, dataKeyBytes)
+	rand.Read(dataKey)
+	wrapped, err = rsa.EncryptOAEP(sha3.New512(), rand.Reader, &k.private.PublicKey, dataKey, nil)
+	return dataKey, wrapped, err
+}
+
+// Unwrap decrypts a key that [KeyPair.NewDataKey] has returned.
+func (k KeyPair) Unwrap(wrapped []byte) (dataKey []byte, err error) {
+	return rsa.DecryptOAEP(sha3.New512(), nil, k.private, wrapped, nil)
 }
 
 // parsePublicKey parses an RSA public key. Like Aiven's plugin, it ignores the label of the PEM
@@ -80,9 +106,7 @@ func (b *Bucket) newDataKey(m *Manifest) (*sealer, error) {
 	if strings.TrimSpace(id) == "" || strings.Contains(id, ":") {
 		return nil, fmt.Errorf("%w: the id %q cannot be stored; choose one that is not blank and has no ':'", ErrNoKey, id)
 	}
-	dataKey := make([]byte, dataKeyBytes)
-	rand.Read(dataKey)
-	wrapped, err := rsa.EncryptOAEP(sha3.New512(), rand.Reader, &pair.private.PublicKey, dataKey, nil)
+	dataKey, wrapped, err := pair.NewDataKey()
 	if err != nil {
 		return nil, fmt.Errorf("encrypt the data key with the key pair %q: %w", id, err)
 	}
@@ -103,7 +127,7 @@ func (b *Bucket) dataKeyOf(m *Manifest, key string) (*sealer, error) {
 	if pair.private == nil {
 		return nil, fmt.Errorf("%w: %s is encrypted with the key pair %.100q, which is not configured", ErrNoKey, key, m.KeyID)
 	}
-	dataKey, err := rsa.DecryptOAEP(sha3.New512(), nil, pair.private, m.wrappedKey, nil)
+	dataKey, err := pair.Unwrap(m.wrappedKey)
 	if err != nil {
 		return nil, fmt.Errorf("%w: the key pair %q does not decrypt %s; it was written with another pair of that id, or is damaged",
 			ErrNoKey, m.KeyID, key)

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"gregor/internal/tiered/admin"
 	"maps"
 	"slices"
 )
@@ -30,7 +31,7 @@ func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*can
 	for _, id := range slices.Sorted(maps.Keys(saved)) {
 		lacking, err := r.lackingSettings(ctx, plan, id, saved[id])
 		switch {
-		case isRefusal(err):
+		case admin.IsRefusal(err):
 			plan.obstacle("The cluster does not accept the settings of group %q: %v. Correct that, or give the group another value first. "+
 				"--no-group-settings goes on without the settings of groups.", id, err)
 		case err != nil:

@@ -8,12 +8,11 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered/backup"
 )
 
 const (
-	// noopKey is the key of a record that all schema registries ignore.
-	noopKey = `{"keytype":"NOOP","magic":0}`
 	// maxBatchBytes limits the decompressed size of a batch. The schema registry has the same
 	// limit.
 	maxBatchBytes = 64 << 20
@@ -52,7 +51,7 @@ func (h *history) add(batch record.Batch) {
 		if err != nil {
 			return
 		}
-		if r.Key != nil && string(r.Key) != noopKey {
+		if r.Key != nil && string(r.Key) != subjects.NoopKey {
 			h.records = append(h.records, record.Record{
 				Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value),
 			})
@@ -73,7 +72,7 @@ func (h *history) from(first int64) iter.Seq[record.Record] {
 		offset := first
 		for _, r := range h.records[next:] {
 			for ; offset < r.Offset; offset++ {
-				if !yield(record.Record{Offset: offset, Timestamp: r.Timestamp, Key: []byte(noopKey)}) {
+				if !yield(record.Record{Offset: offset, Timestamp: r.Timestamp, Key: []byte(subjects.NoopKey)}) {
 					return
 				}
 			}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 )
@@ -18,7 +19,7 @@ import (
 //   - "-" is an offset without a record.
 func historyFrom(text string) *history {
 	h := &history{}
-	for offset, word := range strings.Fields(strings.ReplaceAll(text, "noop", noopKey)) {
+	for offset, word := range strings.Fields(strings.ReplaceAll(text, "noop", subjects.NoopKey)) {
 		if word == "-" {
 			continue
 		}
@@ -35,7 +36,7 @@ func historyFrom(text string) *history {
 }
 
 func TestSchemasKeepTheirOffsetsWhereverARestoreGoesOn(t *testing.T) {
-	want := []string{noopKey, noopKey, "a", noopKey, "b", "a"}
+	want := []string{subjects.NoopKey, subjects.NoopKey, "a", subjects.NoopKey, "b", "a"}
 	for first := range int64(len(want)) {
 		next := first
 		for r := range historyFrom("- noop a=1 - b=2 a").from(first) {

@@ -175,7 +175,7 @@ func (r *restorer) restoredPart(ctx context.Context, p tiered.Partition, saved *
 // checkSchemasName returns an error if the brokers are configured to use a different schemas topic.
 func (r *restorer) checkSchemasName(ctx context.Context, plan *Plan, name string) error {
 	settings, _, err := r.client.BrokerSettings(ctx)
-	if isRefusal(err) {
+	if admin.IsRefusal(err) {
 		plan.note("Make sure that the brokers have %s=%s. Their setting cannot be read: %v.", schemasTopicKey, name, err)
 		return nil
 	}

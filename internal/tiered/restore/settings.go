@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -15,8 +14,6 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 const (
@@ -118,7 +115,7 @@ func (r *restorer) chooseSettings(ctx context.Context, plan *Plan, t *Topic, sav
 		return nil
 	}
 	effective, err := r.validate(ctx, plan, t, saved)
-	if isRefusal(err) {
+	if admin.IsRefusal(err) {
 		plan.obstacle("The cluster does not accept topic %s: %v", t.Name, err)
 		return nil
 	}
@@ -127,11 +124,6 @@ func (r *restorer) chooseSettings(ctx context.Context, plan *Plan, t *Topic, sav
 	}
 	r.checkRetention(plan, t, effective[retentionKey])
 	return nil
-}
-
-func isRefusal(err error) bool {
-	code, isAnswer := errors.AsType[*kerr.Error](err)
-	return isAnswer && !code.Retriable
 }
 
 func ownSettings(t *Topic, saved *backup.Saved) map[string]string {

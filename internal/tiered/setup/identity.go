@@ -88,7 +88,7 @@ func (s Storage) Identify(v *config.Values, getenv func(string) string) (*Identi
 	if err != nil {
 		return nil, err
 	}
-	at, err := locate(plugins)
+	at, err := locate(plugins, "")
 	if err != nil {
 		return nil, err
 	}

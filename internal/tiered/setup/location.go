@@ -36,14 +36,21 @@ type location struct {
 	prefix           string
 }
 
-// locate returns the store location that the settings specify, and validates its prefix.
-func locate(plugins *config.Values) (location, error) {
-	at, err := locateStore(plugins)
+// locate returns the location of a URL, or without one that of the settings, and validates its
+// prefix.
+func locate(plugins *config.Values, url string) (at location, err error) {
+	if url == "" {
+		at, err = locateStore(plugins)
+	} else if at, err = parseURL(url); err != nil {
+		err = fmt.Errorf("the URL of the store is not valid: %w", err)
+	}
+	at.region = cmp.Or(at.region, plugins.String(regionKey))
+	at.endpoint = cmp.Or(at.endpoint, plugins.String(endpointKey))
 	if err != nil {
 		return location{}, err
 	}
 	if err := objstore.CheckKey(at.prefix + "topic"); err != nil {
-		return location{}, fmt.Errorf("%q cannot be the prefix of the objects of tiered storage: %w", at.prefix, err)
+		return location{}, fmt.Errorf("%q cannot be the prefix of the objects in a store: %w", at.prefix, err)
 	}
 	return at, nil
 }

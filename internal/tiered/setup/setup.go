@@ -16,6 +16,8 @@ import (
 type Storage struct {
 	Store  objstore.Store
 	Layout layout.Options
+	// Directory is the root of a store that is a directory.
+	Directory string
 }
 
 // Options contains the dependencies of a store that do not come from the settings.
@@ -23,11 +25,17 @@ type Options struct {
 	FS     vfs.FS              // used if the store is a local directory
 	Getenv func(string) string // if nil, credentials from the machine's environment are not used
 	Store  objstore.Store      // if not nil, it stands in for the store that the settings name
+	// URL, if not empty, names another store than that of tiered storage. The credentials and the
+	// key pairs are the same.
+	URL string
 }
 
 // FromProperties is like FromValues, but parses a broker's properties, and uses the real file
 // system and environment.
-func FromProperties(props map[string]string) (Storage, error) {
+func FromProperties(props map[string]string) (Storage, error) { return FromPropertiesAt(props, "") }
+
+// FromPropertiesAt is like FromProperties, with [Options.URL].
+func FromPropertiesAt(props map[string]string, url string) (Storage, error) {
 	on := map[string]string{}
 	maps.Copy(on, props)
 	on[config.TieringKey] = "true"
@@ -35,7 +43,7 @@ func FromProperties(props map[string]string) (Storage, error) {
 	if err != nil {
 		return Storage{}, err
 	}
-	return FromValues(v, Options{FS: vfs.OS{}, Getenv: os.Getenv})
+	return FromValues(v, Options{FS: vfs.OS{}, Getenv: os.Getenv, URL: url})
 }
 
 // FromValues returns the storage that a broker's settings specify.
@@ -44,7 +52,7 @@ func FromValues(v *config.Values, s Options) (Storage, error) {
 	if err != nil {
 		return Storage{}, err
 	}
-	at, err := locate(plugins)
+	at, err := locate(plugins, s.URL)
 	if err != nil {
 		return Storage{}, err
 	}
@@ -60,10 +68,13 @@ func FromValues(v *config.Values, s Options) (Storage, error) {
 	default:
 		store, err = openS3(v, plugins, at, s.Getenv)
 	}
-	if err != nil {
-		return Storage{}, fmt.Errorf("the store of tiered storage: %w", err)
+	if err != nil && s.URL == "" {
+		err = fmt.Errorf("the store of tiered storage: %w", err)
 	}
-	return Storage{Store: store, Layout: options}, nil
+	if err != nil {
+		return Storage{}, err
+	}
+	return Storage{Store: store, Layout: options, Directory: at.directory}, nil
 }
 
 // openDirectory opens a store in a local directory. It refuses a path inside a log directory: the

@@ -4,7 +4,7 @@ package imports
 var order = map[string][]string{
 	"internal": {
 		"base", "protocol", "config", "metadata", "auth", "network", "zookeeper", "storage",
-		"controller", "coordinator", "broker", "registry", "tiered", "mirror", "admin", "node", "cli",
+		"controller", "coordinator", "broker", "registry", "tiered", "mirror", "admin", "backup", "node", "cli",
 	},
 	"test": {"kit", "source", "protocol", "sim", "e2e", "features", "failures", "docs", "interop", "release", "soak"},
 }

@@ -1,0 +1,152 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/backup/archive"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/inventory"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Copier copies records from a cluster into an archive.
+type Copier struct {
+	client  admin.Client
+	archive *archive.Archive
+	// buffers has an entry for each piece that may be in memory. A piece takes it before the first
+	// fetch, and returns it after the upload.
+	buffers chan *archive.Buffer
+	written atomic.Int64
+}
+
+// NewCopier returns a Copier that works on this many pieces at once.
+func NewCopier(client admin.Client, a *archive.Archive, pieces int) *Copier {
+	return &Copier{client: client, archive: a, buffers: archive.NewBuffers(pieces)}
+}
+
+// WrittenBytes returns the size of all pieces that c has stored.
+func (c *Copier) WrittenBytes() int64 { return c.written.Load() }
+
+// Copy carries out jobs, and returns their results in the same order.
+func (c *Copier) Copy(ctx context.Context, jobs []Job) ([]Result, error) {
+	results := make([]Result, len(jobs))
+	err := inventory.InParallel(ctx, len(jobs), cap(c.buffers), func(ctx context.Context, i int) (err error) {
+		results[i], err = c.copyLog(ctx, jobs[i])
+		if err != nil {
+			return fmt.Errorf("cannot copy %s: %w", jobs[i].Chain.Log, err)
+		}
+		return nil
+	})
+	return results, err
+}
+
+// errLacksTombstones means that the chain cannot be continued, because compaction may have removed
+// a tombstone or a marker that the chain lacks. A restore would bring back deleted keys.
+var errLacksTombstones = errors.New("compaction may have removed tombstones")
+
+// logCopy is the state of one Job.
+type logCopy struct {
+	*Copier
+	job    Job
+	reader *reader
+	result Result
+
+	uploads sync.WaitGroup
+	fail    context.CancelCauseFunc
+	stored  atomic.Int64
+}
+
+func (c *Copier) copyLog(ctx context.Context, job Job) (Result, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	l := &logCopy{Copier: c, job: job, reader: newReader(c.client, job), fail: fail}
+	l.result.Start = job.Wanted.From
+	err := l.copyHoles(ctx)
+	if errors.Is(err, errLacksTombstones) {
+		l.job.beginChain()
+		err = l.copyHoles(ctx)
+	}
+	l.uploads.Wait()
+	l.result.Chain = l.job.Chain.Number
+	l.result.WrittenBytes = l.stored.Load()
+	l.result.Producers = l.reader.producers
+	l.result.IsDenied = errors.Is(err, kerr.TopicAuthorizationFailed)
+	switch {
+	case ctx.Err() != nil:
+		return l.result, context.Cause(ctx)
+	case l.result.IsDenied, errors.Is(err, errOtherLog), errors.Is(err, request.ErrDiverged):
+		l.result.Spoiled = err.Error()
+		return l.result, nil
+	}
+	return l.result, err
+}
+
+func (l *logCopy) copyHoles(ctx context.Context) error {
+	if l.job.Last != nil {
+		continues, err := l.reader.continues(ctx, *l.job.Last)
+		if err != nil {
+			return err
+		}
+		if !continues {
+			l.job.beginChain()
+		}
+	}
+	for _, hole := range l.job.Holes {
+		l.reader.lastEpoch = request.NoEpoch
+		if last := l.job.Last; last != nil && last.To == hole.From {
+			l.reader.lastEpoch = last.LastEpoch
+		}
+		for from := hole.From; max(from, l.result.Start) < hole.To; {
+			var err error
+			from, err = l.copyPiece(ctx, archive.Range{From: max(from, l.result.Start), To: hole.To})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// copyPiece reads a piece from the beginning of a range, and returns where it ends. The upload runs
+// while the next piece is read. A piece that fails leaves a hole, which the next run fills.
+func (l *logCopy) copyPiece(ctx context.Context, wanted archive.Range) (end int64, _ error) {
+	var buffer *archive.Buffer
+	select {
+	case buffer = <-l.buffers:
+	case <-ctx.Done():
+		return 0, context.Cause(ctx)
+	}
+	piece, err := l.reader.read(ctx, wanted)
+	if until := l.job.TombstonesUntil; err == nil && piece.hasGaps && !until.IsZero() && time.Now().After(until) {
+		err = errLacksTombstones
+	}
+	if err != nil {
+		l.buffers <- buffer
+		if deleted, isDeleted := errors.AsType[deletedUpTo](err); isDeleted {
+			l.result.Start = min(int64(deleted), l.job.Wanted.To)
+			l.reader.lastEpoch = request.NoEpoch
+			return l.result.Start, nil
+		}
+		return 0, err
+	}
+	l.result.HasGaps = l.result.HasGaps || piece.hasGaps
+	chain := l.job.Chain
+	l.uploads.Go(func() {
+		defer func() { l.buffers <- buffer }()
+		sizeBytes, err := l.archive.Put(ctx, chain, piece.Piece, piece.batches, buffer)
+		if err != nil {
+			l.fail(err)
+			return
+		}
+		l.stored.Add(sizeBytes)
+		l.written.Add(sizeBytes)
+	})
+	return piece.To, nil
+}

@@ -1,0 +1,115 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/admin/spec"
+	"gregor/internal/backup/archive"
+	"gregor/internal/base/words"
+	"gregor/internal/metadata/backupwire"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered/admin"
+)
+
+// secretSettings is what package spec calls the settings that DescribeConfigs hides.
+const secretSettings = "secret settings"
+
+// describe returns the generation of a cut, with the settings, but still without the positions.
+// spoiled says that the topics have changed since the cut.
+func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoiled, _ error) {
+	inCut := func(topic string) bool { return c.view.Topics[topic] != nil }
+	reading, err := spec.Read(ctx, r.Client, spec.ReadOptions{Topics: inCut, Effective: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	g = &archive.Generation{
+		ClusterID: c.view.ClusterID, At: c.at, Selection: r.Topics, SchemasTopic: r.schemasTopic, Description: reading.Cluster,
+	}
+	g.Description.Topics = nil
+	for _, m := range reading.Missing {
+		switch {
+		case m.Topic != "" && r.matches(m.Topic):
+			// A restore without them could apply a retention that deletes the records.
+			return nil, nil, fmt.Errorf("%s cannot be read: %s. Correct that, or leave the topic out with --topics", m.Part, m.Reason)
+		case m.Topic != "":
+			r.lacksSchemas = true
+		case m.Part != secretSettings:
+			g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks %s: %s.", m.Part, m.Reason))
+		}
+	}
+	described := map[string]spec.Topic{}
+	for _, t := range reading.Topics {
+		described[t.Name] = t
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.view.Topics)) {
+		t, isDescribed := described[name]
+		if !r.selects(name) {
+			continue
+		}
+		if !isDescribed {
+			spoiled = fmt.Errorf("topic %s was deleted during the backup", name)
+			continue
+		}
+		saved := c.topic(t)
+		g.SetInherited(saved, reading.Inherited[name])
+		g.Topics = append(g.Topics, saved)
+	}
+	if len(r.restoring) > 0 {
+		g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks %s, whose restore has not ended.",
+			words.SomeNamed("topic", r.restoring, shownNames)))
+	}
+	if r.lacksSchemas {
+		g.Missing = append(g.Missing, "The schemas are missing, because the user needs Read and DescribeConfigs on topic "+r.schemasTopic+".")
+	}
+	return g, spoiled, r.addSecrets(ctx, g, reading)
+}
+
+// topic returns a topic with the offsets of the cut.
+func (c *cut) topic(described spec.Topic) *archive.Topic {
+	listed := c.view.Topics[described.Name]
+	t := &archive.Topic{Topic: described, ID: listed.ID}
+	t.Partitions = listed.Partitions
+	for i, leader := range listed.Leaders {
+		p := ident.TopicPartition{Topic: t.Name, Partition: int32(i)}
+		// The start was read later, and may have passed the end.
+		t.Logs = append(t.Logs, archive.Partition{Start: min(c.starts[p], c.ends[p]), End: c.ends[p], LeaderEpoch: leader.Epoch})
+	}
+	return t
+}
+
+// addSecrets adds the users and the secret settings, or says why they are missing.
+func (r *run) addSecrets(ctx context.Context, g *archive.Generation, reading *spec.Reading) error {
+	var secrets *backupwire.Secrets
+	var reason string
+	err := request.Retry(ctx, admin.RetryTimeout, func() (err error) {
+		if r.Archive.Encrypts() {
+			secrets, err = r.Secrets(ctx)
+		}
+		return err
+	})
+	switch {
+	case !r.Archive.Encrypts():
+		reason = "the backup is not encrypted"
+	case errors.Is(err, backupwire.ErrNotSuperUser):
+		reason = "only a super user may read them"
+	case errors.Is(err, backupwire.ErrUnsupported):
+		reason = "the brokers do not reveal them"
+	case err != nil:
+		return fmt.Errorf("the users cannot be read: %w", err)
+	default:
+		g.Secrets, err = r.Archive.SealSecrets(secrets)
+		return err
+	}
+	mayHaveSome := slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool {
+		return m.Part == secretSettings || m.Part == string(spec.Users)
+	})
+	if mayHaveSome || len(reading.Users) > 0 {
+		g.Missing = append(g.Missing, "The passwords of users and the secret settings are missing, because "+reason+".")
+	}
+	return nil
+}

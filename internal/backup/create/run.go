@@ -1,0 +1,202 @@
+package create
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/backup/archive"
+	"gregor/internal/base/pattern"
+	"gregor/internal/base/words"
+	"gregor/internal/metadata/backupwire"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered/admin"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// maxRounds is enough because each round copies only what has arrived during the one before.
+	maxRounds = 8
+	// shownNames limits the names in a sentence.
+	shownNames = 5
+)
+
+// Options are the arguments of Run.
+type Options struct {
+	Client  admin.Client
+	Archive *archive.Archive
+	// Topics is an expression that selects topics by their whole names. "" selects all.
+	Topics string
+	// Copy carries out jobs, and returns a result for each; see [Copier.Copy].
+	Copy func(ctx context.Context, jobs []Job) ([]Result, error)
+	// Secrets returns the users and the secret settings; see [backupwire.ReadSecrets].
+	Secrets func(ctx context.Context) (*backupwire.Secrets, error)
+}
+
+// run is the state of [Run].
+type run struct {
+	Options
+	matches      func(topic string) bool
+	cluster      string // see [archive.ClusterWord]
+	schemasTopic string
+	// previous is the newest generation with the same cluster and selection, and later that of the
+	// last round. It may be nil.
+	previous *archive.Generation
+	// lacksSchemas is set once the user has turned out not to be allowed to read schemasTopic.
+	lacksSchemas bool
+	// restoring has the topics that cannot be read, because they are being restored. It is sorted.
+	restoring []string
+	// hidesTransactions is set for Apache Kafka before 3.0.
+	hidesTransactions bool
+	writtenBytes      int64
+	producers         map[int64]Producer
+}
+
+// Run makes a backup, and returns its generation.
+func Run(ctx context.Context, o Options) (*archive.Generation, error) {
+	r := &run{Options: o, producers: map[int64]Producer{}}
+	if err := r.prepare(ctx); err != nil {
+		return nil, err
+	}
+	stock, err := r.takeStock(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	for round := 1; ; round++ {
+		g, flaws, err := r.round(ctx, stock)
+		if err != nil {
+			return nil, err
+		}
+		// This listing precedes the next cut. So each piece in it was read before that cut, and a
+		// record that compaction had removed by then has its successor in front of the cut.
+		stock, err = r.takeStock(ctx, g)
+		if err != nil {
+			return nil, err
+		}
+		if flaws.spoiled == nil && stock.lost != "" {
+			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store, and nothing else may delete there", stock.lost)
+		}
+		switch {
+		case round < maxRounds && (flaws.spoiled != nil || len(flaws.compacted) > 0):
+			continue
+		case flaws.spoiled != nil:
+			return nil, fmt.Errorf("the backup is not complete after %d rounds: %w", round, flaws.spoiled)
+		case len(flaws.compacted) > 0:
+			g.Missing = append(g.Missing, fmt.Sprintf("Keys of %s may be missing, because compaction has kept overtaking the copy. "+
+				"Raise min.compaction.lag.ms.", words.SomeNamed("partition", flaws.compacted, shownNames)))
+		}
+		g.WrittenBytes = r.writtenBytes
+		_, err = r.Archive.Write(ctx, g)
+		return g, err
+	}
+}
+
+// prepare learns what stays the same in all rounds.
+func (r *run) prepare(ctx context.Context) (err error) {
+	r.matches, err = pattern.Selector(r.Topics)
+	if err != nil {
+		return err
+	}
+	// The first request is not retried, so that a wrong address or password fails at once.
+	cluster, err := r.Client.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	r.cluster = archive.ClusterWord(cluster.ID)
+	r.schemasTopic = r.Client.SchemasTopic(ctx)
+	versions, err := request.APIVersions(ctx, r.Client.To(admin.AnyBroker), "gregor", "backup", request.Answer)
+	if err != nil {
+		return err
+	}
+	r.hidesTransactions = !request.Supports(versions, kmsg.ListTransactions, 0)
+	// Only gregor answers, and only to a user who may restore, or describe the cluster's settings.
+	restores, _ := backupwire.Restores(ctx, r.Client.To(admin.AnyBroker))
+	for _, restore := range restores {
+		if restore.State != backupwire.Open && r.selects(restore.Topic) {
+			r.restoring = append(r.restoring, restore.Topic)
+		}
+	}
+	entries, err := r.Archive.Entries(ctx)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(entries, func(e archive.Entry) bool {
+		return e.Cluster == r.cluster && e.Selection == archive.SelectionWord(r.Topics)
+	})
+	if at < 0 {
+		return nil
+	}
+	r.previous, err = r.Archive.Read(ctx, entries[at])
+	if archive.IsLost(err) {
+		return nil // It would only have spared some checks.
+	}
+	return err
+}
+
+// flaws says why the generation of a round should not be written.
+type flaws struct {
+	spoiled   error
+	compacted []archive.Log // the logs that lacked offsets when they were copied
+}
+
+// round takes a cut, and copies what the archive lacks of it.
+func (r *run) round(ctx context.Context, stock *stock) (g *archive.Generation, f flaws, _ error) {
+	c, err := r.takeCut(ctx)
+	if err != nil {
+		return nil, f, err
+	}
+	g, f.spoiled, err = r.describe(ctx, c)
+	if err != nil {
+		return nil, f, err
+	}
+	jobs, places := r.planJobs(ctx, g, c, stock)
+	results, err := r.Copy(ctx, jobs)
+	if err != nil {
+		return nil, f, err
+	}
+	var expired []archive.Log
+	for i, result := range results {
+		log := jobs[i].Chain.Log
+		r.writtenBytes += result.WrittenBytes
+		for id, p := range result.Producers {
+			r.producers[id] = r.producers[id].with(p)
+		}
+		places[i].Chain = result.Chain
+		if result.Start > places[i].Start {
+			places[i].Start = result.Start
+			expired = append(expired, log)
+		}
+		if result.HasGaps {
+			f.compacted = append(f.compacted, log)
+		}
+		if result.IsDenied && r.matches(log.Topic) {
+			return nil, f, fmt.Errorf("the user needs Read on topic %s. Grant that, or leave the topic out with --topics", log.Topic)
+		}
+		r.lacksSchemas = r.lacksSchemas || result.IsDenied
+		if result.Spoiled != "" {
+			f.spoiled = fmt.Errorf("%s: %s", log, result.Spoiled)
+		}
+	}
+	if len(expired) > 0 {
+		g.Missing = append(g.Missing, fmt.Sprintf("The cluster deleted the oldest records of %s before they were copied.",
+			words.SomeNamed("partition", expired, shownNames)))
+	}
+	c.judgeTransactions(g, r.producers)
+	addPositions(g, c.groups)
+	if f.spoiled == nil {
+		r.previous = g
+	}
+	return g, f, nil
+}
+
+// selects reports whether a topic belongs in the generation. Records are of no use without their
+// schemas.
+func (r *run) selects(topic string) bool {
+	_, isRestoring := slices.BinarySearch(r.restoring, topic)
+	return !isRestoring && (r.matches(topic) || topic == r.schemasTopic && !r.lacksSchemas)
+}
+
+// recently is how long before a cut a batch shows that its producer may be at work.
+const recently = time.Minute

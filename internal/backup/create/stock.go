@@ -1,0 +1,74 @@
+package create
+
+import (
+	"context"
+	"math"
+
+	"gregor/internal/backup/archive"
+)
+
+// stock is what the archive has of the cluster's logs. Its size does not depend on the number of
+// pieces.
+type stock struct {
+	chains map[archive.Log]*chain // the newest chain of each log
+	// lost names an object that the generation of the last round needs, and that the store lacks.
+	lost string
+}
+
+// chain sums up the pieces of a chain.
+type chain struct {
+	number int32
+	// holes has the offsets that no piece has, also those behind the last piece.
+	holes     []archive.Range
+	last      archive.Piece
+	sizeBytes int64
+	sinceMs   int64 // when its oldest piece was written
+	// hasPlain and hasEncrypted say which kinds of pieces it has.
+	hasPlain, hasEncrypted bool
+}
+
+// takeStock lists the archive, and checks that it has all pieces of g, which may be nil.
+func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, error) {
+	s := &stock{chains: map[archive.Log]*chain{}}
+	needed := g.Ranges()
+	for listed, err := range r.Archive.Chains(ctx, r.cluster) {
+		if err != nil {
+			return nil, err
+		}
+		if _, holes := listed.Pieces.Cover(needed[listed.Chain]); len(holes) > 0 {
+			s.lost = r.Archive.ExplainHole(listed, holes[0])
+		}
+		delete(needed, listed.Chain)
+		if known := s.chains[listed.Log]; known == nil || known.number < listed.Number {
+			s.chains[listed.Log] = sumUp(listed)
+		}
+	}
+	for c, offsets := range needed {
+		s.lost = r.Archive.ExplainHole(archive.Listed{Chain: c}, offsets)
+	}
+	return s, nil
+}
+
+func sumUp(listed archive.Listed) *chain {
+	c := &chain{number: listed.Number, sizeBytes: listed.Pieces.SizeBytes(), sinceMs: math.MaxInt64}
+	_, c.holes = listed.Pieces.Cover(archive.Range{To: math.MaxInt64})
+	for _, p := range listed.Pieces {
+		if p.To > c.last.To {
+			c.last = p
+		}
+		c.sinceMs = min(c.sinceMs, p.WrittenMs)
+		c.hasPlain = c.hasPlain || !p.IsEncrypted
+		c.hasEncrypted = c.hasEncrypted || p.IsEncrypted
+	}
+	return c
+}
+
+// lacking returns the parts of a range that no piece has.
+func (c *chain) lacking(wanted archive.Range) (holes []archive.Range) {
+	for _, hole := range c.holes {
+		if hole.Overlaps(wanted) {
+			holes = append(holes, archive.Range{From: max(hole.From, wanted.From), To: min(hole.To, wanted.To)})
+		}
+	}
+	return holes
+}

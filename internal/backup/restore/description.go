@@ -1,0 +1,119 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/admin/spec"
+	"gregor/internal/backup/archive"
+	"gregor/internal/base/lists"
+	"gregor/internal/base/words"
+	"gregor/internal/config"
+	"gregor/internal/metadata/backupwire"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered/admin"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// planDescription chooses what is restored besides the topics, and counts what the cluster lacks of
+// it.
+func (p *Plan) planDescription(ctx context.Context, target *target) (err error) {
+	saved := p.generation.Description
+	if !p.isWholeCluster(target) {
+		// A user or a permission that was removed since the backup must not come back with a topic.
+		groups := p.groupsOf(p.unfinished())
+		p.description.Groups = lists.Filter(saved.Groups, func(described spec.Group) bool {
+			return slices.ContainsFunc(groups, func(g archive.Group) bool { return g.Name == described.Name })
+		})
+		if len(saved.ACLs)+len(saved.Users)+len(saved.Quotas) > 0 {
+			p.note("Users, ACLs and quotas are restored only with the whole cluster.")
+		}
+		return p.addDescription(ctx, false)
+	}
+	p.description = saved
+	p.description.Settings = maps.Clone(saved.Settings)
+	if minISR, _ := strconv.Atoi(saved.Settings[config.MinISRKey]); minISR > len(target.Brokers) {
+		delete(p.description.Settings, config.MinISRKey)
+	}
+	if p.o.NoACLs {
+		p.description.ACLs = nil
+	}
+	if len(p.description.ACLs) > 0 {
+		if err := p.checkAuthorizer(ctx); err != nil {
+			return err
+		}
+	}
+	if p.secrets, err = p.o.Archive.OpenSecrets(p.generation); err != nil {
+		return err
+	}
+	return p.addDescription(ctx, false)
+}
+
+// isWholeCluster reports whether the restore fills a cluster, rather than bringing single topics
+// back.
+func (p *Plan) isWholeCluster(target *target) bool {
+	if p.o.Topics != "" {
+		return false
+	}
+	for name := range target.Topics {
+		isOther := target.restores[name].State == "" && name != p.generation.SchemasTopic && !ident.IsOfBrokers(name)
+		if isOther && p.generation.Selection != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// checkAuthorizer refuses to restore protected records into a cluster that would show them to
+// everybody.
+func (p *Plan) checkAuthorizer(ctx context.Context) error {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType = kmsg.ACLResourceTypeCluster
+	req.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
+	req.Operation = kmsg.ACLOperationAny
+	req.PermissionType = kmsg.ACLPermissionTypeAny
+	return request.Retry(ctx, admin.RetryTimeout, func() error {
+		resp, err := req.RequestWith(ctx, p.o.Client.To(admin.AnyBroker))
+		if err == nil && resp.ErrorCode == kerr.SecurityDisabled.Code {
+			p.obstacle("The backup has %s, but the cluster has no authorizer, so everybody could read all records. "+
+				"Start the brokers with an authorizer, or agree with --no-acls.", words.Count(len(p.description.ACLs), "ACL"))
+			p.description.ACLs = nil
+		}
+		return err
+	})
+}
+
+// addDescription adds what the cluster lacks of the users, ACLs, quotas and settings, or only
+// counts it. What it must leave out becomes a note.
+func (p *Plan) addDescription(ctx context.Context, execute bool) (err error) {
+	var kept, conflicts []string
+	if p.secrets != nil {
+		err = request.Retry(ctx, admin.RetryTimeout, func() (err error) {
+			p.Secrets, kept, err = backupwire.AddSecrets(ctx, p.o.Client.To(admin.AnyBroker), p.secrets, execute)
+			return err
+		})
+	}
+	if errors.Is(err, backupwire.ErrNotSuperUser) {
+		p.note("The users and the secret settings are left out. To add them, run the command again as a super user.")
+		p.secrets = nil
+	} else if err != nil {
+		return err
+	}
+	p.Added, conflicts, err = spec.Add(ctx, p.o.Client, &p.description, execute)
+	if len(kept) > 0 {
+		conflicts = append(conflicts, "The cluster keeps its own secret for "+words.Printable(words.Some(kept, shownNames), 1000))
+	}
+	for _, conflict := range conflicts {
+		if note := strings.TrimSuffix(conflict, ".") + "."; !slices.Contains(p.Notes, note) {
+			p.Notes = append(p.Notes, note)
+		}
+	}
+	return err
+}

@@ -1,0 +1,58 @@
+package restore
+
+import (
+	"context"
+	"slices"
+
+	"gregor/internal/backup/archive"
+	"gregor/internal/protocol/record"
+	"gregor/internal/registry/subjects"
+	"gregor/internal/tiered"
+)
+
+const withoutSchemas = "--no-schemas goes on without them. The schema ids in the restored records then mean no schema, or one of this cluster."
+
+// planSchemas adds the topic of the schemas, unless the cluster has them already.
+func (p *Plan) planSchemas(ctx context.Context, target *target) error {
+	g := p.generation
+	at := slices.IndexFunc(g.Topics, func(t *archive.Topic) bool { return t.Name == g.SchemasTopic })
+	if at < 0 || p.o.NoSchemas || g.Topics[at].Offsets() == 0 {
+		return nil
+	}
+	saved := g.Topics[at]
+	t := p.newTopic(saved, target)
+	existing := target.Topics[t.Name]
+	switch own := p.o.Client.SchemasTopic(ctx); {
+	case t.State != "":
+	case target.isOriginal(saved), target.hasRestored(g, saved):
+		return nil
+	case own != t.Name:
+		p.obstacle("The schemas are in topic %s, but the brokers look for them in %s. Restart them with schema.registry.topic=%s. %s",
+			t.Name, own, t.Name, withoutSchemas)
+	case target.restores[t.Name].State != "":
+		p.obstacle("Topic %s comes from another backup, and two registries cannot be merged. If that restore is unfinished, finish it, "+
+			"or delete the topic. %s", t.Name, withoutSchemas)
+	case existing != nil:
+		t.id = existing.ID
+		hasSchemas, err := p.hasSchemas(ctx, t)
+		if err != nil {
+			return err
+		}
+		if hasSchemas {
+			p.obstacle("The cluster has other schemas in topic %s, and two registries cannot be merged. %s", t.Name, withoutSchemas)
+		}
+	}
+	p.Topics = append(p.Topics, t)
+	return nil
+}
+
+// hasSchemas reports whether the cluster's own topic has a record that means something to a
+// registry. The restore will set its records aside.
+func (p *Plan) hasSchemas(ctx context.Context, t *Topic) (found bool, _ error) {
+	err := p.o.Client.ReadAll(ctx, tiered.Partition{Topic: t.Name, TopicID: t.id}, func(b record.Batch) {
+		for r, err := range b.Records() {
+			found = found || err != nil || !b.IsControl() && string(r.Key) != subjects.NoopKey
+		}
+	})
+	return found, err
+}

@@ -1,0 +1,206 @@
+package upkeep
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/backup/archive"
+)
+
+const (
+	deletionsAtOnce = 1000
+	// uploadAge is far more than the upload of one piece takes.
+	uploadAge = 24 * time.Hour
+)
+
+// PruneOptions say what a prune keeps.
+type PruneOptions struct {
+	// Before is the time before which generations go.
+	Before time.Time
+	// OnlyNewest keeps of the older generations only the newest of all. Otherwise the newest of
+	// each cluster and of each selection of topics stays, because it may be all that is left of
+	// them.
+	OnlyNewest bool
+	Execute    bool
+}
+
+// Pruning is what a prune deletes.
+type Pruning struct {
+	Deleted []time.Time `json:"deletedGenerations"`
+	Kept    int         `json:"keptGenerations"`
+	// KeptAsLast has the generations that stay although they are too old.
+	KeptAsLast []time.Time `json:"keptAsLast"`
+	Pieces     int         `json:"deletedObjects"`
+	SizeBytes  int64       `json:"deletedBytes"`
+	Executed   bool        `json:"executed"`
+}
+
+// Prune deletes old generations, and then the pieces that no other generation needs. In this order,
+// an interrupted prune leaves only whole generations, and the next one deletes the rest.
+func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, error) {
+	entries, err := a.Entries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(entries) == 0 {
+		return nil, a.NoGenerations()
+	}
+	p := &pruner{
+		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}}, archive: a, o: o,
+		isKnown: map[archive.Entry]bool{}, needed: needs{}, newest: map[archive.Log]archive.Partition{},
+	}
+	kept, doomed := p.divide(entries)
+	if err := p.learn(ctx, kept); err != nil {
+		return nil, err
+	}
+	if o.Execute {
+		if err := p.deleteGenerations(ctx, doomed); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.deletePieces(ctx); err != nil {
+		return nil, err
+	}
+	if o.Execute {
+		_, err = a.AbortUploads(ctx, time.Now().Add(-uploadAge))
+		p.Executed = true
+	}
+	return &p.Pruning, err
+}
+
+type pruner struct {
+	Pruning
+	archive *archive.Archive
+	o       PruneOptions
+	isKnown map[archive.Entry]bool
+	needed  needs
+	// newest has each log as it is in the newest generation that stays and has it.
+	newest map[archive.Log]archive.Partition
+}
+
+// divide takes the entries with the newest first.
+func (p *pruner) divide(entries []archive.Entry) (kept, doomed []archive.Entry) {
+	type series struct{ cluster, selection string }
+	hasKept := map[series]bool{}
+	for i, e := range entries {
+		isLast := i == 0 || !p.o.OnlyNewest && !hasKept[series{e.Cluster, e.Selection}]
+		hasKept[series{e.Cluster, e.Selection}] = true
+		switch {
+		case !e.At.Before(p.o.Before):
+			kept = append(kept, e)
+		case isLast:
+			kept = append(kept, e)
+			p.KeptAsLast = append(p.KeptAsLast, e.At)
+		default:
+			p.isKnown[e] = true
+			doomed = append(doomed, e)
+			p.Deleted = append(p.Deleted, e.At)
+		}
+	}
+	p.Kept = len(kept)
+	slices.Reverse(p.Deleted)
+	return kept, doomed
+}
+
+// learn reads the generations that stay, the newest first.
+func (p *pruner) learn(ctx context.Context, kept []archive.Entry) error {
+	summaries, err := survey(ctx, p.archive, kept, func(g *archive.Generation) {
+		p.isKnown[g.Entry] = true
+		p.needed.add(g)
+		for _, t := range g.Topics {
+			for i, partition := range t.Logs {
+				log := g.ChainOf(t, i).Log
+				if _, hasNewer := p.newest[log]; !hasNewer {
+					p.newest[log] = partition
+				}
+			}
+		}
+	})
+	for _, s := range summaries {
+		if s.Damage != "" {
+			return fmt.Errorf("%s. The prune has stopped, because the objects that this generation needs are unknown. "+
+				"Put it back, or delete it from the store", s.Damage)
+		}
+	}
+	return err
+}
+
+func (p *pruner) deleteGenerations(ctx context.Context, doomed []archive.Entry) error {
+	var keys []string
+	for _, e := range doomed {
+		keys = append(keys, p.archive.Key(e))
+	}
+	return p.archive.Delete(ctx, keys)
+}
+
+// isGarbage reports whether a piece may go. That no generation needs it is not enough, because a
+// backup that is running or was interrupted may. Such a backup continues the newest chain of a log,
+// at or behind the start that the last generation has seen. A log that no generation has is either
+// deleted or new, and only its age tells which.
+func (p *pruner) isGarbage(chain archive.Chain, piece archive.Piece, lastWrittenMs int64) bool {
+	if p.needed.has(chain, piece) {
+		return false
+	}
+	if newest, isKnown := p.newest[chain.Log]; isKnown {
+		return chain.Number < newest.Chain || chain.Number == newest.Chain && piece.To <= newest.Start
+	}
+	return lastWrittenMs < p.o.Before.UnixMilli()
+}
+
+// garbage is a piece that may go.
+type garbage struct {
+	chain archive.Chain
+	piece archive.Piece
+}
+
+func (p *pruner) deletePieces(ctx context.Context) error {
+	var found []garbage
+	for listed, err := range p.archive.Chains(ctx, "") {
+		if err != nil {
+			return err
+		}
+		var lastWrittenMs int64
+		for _, piece := range listed.Pieces {
+			lastWrittenMs = max(lastWrittenMs, piece.WrittenMs)
+		}
+		for _, piece := range listed.Pieces {
+			if p.isGarbage(listed.Chain, piece, lastWrittenMs) {
+				found = append(found, garbage{listed.Chain, piece})
+			}
+		}
+		if len(found) >= deletionsAtOnce {
+			if err := p.delete(ctx, found); err != nil {
+				return err
+			}
+			found = nil
+		}
+	}
+	return p.delete(ctx, found)
+}
+
+// delete looks for new generations first. A backup may have taken up a log that had seemed
+// forgotten.
+func (p *pruner) delete(ctx context.Context, found []garbage) error {
+	entries, err := p.archive.Entries(ctx)
+	if err != nil {
+		return err
+	}
+	added := slices.DeleteFunc(entries, func(e archive.Entry) bool { return p.isKnown[e] })
+	if err := p.learn(ctx, added); err != nil {
+		return err
+	}
+	var keys []string
+	for _, g := range found {
+		if !p.needed.has(g.chain, g.piece) {
+			p.Pieces++
+			p.SizeBytes += g.piece.SizeBytes
+			keys = append(keys, p.archive.PieceKey(g.chain, g.piece))
+		}
+	}
+	if !p.o.Execute {
+		return nil
+	}
+	return p.archive.Delete(ctx, keys)
+}

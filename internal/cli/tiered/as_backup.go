@@ -1,0 +1,57 @@
+package tiered
+
+import (
+	"context"
+	"slices"
+
+	"gregor/internal/base/pattern"
+	"gregor/internal/cli/tool"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/restore"
+	"gregor/internal/tiered/setup"
+)
+
+// Store is the store of tiered storage, as gregor backup reads it. Its generations have no copies
+// of records, but rely on the tiered segments.
+type Store struct {
+	session *session
+	saved   *backup.Backup
+}
+
+// OpenStore returns nil if no cluster with tiered storage has saved its state in a store.
+func OpenStore(ctx context.Context, storage setup.Storage, streams tool.IO) (*Store, error) {
+	saved, clusters, err := backup.Read(ctx, storage.Store, storage.Layout.Prefix)
+	if err != nil || len(clusters) == 0 {
+		return nil, err
+	}
+	s := newSession(streams)
+	s.bucket = layout.New(storage.Store, storage.Layout)
+	return &Store{s, saved}, nil
+}
+
+// List is gregor tiered generations.
+func (s *Store) List(ctx context.Context) error { return s.session.generations(ctx) }
+
+// Restore is gregor tiered restore, for the topics that an expression selects.
+func (s *Store) Restore(ctx context.Context, cluster admin.Client, topics string, o restore.Options, execute bool) error {
+	matches, err := pattern.Selector(topics)
+	if err != nil {
+		return err
+	}
+	if err := checkStaysTiered(o); err != nil {
+		return err
+	}
+	for _, t := range s.saved.Topics {
+		if topics != "" && t.Tiered && matches(t.Name) && !slices.Contains(o.Topics, t.Name) {
+			o.Topics = append(o.Topics, t.Name)
+		}
+	}
+	if topics != "" && len(o.Topics) == 0 {
+		return tool.Usagef("no tiered topic in the store matches %q; the expression must match a whole name", topics)
+	}
+	slices.Sort(o.Topics)
+	s.session.cluster = cluster
+	return s.session.restore(ctx, o, execute)
+}
