@@ -39,6 +39,9 @@ func FromPropertiesAt(props map[string]string, url string) (Storage, error) {
 	on := map[string]string{}
 	maps.Copy(on, props)
 	on[config.TieringKey] = "true"
+	if url != "" {
+		on[config.StoreURLKey] = url // The settings are only valid with a store.
+	}
 	v, _, err := config.ParseBroker(on)
 	if err != nil {
 		return Storage{}, err
