@@ -18,7 +18,7 @@ var helpGroups = []struct{ title, commands string }{
 	{"Settings and security", "configs export apply client-metrics secure acls delegation-tokens"},
 	{"Run servers", "server-start server-stop storage schema-registry-start schema-registry-stop"},
 	{"Operate a cluster", "balance decommission reassign-partitions leader-election log-dirs cluster metadata-quorum features " +
-		"broker-api-versions migrate mirror"},
+		"broker-api-versions migrate mirror backup"},
 	{"Inspect and repair data", "check dump-log metadata-shell recover tiered"},
 	{"Kafka's and Confluent's console clients", "console-producer console-consumer console-share-consumer " +
 		"avro-console-producer avro-console-consumer protobuf-console-producer protobuf-console-consumer " +

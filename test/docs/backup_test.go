@@ -4,13 +4,12 @@ import (
 	"testing"
 
 	"gregor/test/docs/page"
-	"gregor/test/kit"
 )
 
 func TestBackupPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operate/backup.md", "openssl")
-	broker := p.Broker(page.QuickGroups)
+	p.Broker(page.QuickGroups)
 	p.Topic("orders", 1, "tea", "milk")
 	p.Sh("kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --group billing --from-beginning --max-messages 1")
 	p.Run("backup prune")
@@ -21,5 +20,4 @@ func TestBackupPage(t *testing.T) {
 	p.Node("new.properties", "log.dirs=/tmp/new", "listeners=PLAINTEXT://localhost:9095", "advertised.listeners=PLAINTEXT://localhost:9095").Serves()
 	p.Rest()
 	p.Sh("kafka-console-consumer.sh --bootstrap-server localhost:9095 --topic orders --group billing --max-messages 1", "milk")
-	_, _ = broker, kit.Patience
 }

@@ -1,0 +1,225 @@
+package backup
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"gregor/internal/backup/create"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run("topics --create --topic orders --config segment.bytes=3000000")
+	client := source.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	add := func(megabytes int) {
+		for range 2 * megabytes {
+			kit.Produce(t, client, &kgo.Record{Topic: "orders", Value: []byte(rand.Text() + strings.Repeat(".", 500_000))})
+		}
+	}
+	add(20)
+	source.backUp(s)
+	add(1)
+	if g := source.backUp(s); g.WrittenBytes < 1_000_000 || g.WrittenBytes > 1_001_000 {
+		t.Errorf("the backup of 1,000,000 new bytes has written %d", g.WrittenBytes)
+	}
+	source.brokers[0].Restart(t)
+	if g := source.backUp(s); g.WrittenBytes != 0 {
+		t.Errorf("a backup after a restart has written %d bytes, want none", g.WrittenBytes)
+	}
+	target.restore(s, "")
+	target.wantRecords("orders", source.text("orders"))
+}
+
+func TestOnlyAPruneDeletes(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	for _, topic := range []string{"orders", "gone"} {
+		c.run("topics --create --topic " + topic)
+		c.produce(topic, "a b")
+	}
+	first := c.backUp(s)
+	c.produce("orders", "c")
+	c.deleteBelow("orders", 2)
+	c.run("topics --delete --topic gone")
+	c.backUp(s)
+	c.restore(s, "--topics orders --as whole --at "+first.At)
+	c.wantRecords("whole", "0:a 1:b")
+
+	s.run(0, "prune --keep 1h --execute", "Deleted 0 generations, and 0 objects")
+	s.run(0, "prune --keep 0s", "Would delete 1 generation, and 2 objects", "Nothing was changed.")
+	s.run(0, "verify", "Checked 2 generations")
+	s.run(0, "prune --keep 0s --execute", "Deleted 1 generation, and 2 objects", "stays as the last")
+	s.run(0, "verify", "Checked 1 generation with 2 objects")
+	if left := s.objects("/records/"); len(left) != 1 {
+		t.Errorf("the store still has %q, want one piece", left)
+	}
+	c.restore(s, "--topics orders --as rest")
+	c.wantRecords("rest", "2:c")
+}
+
+func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	broker, older := source.brokers[0], t.TempDir()
+	source.run("topics --create --topic orders")
+	source.produce("orders", "a")
+	kit.Must(t, broker.Stop())
+	kit.Must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
+	broker.Restart(t)
+	source.produce("orders", "b")
+	first := source.backUp(s)
+
+	t.Log("the node starts from the older directory, and gives offset 1 to another record in the same epoch")
+	kit.Must(t, broker.Stop())
+	kit.Must(t, os.RemoveAll(broker.Dir))
+	kit.Must(t, os.CopyFS(broker.Dir, os.DirFS(older)))
+	broker.Restart(t)
+	source.produce("orders", "x y")
+	source.backUp(s)
+	target.restore(s, "")
+	target.wantRecords("orders", "0:a 1:x 2:y")
+	target.restore(s, "--topics orders --as before --at "+first.At)
+	target.wantRecords("before", "0:a 1:b")
+}
+
+const compacted = "topics --create --topic state --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0"
+
+// awaitCompaction writes the key z until no record has the given key and value.
+func (c *cluster) awaitCompaction(key string, value *string) {
+	kit.Until(c.t, "compaction has removed the record", func() bool {
+		c.produce("state", "z")
+		for _, r := range c.records("state") {
+			if r.Key == key && (value == nil || r.Value != nil && *r.Value == *value) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// lastValues returns the state that a reader of the topic ends with, without the key z.
+func (c *cluster) lastValues() string {
+	values := map[string]string{}
+	for _, r := range c.records("state") {
+		if r.Value == nil || r.Key == "z" {
+			delete(values, r.Key)
+		} else {
+			values[r.Key] = *r.Value
+		}
+	}
+	return fmt.Sprint(values)
+}
+
+func TestAKeyStaysDeletedIfItsTombstoneIsGoneBeforeTheNextBackup(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run(compacted + " --config delete.retention.ms=1")
+	source.produce("state", "a=1 b=1")
+	source.backUp(s)
+	source.produce("state", "a=")
+	source.awaitCompaction("a", nil)
+	source.backUp(s)
+	target.restore(s, "")
+	if got := target.lastValues(); got != "map[b:1]" {
+		t.Errorf("the restored state is %s, want only b", got)
+	}
+}
+
+func TestCompactionBetweenBackupsCostsNoSecondCopy(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run(compacted)
+	source.produce("state", "b=1 a=1")
+	source.backUp(s)
+	source.produce("state", "a=2 a=3")
+	source.awaitCompaction("a", new("2"))
+	source.backUp(s)
+	if again := s.objects(".0.1/"); len(again) > 0 {
+		t.Errorf("the partition was copied anew: %q", again)
+	}
+	target.restore(s, "")
+	if got := target.lastValues(); got != "map[a:3 b:1]" {
+		t.Errorf("the restored state is %s, want a=3 and b=1", got)
+	}
+}
+
+func TestAKeyIsNotLostIfCompactionOvertakesTheCopy(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run(compacted)
+	source.produce("state", "a=1 b=1")
+	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() {
+		source.produce("state", "a=2")
+		source.awaitCompaction("a", new("1"))
+	})))
+	target.restore(s, "")
+	if got := target.lastValues(); got != "map[a:2 b:1]" {
+		t.Errorf("the restored state is %s, want a=2 and b=1", got)
+	}
+}
+
+func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	for _, topic := range []string{"orders", "gone"} {
+		source.run("topics --create --topic " + topic)
+		source.produce(topic, "a b c")
+	}
+	source.commit("billing", "orders", 1)
+	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() { source.deleteBelow("orders", 2) })))
+	if !strings.Contains(fmt.Sprint(g.Missing), "deleted the oldest records of partition orders-0") {
+		t.Errorf("the generation lacks %q, want the deleted records", g.Missing)
+	}
+	source.produce("gone", "d")
+	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() { source.run("topics --delete --topic gone") })))
+	target.restore(s, "", "Restored 1 topic.")
+	target.wantRecords("orders", "2:c")
+	if at := target.position("billing", "orders"); at != 2 {
+		t.Errorf("the group is at %d, want the log's start 2", at)
+	}
+}
+
+func TestNoGenerationIsWrittenIfThePiecesGoElsewhere(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run("topics --create --topic orders")
+	c.produce("orders", "a")
+	o := c.options(s.archive())
+	o.Copy = c.options(newStore(t).archive()).Copy
+	if _, err := create.Run(kit.Context(t), o); err == nil || !strings.Contains(err.Error(), "must use the same store") {
+		t.Errorf("got %v, want an error about the store", err)
+	}
+	s.run(1, "list", "no complete backup")
+}
+
+func TestSlipsOnTheCommandLineAreRefused(t *testing.T) {
+	t.Parallel()
+	s := newStore(t)
+	const somewhere = " --bootstrap-server localhost:1"
+	for line, want := range map[string]string{
+		"create --to backups" + somewhere:                        "file:///DIRECTORY",
+		"create --to s3://key:secret@bucket" + somewhere:         "must not contain a key",
+		"create --topics= " + s.to + somewhere:                   "is empty",
+		"create --topics (" + s.to + somewhere:                   "not valid",
+		"create --topics a b" + s.to + somewhere:                 "belongs to no option",
+		"create --key " + os.DevNull + s.to + somewhere:          "cannot use the key",
+		"restore --as new" + s.from + somewhere:                  "needs --topics",
+		"restore --topics a --as a/b" + s.from + somewhere:       "not a valid name",
+		"restore --set gregor.mirror=x" + s.from + somewhere:     "cannot change",
+		"prune --keep 14" + s.from:                               "such as 14d",
+		"verify" + s.from:                                        "no complete backup",
+		"list --from " + kit.FileURL(s.dir) + "/is-not-mounted/": "is-not-mounted",
+	} {
+		_, err := tool(t, 1, "backup "+line, want)
+		if err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -1,0 +1,294 @@
+package backup
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestAClusterOfThreeComesBackInOneNode(t *testing.T) {
+	t.Parallel()
+	source, target, s := startThree(t, "log.retention.hours=1000", "min.insync.replicas=2"), start(t), newStore(t)
+	source.run("topics --create --topic orders --partitions 3 --config max.message.bytes=2000000 --config deletion.protection=true")
+	client := source.client(kgo.ProducerBatchMaxBytes(2_000_000))
+	for i := range 30 {
+		kit.Produce(t, client, &kgo.Record{Topic: "orders", Partition: int32(i % 2), Value: fmt.Append(nil, i)})
+	}
+	for _, topic := range []string{"trimmed", "emptied", "unused", "a.gregor-upload-b"} {
+		source.run("topics --create --topic " + topic)
+	}
+	// One batch, in the middle of which the log starts.
+	kit.Produce(t, source.client(kgo.ProducerLinger(time.Second)), newRecord("trimmed", "a"), newRecord("trimmed", "b"), newRecord("trimmed", "c"))
+	source.deleteBelow("trimmed", 1)
+	source.produce("emptied", "a b")
+	source.deleteBelow("emptied", 2)
+	source.produce("a.gregor-upload-b", "a")
+	source.commit("billing", "orders", 4)
+	source.commit("hasty", "trimmed", 1000)
+	source.run("share-groups --reset-offsets --group workers --topic trimmed --to-earliest --execute")
+	source.run("configs --alter --entity-type groups --entity-name workers --add-config share.record.lock.duration.ms=20000")
+	source.run("configs --alter --entity-type clients --entity-name app --add-config producer_byte_rate=5000000")
+	if g := source.backUp(s); len(g.Missing) > 0 {
+		t.Errorf("the backup lacks %q, want nothing", g.Missing)
+	}
+
+	target.run("backup restore"+s.from, "fewer replicas", "Nothing was changed. Add --execute to restore 5 topics.")
+	if topics := target.run("topics --list"); strings.TrimSpace(topics) != "" {
+		t.Fatalf("a plan has created %q", topics)
+	}
+	target.restore(s, "", "Restored 5 topics.")
+	for _, topic := range []string{"orders", "trimmed", "a.gregor-upload-b"} {
+		if got, want := target.records(topic), source.records(topic); len(want) == 0 || !reflect.DeepEqual(got, want) {
+			t.Errorf("topic %s has %v, want %v", topic, got, want)
+		}
+	}
+	target.produce("emptied", "c")
+	target.wantRecords("emptied", "2:c")
+	if billing, hasty := target.position("billing", "orders"), target.position("hasty", "trimmed"); billing != 4 || hasty != 3 {
+		t.Errorf("the groups are at %d and %d, want 4, and the end 3", billing, hasty)
+	}
+	target.run("share-groups --describe --group workers", "trimmed")
+	target.run("export", "retention.ms: 3600000000", "max.message.bytes: 2000000", "deletion.protection: true",
+		"share.record.lock.duration.ms: 20000", "producer_byte_rate: 5000000")
+	if exported := target.run("export"); strings.Contains(exported, "segment.bytes") {
+		t.Errorf("a default that both clusters share has become a setting:\n%s", exported)
+	}
+
+	t.Log("the restored cluster can be saved and restored again, into three nodes")
+	again := newStore(t)
+	target.backUp(again)
+	source.restore(again, "--topics orders --as copy --replication-factor 3")
+	source.wantRecords("copy", source.text("orders"))
+}
+
+func TestADeletedTopicComesBackIntoARunningCluster(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run("topics --create --topic orders")
+	c.run("topics --create --topic other")
+	c.produce("orders", "a b")
+	c.commit("billing", "orders", 1)
+	first := c.backUp(s)
+	c.produce("orders", "c")
+	c.commit("billing", "orders", 2)
+	c.backUp(s)
+
+	c.fails("backup restore --execute"+s.from, "already has topics orders and other", "Nothing was changed.")
+	c.fails("backup restore --execute --topics orders --as other"+s.from, "already has topic other")
+	c.fails("backup restore --execute --topics o.* --as both"+s.from, "exactly one topic")
+	c.fails("backup restore --execute --topics order"+s.from, "must match a whole name")
+	c.fails("backup restore --execute --at 2020-01-01T00:00:00Z"+s.from, "the first is from "+first.At[:19])
+	c.restore(s, "--topics orders --as before --at "+first.At)
+	c.wantRecords("before", "0:a 1:b")
+	if at := c.position("billing", "orders"); at != 2 {
+		t.Errorf("a restore under another name has moved the group to %d, want it at 2", at)
+	}
+
+	t.Log("the generations after the deletion do not hide the topic")
+	c.run("topics --delete --topic orders")
+	c.backUp(s)
+	member := c.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("before"))
+	member.PollFetches(kit.Context(t))
+	c.fails("backup restore --execute --topics orders"+s.from, `group "billing"`, "Stop the consumers")
+	member.Close()
+	c.restore(s, "--topics orders", "Restored 1 topic.")
+	c.produce("orders", "d")
+	c.restore(s, "--topics orders", "Restored 0 topics.")
+	c.wantRecords("orders", "0:a 1:b 2:c 3:d")
+	if at := c.position("billing", "orders"); at != 2 {
+		t.Errorf("the group is at %d, want 2", at)
+	}
+}
+
+func TestTheBackupOfANewClusterDoesNotHideTheOldOne(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run("topics --create --topic orders")
+	source.run("topics --create --topic payments")
+	source.produce("orders", "a")
+	source.backUp(s)
+	source.backUp(s, "--topics payments")
+	target.run("topics --create --topic early")
+	target.backUp(s)
+	target.restore(s, "", "Restored 2 topics.")
+	target.wantRecords("orders", "0:a")
+}
+
+func TestRetentionDeletesNothingUnannounced(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t, "log.retention.check.interval.ms=3600000"), start(t), newStore(t)
+	client := source.client()
+	for _, topic := range []string{"old", "mixed"} {
+		source.run("topics --create --config retention.ms=3600000 --topic " + topic)
+		kit.Produce(t, client, &kgo.Record{Topic: topic, Value: []byte("a"), Timestamp: time.Now().Add(-2 * time.Hour)})
+	}
+	source.produce("mixed", "b")
+	source.backUp(s)
+
+	target.fails("backup restore --execute"+s.from, "1 of the 1 offsets of topic old are older than its retention.ms", "--expired keep")
+	target.run("backup restore --topics mixed"+s.from, "Warning: Up to 2 of the 2 offsets of topic mixed are older")
+	target.restore(s, "--topics old --as gone --expired delete", "so the cluster will delete them")
+	target.restore(s, "--expired keep", "Topic old gets retention.ms=-1")
+	target.await("get-offsets --topic gone --time earliest", "gone:0:1")
+	target.wantRecords("old", "0:a")
+}
+
+func TestDamagedObjectsAreRefusedByName(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run("topics --create --topic orders")
+	source.run("topics --create --topic sound")
+	source.produce("sound", "s")
+	for _, word := range []string{"a", "b", "c"} {
+		source.produce("orders", word)
+		source.backUp(s)
+	}
+	path := s.objects("/orders/")[1]
+	name := path[strings.LastIndexAny(path, `/\`)+1:]
+	intact := kit.MustGet(os.ReadFile(path))
+	s.run(0, "verify", "Checked 3 generations with 7 objects")
+
+	t.Log("a missing or shortened object is found before any change")
+	kit.Must(t, os.Remove(path))
+	s.run(1, "verify", name[:20]+"* is missing, with the offsets 1 to 1 of orders-0")
+	target.fails("backup restore --execute"+s.from, name[:20], "Nothing was changed.")
+	kit.Must(t, os.WriteFile(path, intact[:len(intact)-1], 0o600))
+	s.run(1, "verify", name)
+	target.fails("backup restore --execute"+s.from, name, "Nothing was changed.")
+
+	t.Log("the next backup copies it again")
+	source.backUp(s)
+	s.run(0, "verify")
+
+	t.Log("a changed offset, which no batch's checksum covers, keeps its topic closed")
+	damaged := []byte(string(intact))
+	damaged[7]++
+	kit.Must(t, os.WriteFile(path, damaged, 0o600))
+	s.run(1, "verify", name)
+	target.fails("backup restore --execute"+s.from, name, "the restore of topic orders has not ended")
+	target.wantRecords("sound", "0:s")
+	if err := target.client().ProduceSync(kit.Context(t), newRecord("orders", "x")).FirstErr(); err == nil {
+		t.Error("a half-restored topic has taken a record")
+	}
+	if g := target.backUp(newStore(t)); !strings.Contains(fmt.Sprint(g.Missing), "topic orders, whose restore has not ended") {
+		t.Errorf("a backup of that cluster lacks %q, want the unfinished topic", g.Missing)
+	}
+
+	t.Log("with the object back, the restore goes on in its own generation")
+	kit.Must(t, os.WriteFile(path, intact, 0o600))
+	source.produce("orders", "d")
+	source.backUp(s)
+	target.restore(s, "", "Restored 1 topic.")
+	target.wantRecords("orders", "0:a 1:b 2:c")
+
+	t.Log("a damaged generation is not passed over")
+	generations := s.objects("/generations/")
+	newest := generations[len(generations)-1]
+	kit.Must(t, os.WriteFile(newest, []byte("x"), 0o600))
+	name = newest[strings.LastIndexAny(newest, `/\`)+1:]
+	target.fails("backup restore --topics orders --as again"+s.from, name, "--at")
+	s.run(1, "list", name)
+	s.run(1, "prune --keep 0s --execute", name)
+	if left := len(s.objects("/generations/")); left != len(generations) {
+		t.Errorf("a prune has left %d of %d generations although the newest is damaged", left, len(generations))
+	}
+}
+
+// startRegistry starts a node with a schema registry, and returns a function that calls it.
+func startRegistry(t *testing.T) (*cluster, func(path, schema string) string) {
+	url := fmt.Sprint("http://localhost:", kit.FreePort(t))
+	return start(t, "schema.registry.listener="+url), func(path, schema string) (answer string) {
+		kit.Eventually(t, func() error {
+			req := kit.MustGet(http.NewRequest(http.MethodGet, url+path, nil))
+			if schema != "" {
+				req = kit.MustGet(http.NewRequest(http.MethodPost, url+path, strings.NewReader(fmt.Sprintf(`{"schema":%q}`, schema))))
+				req.Header.Set("Content-Type", "application/json")
+			}
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			answer = string(kit.MustGet(io.ReadAll(resp.Body)))
+			if resp.StatusCode != http.StatusOK {
+				return fmt.Errorf("%s: %s", path, answer)
+			}
+			return nil
+		})
+		return answer
+	}
+}
+
+func TestSchemasComeAlongWithAnyTopic(t *testing.T) {
+	t.Parallel()
+	source, atSource := startRegistry(t)
+	target, atTarget := startRegistry(t)
+	other, atOther := startRegistry(t)
+	s := newStore(t)
+	atSource("/subjects/orders-value/versions", `"int"`)
+	atOther("/subjects/own-value/versions", `"long"`)
+	source.run("topics --create --topic orders")
+	source.run("configs --alter --topic orders --add-config confluent.value.schema.validation=true")
+	source.backUp(s, "--topics orders")
+
+	atTarget("/subjects", "")
+	target.restore(s, "", "_schemas", "Restored 2 topics.")
+	if got := atTarget("/schemas/ids/1", ""); !strings.Contains(got, "int") {
+		t.Errorf("schema 1 is %s, want int", got)
+	}
+	if got := atTarget("/subjects/new-value/versions", `"string"`); strings.Contains(got, `"id":1}`) {
+		t.Errorf("a new schema got %s, which a restored one has", got)
+	}
+
+	t.Log("a cluster that has these schemas keeps them, and one with others refuses")
+	source.backUp(s, "--topics orders")
+	source.restore(s, "--topics orders --as copy", "Restored 1 topic.")
+	target.restore(s, "--topics orders --as copy", "Restored 1 topic.")
+	other.fails("backup restore --execute"+s.from, "other schemas", "--no-schemas")
+	other.restore(s, "--no-schemas", "Restored 1 topic.")
+	if got := atOther("/schemas/ids/1", ""); !strings.Contains(got, "long") {
+		t.Errorf("the cluster's own schema 1 is %s, want long", got)
+	}
+}
+
+func TestATieredTopicOutlastsItsSegments(t *testing.T) {
+	t.Parallel()
+	remote := newStore(t)
+	tiering := []string{
+		"remote.log.storage.system.enable=true", "remote.log.storage.url=" + kit.FileURL(remote.dir), "remote.log.manager.task.interval.ms=50",
+	}
+	source, target := start(t, tiering...), start(t)
+	source.run("topics --create --topic events --config remote.storage.enable=true --config segment.ms=1 --config local.retention.ms=1")
+	var want []string
+	for i := range 5 {
+		source.produce("events", fmt.Sprint(i))
+		want = append(want, fmt.Sprintf("%d:%d", i, i))
+	}
+	source.await("get-offsets --topic events --time earliest-local", "events:0:5")
+
+	t.Log("without a backup, the commands read what tiered storage has saved")
+	kit.Eventually(t, func() error {
+		_, err := tool(t, 0, "backup list"+remote.from, "store of tiered storage", "COPIED-OFFSETS")
+		return err
+	})
+
+	t.Log("a backup may share the store, and keeps the records that the cluster deletes there")
+	source.backUp(remote)
+	source.run("tiered check", "Orphans: 0.")
+	source.deleteBelow("events", 5)
+	kit.Until(t, "the tiered segments are gone", func() bool { return len(remote.objects(".log")) == 0 })
+	target.restore(remote, "", "no tiered storage")
+	target.wantRecords("events", strings.Join(want, " "))
+	source.restore(remote, "--topics events --as again")
+	source.await("get-offsets --topic again --time earliest-local", "again:0:5")
+	source.wantRecords("again", strings.Join(want, " "))
+}

@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// startSecured starts a node with ACLs. It returns the node as its super user reaches it, and as
+// the user alice does, who does not exist yet.
+func startSecured(t *testing.T) (admin, alice *cluster) {
+	open, secured := kit.FreePort(t), kit.FreePort(t)
+	admin = of(t, kit.Start(t, kit.Options{Ours: true, Port: open, Extra: []string{
+		strings.Join(quick, "\n"),
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", open, secured),
+		"sasl.enabled.mechanisms=SCRAM-SHA-256",
+		"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=" + scramModule + ";",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users=User:ANONYMOUS",
+	}}))
+	path := filepath.Join(t.TempDir(), "alice.properties")
+	kit.Must(t, os.WriteFile(path, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"+
+		"sasl.jaas.config="+scramModule+` username="alice" password="alices-secret";`), 0o600))
+	return admin, &cluster{t: t, addr: fmt.Sprint("localhost:", secured), login: []string{"--command-config", path}}
+}
+
+const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+
+// withAlice returns a secured node whose user alice may read the topic orders, but not secret.
+func withAlice(t *testing.T) (admin, alice *cluster) {
+	admin, alice = startSecured(t)
+	admin.run("configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[password=alices-secret]")
+	admin.grant("--topic orders --operation Read")
+	for _, topic := range []string{"orders", "secret"} {
+		admin.run("topics --create --topic " + topic)
+		admin.produce(topic, "in-plain-text")
+	}
+	return admin, alice
+}
+
+func (c *cluster) grant(what string) {
+	c.t.Helper()
+	c.run("acls --add --allow-principal User:alice " + what)
+}
+
+func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
+	t.Parallel()
+	source, _ := withAlice(t)
+	target, alice := startSecured(t)
+	s, key := newStore(t), newKey(t)
+	source.run("backup create"+s.to, "passwords of users and the secret settings are missing, because the backup is not encrypted")
+	if g := source.backUp(s, key); len(g.Missing) > 0 {
+		t.Errorf("an encrypted backup lacks %q, want nothing", g.Missing)
+	}
+	s.run(0, "prune --keep 0s --execute")
+	for _, path := range s.objects("/records/") {
+		if bytes.Contains(kit.MustGet(os.ReadFile(path)), []byte("in-plain-text")) {
+			t.Errorf("the encrypted generation relies on %s, which is not encrypted", path)
+		}
+	}
+	s.run(0, "verify", "could not be decrypted")
+	if output := s.run(0, "verify"+key); strings.Contains(output, "Warning") {
+		t.Errorf("with the key, verify says %s", output)
+	}
+
+	target.fails("backup restore --execute"+s.from, "its key is missing", "--key")
+	target.fails("backup restore --execute"+s.from+newKey(t), "its key is missing")
+	start(t).fails("backup restore --execute"+s.from+key, "no authorizer", "--no-acls", "Nothing was changed.")
+	target.restore(s, key, "Passwords and secrets: 1. ACLs: 1.")
+	alice.wantRecords("orders", "0:in-plain-text")
+	alice.fails("consume secret", "secret")
+
+	t.Log("a single topic does not bring back a permission that was removed since")
+	target.run("acls --remove --force --allow-principal User:alice --topic orders --operation Read")
+	target.run("topics --delete --topic orders")
+	target.restore(s, "--topics orders"+key, "only with the whole cluster")
+	alice.fails("consume orders", "orders")
+}
+
+func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
+	t.Parallel()
+	admin, alice := withAlice(t)
+	s, key := newStore(t), newKey(t)
+	producer := admin.client(kgo.TransactionalID("app"))
+	kit.Must(t, producer.BeginTransaction())
+	kit.Produce(t, producer, newRecord("orders", "a"))
+
+	alice.fails("backup create"+s.to, "DescribeConfigs on", "orders")
+	admin.grant("--topic * --operation DescribeConfigs --operation Describe")
+	alice.fails("backup create"+s.to+key, "the user needs Read on topic secret")
+	s.run(1, "list", "no complete backup")
+	alice.run("backup create --topics orders"+s.to+key,
+		"lacks ACLs", "only a super user may read them", "1 producer may be cut, because no coordinator describes them")
+	alice.fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
+}
