@@ -24,8 +24,8 @@ type Generation struct {
 	At time.Time `json:"at"`
 	// Selection is the expression that has chosen the topics, or "" for all.
 	Selection string `json:"selection,omitempty"`
-	// IsEncrypted is set if the pieces are encrypted.
-	IsEncrypted bool `json:"encrypted,omitempty"`
+	// Key is the fingerprint of the key pair that encrypts all pieces and the secrets, or "".
+	Key string `json:"key,omitempty"`
 
 	// Description has all but the topics.
 	Description spec.Cluster `json:"description"`

@@ -95,7 +95,7 @@ func (a *Archive) Read(ctx context.Context, e Entry) (*Generation, error) {
 // have seen all its pieces in a listing.
 func (a *Archive) Write(ctx context.Context, g *Generation) (sizeBytes int64, _ error) {
 	g.Version = formatVersion
-	g.IsEncrypted = a.Encrypts()
+	g.Key = a.Fingerprint()
 	g.At = g.At.UTC().Truncate(time.Millisecond)
 	content, err := packed.Encode(g)
 	if err != nil {

@@ -68,6 +68,23 @@ func withCipher(dataKey []byte, mode func(cipher.Block) (cipher.AEAD, error)) (c
 // Encrypts reports whether new objects are encrypted.
 func (a *Archive) Encrypts() bool { return a.keys.header != nil }
 
+// Fingerprint returns that of the key pair for new objects, or "" if they are not encrypted.
+func (a *Archive) Fingerprint() string {
+	return string(a.keys.header[:min(len(a.keys.header), fingerprintBytes)])
+}
+
+// CheckKey returns an error that wraps [ErrNoKey] unless a generation can be decrypted.
+func (a *Archive) CheckKey(g *Generation) error {
+	if _, isGiven := a.keys.pairs[g.Key]; g.Key != "" && !isGiven {
+		return fmt.Errorf("%s: %w", a.Key(g.Entry), noKey(g.Key))
+	}
+	return nil
+}
+
+func noKey(fingerprint string) error {
+	return fmt.Errorf("%w: it is encrypted with the key that has the fingerprint %q", ErrNoKey, fingerprint)
+}
+
 // seal appends the encrypted form of content to dst. It can only be opened for the same purpose, so
 // that one object cannot be passed off as another.
 func (k *keyring) seal(dst, content []byte, purpose string) []byte {
@@ -101,7 +118,7 @@ func (k *keyring) openerOf(header string) (cipher.AEAD, error) {
 	}
 	pair, isGiven := k.pairs[header[:fingerprintBytes]]
 	if !isGiven {
-		return nil, fmt.Errorf("%w: it is encrypted with the key that has the fingerprint %q", ErrNoKey, header[:fingerprintBytes])
+		return nil, noKey(header[:fingerprintBytes])
 	}
 	dataKey, err := pair.Unwrap([]byte(header[fingerprintBytes+2:]))
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unique"
 )
 
 // Range has the offsets from From up to To, without To.
@@ -25,9 +26,10 @@ type Piece struct {
 	LastCRC   uint32
 	// SizeBytes and CRC describe the stored bytes. The checksum of a batch does not cover its
 	// offset.
-	SizeBytes   int64
-	CRC         uint32
-	IsEncrypted bool
+	SizeBytes int64
+	CRC       uint32
+	// Key is the fingerprint of the key pair, or "" if the piece is not encrypted.
+	Key string
 
 	// HasOtherSize is set if a listing has shown that the object is damaged.
 	HasOtherSize bool
@@ -35,15 +37,15 @@ type Piece struct {
 	WrittenMs int64
 }
 
-const plainSuffix, encryptedSuffix = ".batches", ".encrypted"
+const plainSuffix, encryptedSuffix = ".batches", ".encrypted-"
 
 // offsetText pads an offset, so that keys sort by it.
 func offsetText(offset int64) string { return fmt.Sprintf("%020d", offset) }
 
 func (p Piece) name() string {
 	suffix := plainSuffix
-	if p.IsEncrypted {
-		suffix = encryptedSuffix
+	if p.Key != "" {
+		suffix = encryptedSuffix + p.Key
 	}
 	return fmt.Sprintf("%s_%d_%d_%d_%d_%d_%d_%d%s",
 		offsetText(p.From), p.To, p.OldestMs, p.NewestMs, p.LastEpoch, p.LastCRC, p.SizeBytes, p.CRC, suffix)
@@ -63,7 +65,10 @@ func parsePiece(name string) (p Piece, ok bool) {
 	}
 	p = Piece{
 		Range: Range{n[0], n[1]}, OldestMs: n[2], NewestMs: n[3], LastEpoch: int32(n[4]), LastCRC: uint32(n[5]),
-		SizeBytes: n[6], CRC: uint32(n[7]), IsEncrypted: strings.HasSuffix(name, encryptedSuffix),
+		SizeBytes: n[6], CRC: uint32(n[7]),
+	}
+	if _, key, isEncrypted := strings.Cut(name, encryptedSuffix); isEncrypted && plainWord.MatchString(key) {
+		p.Key = unique.Make(key).Value() // Millions of pieces share it.
 	}
 	return p, p.name() == name && 0 <= p.From && p.From < p.To && 0 <= p.SizeBytes && p.SizeBytes <= maxPieceBytes
 }

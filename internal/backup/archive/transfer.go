@@ -54,7 +54,7 @@ func (a *Archive) Put(ctx context.Context, c Chain, p Piece, batches []byte, scr
 	if a.Encrypts() {
 		stored = a.keys.seal(scratch.take(len(batches) + sealRoom)[:0], batches, purpose(c, p))
 	}
-	p.IsEncrypted = a.Encrypts()
+	p.Key = a.Fingerprint()
 	p.SizeBytes = int64(len(stored))
 	p.CRC = crc32.Checksum(stored, castagnoli)
 	return p.SizeBytes, inventory.Retry(ctx, func() error { return a.store.Put(ctx, a.PieceKey(c, p), bytes.NewReader(stored), p.SizeBytes) })
@@ -77,7 +77,7 @@ func (a *Archive) Get(ctx context.Context, c Chain, p Piece, into *Buffer) (batc
 		return err
 	})
 	batches = stored
-	if err == nil && p.IsEncrypted {
+	if err == nil && p.Key != "" {
 		batches, err = a.keys.open(stored, purpose(c, p))
 	}
 	if err == nil {

@@ -107,14 +107,14 @@ func (r *run) readCut(ctx context.Context, h *hold) (*cut, error) {
 	if err != nil {
 		return nil, err
 	}
-	first, err := r.settledTransactions(ctx, firstView.Brokers)
+	first, err := r.settledTransactions(ctx, firstView)
 	if err != nil {
 		return nil, err
 	}
 	if c.groups, err = r.readGroups(ctx, firstView); err != nil {
 		return nil, err
 	}
-	if c.before, err = r.settledTransactions(ctx, firstView.Brokers); err != nil {
+	if c.before, err = r.settledTransactions(ctx, firstView); err != nil {
 		return nil, err
 	}
 	if c.view, err = r.describeAll(ctx); err != nil {
@@ -126,10 +126,10 @@ func (r *run) readCut(ctx context.Context, h *hold) (*cut, error) {
 	if err := r.readEnds(ctx, c); err != nil {
 		return nil, err
 	}
-	if c.after, err = r.readTransactions(ctx, c.view.Brokers); err != nil {
+	if c.after, err = r.readTransactions(ctx, firstView); err != nil {
 		return nil, err
 	}
-	c.wasHeld = h.hasLasted(ctx, c.view.Brokers)
+	c.wasHeld = h.hasLasted(ctx, firstView.Brokers)
 	c.isWhole = len(changedProducers(c.before, c.after, c.wasHeld)) == 0
 	c.isExact = c.isWhole && len(changedProducers(first, c.before, c.wasHeld)) == 0
 	return c, nil

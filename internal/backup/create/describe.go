@@ -59,6 +59,10 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		g.SetInherited(saved, reading.Inherited[name])
 		g.Topics = append(g.Topics, saved)
 	}
+	if slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool { return m.Part == string(spec.Users) }) {
+		// The permission that lists the users also lists all groups.
+		g.Missing = append(g.Missing, "The backup lacks any groups that are hidden from the user: the user needs Describe on the cluster.")
+	}
 	if len(r.restoring) > 0 {
 		g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks %s, whose restore has not ended.",
 			words.SomeNamed("topic", r.restoring, shownNames)))

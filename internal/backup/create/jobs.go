@@ -97,7 +97,7 @@ func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *st
 				Wanted: archive.Range{From: p.Start, To: p.End}, RecentMs: c.at.Add(-recently).UnixMilli(),
 			}
 			log := job.Chain.Log
-			isNeeded := job.plan(s.chains[log], before[log], tombstonesMs(g, t), r.Archive.Encrypts(), sizes[log])
+			isNeeded := job.plan(s.chains[log], before[log], tombstonesMs(g, t), sizes[log])
 			p.Chain = job.Chain.Number
 			if isNeeded {
 				jobs = append(jobs, job)
@@ -110,7 +110,7 @@ func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *st
 
 // plan fills in what a job must copy, and reports whether it has anything to do. have and was may
 // be nil, and logBytes is 0 if it is unknown.
-func (j *Job) plan(have *chain, was *earlier, tombstonesMs int64, encrypts bool, logBytes int64) bool {
+func (j *Job) plan(have *chain, was *earlier, tombstonesMs, logBytes int64) bool {
 	j.Holes = []archive.Range{j.Wanted}
 	if was != nil {
 		j.Chain.Number = was.Chain
@@ -134,7 +134,7 @@ func (j *Job) plan(have *chain, was *earlier, tombstonesMs int64, encrypts bool,
 	hasLostPieces := j.IsCompacted && isContinued && len(j.Holes) > 0 && j.Holes[0].From < was.End
 	isBloated := logBytes > 0 && have.sizeBytes/bloatFactor >= logBytes
 	switch {
-	case hasLostPieces, isBloated, encrypts && have.hasPlain, !encrypts && have.hasEncrypted:
+	case hasLostPieces, isBloated, have.hasOtherKey:
 		j.beginChain()
 		return j.Wanted.From < j.Wanted.To
 	case len(j.Holes) == 0 && isContinued && was.End == j.Wanted.To && was.LeaderEpoch == j.LeaderEpoch:

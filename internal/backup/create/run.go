@@ -76,7 +76,7 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 			return nil, err
 		}
 		if flaws.spoiled == nil && stock.lost != "" {
-			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store, and nothing else may delete there", stock.lost)
+			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store and key, and nothing else may delete there", stock.lost)
 		}
 		switch {
 		case round < maxRounds && (flaws.spoiled != nil || len(flaws.compacted) > 0):
@@ -118,21 +118,35 @@ func (r *run) prepare(ctx context.Context) (err error) {
 			r.restoring = append(r.restoring, restore.Topic)
 		}
 	}
+	return r.readPrevious(ctx)
+}
+
+// readPrevious finds the previous generation. It refuses to add plain text to an encrypted backup,
+// because somebody has most likely forgotten the key.
+func (r *run) readPrevious(ctx context.Context) error {
 	entries, err := r.Archive.Entries(ctx)
 	if err != nil {
 		return err
 	}
-	at := slices.IndexFunc(entries, func(e archive.Entry) bool {
-		return e.Cluster == r.cluster && e.Selection == archive.SelectionWord(r.Topics)
-	})
-	if at < 0 {
-		return nil
+	for i, e := range entries {
+		isPrevious := e.Cluster == r.cluster && e.Selection == archive.SelectionWord(r.Topics)
+		if !isPrevious && (i > 0 || r.Archive.Encrypts()) {
+			continue
+		}
+		g, err := r.Archive.Read(ctx, e)
+		switch {
+		case archive.IsLost(err): // An older one serves as well, at the price of some checks.
+		case err != nil:
+			return err
+		case g.Key != "" && !r.Archive.Encrypts():
+			return fmt.Errorf("the backup in %s is encrypted, and %w. For a backup without encryption, choose another URL",
+				r.Archive, archive.ErrNoKey)
+		case isPrevious:
+			r.previous = g
+			return nil
+		}
 	}
-	r.previous, err = r.Archive.Read(ctx, entries[at])
-	if archive.IsLost(err) {
-		return nil // It would only have spared some checks.
-	}
-	return err
+	return nil
 }
 
 // flaws says why the generation of a round should not be written.

@@ -2,6 +2,7 @@ package create
 
 import (
 	"context"
+	"fmt"
 	"math"
 
 	"gregor/internal/backup/archive"
@@ -23,8 +24,8 @@ type chain struct {
 	last      archive.Piece
 	sizeBytes int64
 	sinceMs   int64 // when its oldest piece was written
-	// hasPlain and hasEncrypted say which kinds of pieces it has.
-	hasPlain, hasEncrypted bool
+	// hasOtherKey is set if a piece is not encrypted as new ones are.
+	hasOtherKey bool
 }
 
 // takeStock lists the archive, and checks that it has all pieces of g, which may be nil.
@@ -35,12 +36,16 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 		if err != nil {
 			return nil, err
 		}
-		if _, holes := listed.Pieces.Cover(needed[listed.Chain]); len(holes) > 0 {
-			s.lost = r.Archive.ExplainHole(listed, holes[0])
-		}
+		summed := sumUp(listed, r.Archive.Fingerprint())
+		wanted, isNeeded := needed[listed.Chain]
 		delete(needed, listed.Chain)
+		if holes := summed.lacking(wanted); len(holes) > 0 {
+			s.lost = r.Archive.ExplainHole(listed, holes[0])
+		} else if isNeeded && summed.hasOtherKey {
+			s.lost = fmt.Sprintf("objects of %s were written with another key, or without one", listed.Log)
+		}
 		if known := s.chains[listed.Log]; known == nil || known.number < listed.Number {
-			s.chains[listed.Log] = sumUp(listed)
+			s.chains[listed.Log] = summed
 		}
 	}
 	for c, offsets := range needed {
@@ -49,7 +54,7 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 	return s, nil
 }
 
-func sumUp(listed archive.Listed) *chain {
+func sumUp(listed archive.Listed, key string) *chain {
 	c := &chain{number: listed.Number, sizeBytes: listed.Pieces.SizeBytes(), sinceMs: math.MaxInt64}
 	_, c.holes = listed.Pieces.Cover(archive.Range{To: math.MaxInt64})
 	for _, p := range listed.Pieces {
@@ -57,8 +62,7 @@ func sumUp(listed archive.Listed) *chain {
 			c.last = p
 		}
 		c.sinceMs = min(c.sinceMs, p.WrittenMs)
-		c.hasPlain = c.hasPlain || !p.IsEncrypted
-		c.hasEncrypted = c.hasEncrypted || p.IsEncrypted
+		c.hasOtherKey = c.hasOtherKey || p.Key != key
 	}
 	return c
 }

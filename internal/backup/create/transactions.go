@@ -9,8 +9,10 @@ import (
 
 	"gregor/internal/backup/archive"
 	"gregor/internal/base/words"
+	"gregor/internal/mirror/source"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
+	"gregor/internal/protocol/wire"
 	"gregor/internal/tiered/admin"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -60,8 +62,8 @@ func changedProducers(before, after transactions, wasHeld bool) (changed []int64
 
 // settledTransactions is like readTransactions, but returns only when the transactions that it
 // describes as committed have all their markers.
-func (r *run) settledTransactions(ctx context.Context, brokers []int32) (transactions, error) {
-	all, err := r.readTransactions(ctx, brokers)
+func (r *run) settledTransactions(ctx context.Context, view *source.View) (transactions, error) {
+	all, err := r.readTransactions(ctx, view)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +73,7 @@ func (r *run) settledTransactions(ctx context.Context, brokers []int32) (transac
 		return all, nil
 	}
 	return all, request.Retry(ctx, admin.RetryTimeout, func() error {
-		now, err := r.readTransactions(ctx, brokers)
+		now, err := r.readTransactions(ctx, view)
 		if err != nil {
 			return err
 		}
@@ -90,30 +92,63 @@ func (r *run) settledTransactions(ctx context.Context, brokers []int32) (transac
 	})
 }
 
-func (r *run) readTransactions(ctx context.Context, brokers []int32) (transactions, error) {
-	parts, err := askEach(brokers, func(broker int32) (transactions, error) { return r.transactionsOf(ctx, broker) })
+// listing has the transactions of one coordinator.
+type listing struct {
+	transactions
+	// isListed has the partitions of __transaction_state that it covers. Only gregor tells them.
+	isListed []bool
+	tells    bool
+}
+
+// readTransactions fails if some have no coordinator, because those may be committed without
+// markers.
+func (r *run) readTransactions(ctx context.Context, view *source.View) (transactions, error) {
+	if r.hidesTransactions {
+		return nil, nil
+	}
+	listings, err := askEach(view.Brokers, func(broker int32) (listing, error) { return r.transactionsOf(ctx, broker) })
 	if err != nil {
 		return nil, fmt.Errorf("the transactions cannot be described: %w", err)
 	}
 	all := transactions{}
-	for _, part := range parts {
-		maps.Copy(all, part)
+	hasCoordinator := map[int]bool{}
+	allTell := true
+	for _, l := range listings {
+		maps.Copy(all, l.transactions)
+		allTell = allTell && l.tells
+		for partition, isListed := range l.isListed {
+			hasCoordinator[partition] = hasCoordinator[partition] || isListed
+		}
+	}
+	if !allTell {
+		clear(hasCoordinator)
+	}
+	if topic := view.Topics[ident.TransactionsTopic]; topic != nil && !allTell {
+		for partition, leader := range topic.Leaders {
+			hasCoordinator[partition] = leader.ID >= 0
+		}
+	}
+	for partition, has := range hasCoordinator {
+		if !has {
+			return nil, request.Transient(fmt.Errorf("no broker has listed the transactions in %s-%d; that partition needs a leader",
+				ident.TransactionsTopic, partition))
+		}
 	}
 	return all, nil
 }
 
-func (r *run) transactionsOf(ctx context.Context, broker int32) (transactions, error) {
-	if r.hidesTransactions {
-		return nil, nil
-	}
-	listed, err := kmsg.NewPtrListTransactionsRequest().RequestWith(ctx, r.Client.To(broker))
+func (r *run) transactionsOf(ctx context.Context, broker int32) (l listing, _ error) {
+	list := kmsg.NewPtrListTransactionsRequest()
+	wire.AskForListedTxnPartitions(list)
+	listed, err := list.RequestWith(ctx, r.Client.To(broker))
 	if err == nil {
 		err = request.Answer(listed.ErrorCode, nil)
 	}
 	if err != nil {
-		return nil, err
+		return l, err
 	}
-	found := transactions{}
+	l.isListed, l.tells = wire.ListedTxnPartitions(listed)
+	l.transactions = transactions{}
 	for some := range slices.Chunk(listed.TransactionStates, transactionsAtOnce) {
 		req := kmsg.NewPtrDescribeTransactionsRequest()
 		for _, t := range some {
@@ -121,7 +156,7 @@ func (r *run) transactionsOf(ctx context.Context, broker int32) (transactions, e
 		}
 		resp, err := req.RequestWith(ctx, r.Client.To(broker))
 		if err != nil {
-			return nil, err
+			return l, err
 		}
 		for _, t := range resp.TransactionStates {
 			err := request.Answer(t.ErrorCode, nil)
@@ -129,15 +164,15 @@ func (r *run) transactionsOf(ctx context.Context, broker int32) (transactions, e
 				continue
 			}
 			if err != nil {
-				return nil, err
+				return l, err
 			}
-			found[t.ProducerID] = transaction{
+			l.transactions[t.ProducerID] = transaction{
 				id: t.TransactionalID, epoch: t.ProducerEpoch, startMs: t.StartTimestamp,
 				isUndecided: t.State == "Ongoing" || t.State == "Empty", lacksMarkers: t.State == "PrepareCommit",
 			}
 		}
 	}
-	return found, nil
+	return l, nil
 }
 
 // judgeTransactions deals with the producers whose transactions the cut may have split. producers

@@ -65,10 +65,13 @@ func (p *Plan) candidates(ctx context.Context, target *target, matches func(stri
 			return nil, fmt.Errorf("no generation is from %s or earlier; the first is from %s", backup.TimeText(p.o.At), backup.TimeText(oldest))
 		}
 	}
+	schemasTopic := p.o.Client.SchemasTopic(ctx)
 	isBegun := func(e archive.Entry) bool {
 		for name, r := range target.restores {
 			isSelected := name == p.o.As || p.o.As == "" && matches(name)
-			if isSelected && r.State != backupwire.Open && strings.HasPrefix(r.Label, e.Checksum) {
+			// The schemas are opened before any other topic is created.
+			isUnfinished := r.State != backupwire.Open || len(target.restores) == 1 && name == schemasTopic && p.o.Topics == ""
+			if isSelected && isUnfinished && strings.HasPrefix(r.Label, e.Checksum) {
 				return true
 			}
 		}

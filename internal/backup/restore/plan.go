@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -103,6 +102,9 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	}
 	p := &Plan{o: o, Topics: []*Topic{}, Notes: []string{}, Obstacles: []string{}}
 	if p.generation, err = p.choose(ctx, cluster, matches); err != nil {
+		return nil, err
+	}
+	if err := o.Archive.CheckKey(p.generation); err != nil {
 		return nil, err
 	}
 	p.Cluster, p.At = p.generation.ClusterID, p.generation.At
@@ -209,25 +211,8 @@ func (p *Plan) planPieces(ctx context.Context, _ *target) error {
 	if len(lost) > 0 {
 		p.obstacle("The backup is not complete: %s. %s", words.Some(lost, shownNames), lostAdvice)
 	}
-	return p.checkKey(ctx)
+	return nil
 }
 
 const lostAdvice = "Put the objects back, or choose another generation with --at, or other topics with --topics. " +
 	"gregor backup verify lists all damage."
-
-// checkKey reads one encrypted piece, so that a missing key is noticed before the first change.
-func (p *Plan) checkKey(ctx context.Context) error {
-	for _, t := range p.Topics {
-		for i, pieces := range t.pieces {
-			if len(pieces) == 0 || !pieces[0].IsEncrypted {
-				continue
-			}
-			_, err := p.o.Archive.Get(ctx, p.generation.ChainOf(t.saved, i), pieces[0], &archive.Buffer{})
-			if errors.Is(err, archive.ErrNoKey) {
-				return err
-			}
-			return nil
-		}
-	}
-	return nil
-}

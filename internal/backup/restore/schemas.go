@@ -24,7 +24,10 @@ func (p *Plan) planSchemas(ctx context.Context, target *target) error {
 	existing := target.Topics[t.Name]
 	switch own := p.o.Client.SchemasTopic(ctx); {
 	case t.State != "":
-	case target.isOriginal(saved), target.hasRestored(g, saved):
+	case target.isOriginal(saved):
+		return nil
+	case target.hasRestored(g, saved):
+		p.note("The cluster keeps the schemas that it has from another generation. If that one is older, later schemas are missing.")
 		return nil
 	case own != t.Name:
 		p.obstacle("The schemas are in topic %s, but the brokers look for them in %s. Restart them with schema.registry.topic=%s. %s",

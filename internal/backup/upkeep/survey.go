@@ -41,7 +41,7 @@ type Summary struct {
 func Summarize(a *archive.Archive, g *archive.Generation) Summary {
 	s := Summary{
 		At: g.At, Cluster: g.ClusterID, Selection: g.Selection, Topics: len(g.Topics), WrittenBytes: g.WrittenBytes, Groups: len(g.Groups),
-		ACLs: len(g.Description.ACLs), Quotas: len(g.Description.Quotas), IsEncrypted: g.IsEncrypted, CutProducers: g.CutProducers,
+		ACLs: len(g.Description.ACLs), Quotas: len(g.Description.Quotas), IsEncrypted: g.Key != "", CutProducers: g.CutProducers,
 		Missing: append([]string{}, g.Missing...), Key: a.Key(g.Entry),
 	}
 	if g.Secrets != nil {

@@ -29,6 +29,7 @@ func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
 	if g := source.backUp(s); g.WrittenBytes < 1_000_000 || g.WrittenBytes > 1_001_000 {
 		t.Errorf("the backup of 1,000,000 new bytes has written %d", g.WrittenBytes)
 	}
+	kit.Must(t, source.brokers[0].Stop())
 	source.brokers[0].Restart(t)
 	if g := source.backUp(s); g.WrittenBytes != 0 {
 		t.Errorf("a backup after a restart has written %d bytes, want none", g.WrittenBytes)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,7 +83,7 @@ func TestADeletedTopicComesBackIntoARunningCluster(t *testing.T) {
 	c.commit("billing", "orders", 2)
 	c.backUp(s)
 
-	c.fails("backup restore --execute"+s.from, "already has topics orders and other", "Nothing was changed.")
+	c.fails("backup restore --execute"+s.from, "already has topics orders, other", "Nothing was changed.")
 	c.fails("backup restore --execute --topics orders --as other"+s.from, "already has topic other")
 	c.fails("backup restore --execute --topics o.* --as both"+s.from, "exactly one topic")
 	c.fails("backup restore --execute --topics order"+s.from, "must match a whole name")
@@ -169,9 +170,9 @@ func TestDamagedObjectsAreRefusedByName(t *testing.T) {
 	source.backUp(s)
 	s.run(0, "verify")
 
-	t.Log("a changed offset, which no batch's checksum covers, keeps its topic closed")
-	damaged := []byte(string(intact))
-	damaged[7]++
+	t.Log("a changed leader epoch, which no batch's checksum covers, keeps its topic closed")
+	damaged := slices.Clone(intact)
+	damaged[15]++
 	kit.Must(t, os.WriteFile(path, damaged, 0o600))
 	s.run(1, "verify", name)
 	target.fails("backup restore --execute"+s.from, name, "the restore of topic orders has not ended")

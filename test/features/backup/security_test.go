@@ -59,6 +59,11 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 	if g := source.backUp(s, key); len(g.Missing) > 0 {
 		t.Errorf("an encrypted backup lacks %q, want nothing", g.Missing)
 	}
+	source.fails("backup create"+s.to, "is encrypted", "--key")
+
+	t.Log("a generation with a new key does not need the old one")
+	key = newKey(t)
+	source.backUp(s, key)
 	s.run(0, "prune --keep 0s --execute")
 	for _, path := range s.objects("/records/") {
 		if bytes.Contains(kit.MustGet(os.ReadFile(path)), []byte("in-plain-text")) {
@@ -88,15 +93,17 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 	t.Parallel()
 	admin, alice := withAlice(t)
 	s, key := newStore(t), newKey(t)
-	producer := admin.client(kgo.TransactionalID("app"))
-	kit.Must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, newRecord("orders", "a"))
 
 	alice.fails("backup create"+s.to, "DescribeConfigs on", "orders")
+	admin.grant("--topic orders --operation DescribeConfigs")
+	alice.run("backup create"+newStore(t).to, "It has 1 topic", "topics that are hidden")
 	admin.grant("--topic * --operation DescribeConfigs --operation Describe")
 	alice.fails("backup create"+s.to+key, "the user needs Read on topic secret")
 	s.run(1, "list", "no complete backup")
+	producer := admin.client(kgo.TransactionalID("app"))
+	kit.Must(t, producer.BeginTransaction())
+	kit.Produce(t, producer, newRecord("orders", "a"))
 	alice.run("backup create --topics orders"+s.to+key,
-		"lacks ACLs", "only a super user may read them", "1 producer may be cut, because no coordinator describes them")
+		"lacks ACLs", "groups that are hidden", "only a super user may read them", "1 producer may be cut, because no coordinator describes them")
 	alice.fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
 }

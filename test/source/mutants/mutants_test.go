@@ -23,7 +23,7 @@ type mutation struct {
 }
 
 var mutations = slices.Concat(balancing, backupRequests, backups, dumps, durability, streams, folders, mirrors, outages,
-	oldClients, ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash, clusterFiles)
+	oldClients, ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash, clusterFiles, completeBackups)
 
 func allMutants() (all []Mutant) {
 	for _, m := range mutations {
