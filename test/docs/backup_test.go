@@ -17,7 +17,8 @@ func TestBackupPage(t *testing.T) {
 	p.Sh("gregor consume orders-old --bootstrap-server localhost:9092", "tea", "milk")
 
 	p.Sh("cp config/server.properties new.properties")
-	p.Node("new.properties", "log.dirs=/tmp/new", "listeners=PLAINTEXT://localhost:9095", "advertised.listeners=PLAINTEXT://localhost:9095").Serves()
+	p.Node("new.properties", "log.dirs=/tmp/new", "listeners=PLAINTEXT://localhost:9095",
+		"advertised.listeners=PLAINTEXT://localhost:9095").Serves()
 	p.Rest()
 	p.Sh("kafka-console-consumer.sh --bootstrap-server localhost:9095 --topic orders --group billing --max-messages 1", "milk")
 }

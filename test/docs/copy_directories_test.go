@@ -7,8 +7,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestCopyDirectoriesPage backs up a cluster that "gregor secure" has set up, and destroys everything but
-// the backup. The commands of the page alone must bring back the nodes, the password and the
+// TestCopyDirectoriesPage copies a cluster that "gregor secure" has set up, and destroys everything
+// but the backup. The commands of the page alone must bring back the nodes, the password and the
 // records.
 func TestCopyDirectoriesPage(t *testing.T) {
 	t.Parallel()

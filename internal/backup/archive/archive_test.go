@@ -28,7 +28,8 @@ func TestACoverHasEachOffsetThatAnIntactPieceHas(t *testing.T) {
 		})
 		var pieces Pieces
 		for _, r := range rapid.SliceOfN(ranges, 0, 8).Draw(t, "pieces") {
-			pieces = append(pieces, Piece{Range: r, WrittenMs: rapid.Int64Range(0, 3).Draw(t, "ms"), HasOtherSize: rapid.Bool().Draw(t, "damaged")})
+			pieces = append(pieces, Piece{Range: r, WrittenMs: rapid.Int64Range(0, 3).Draw(t, "ms"),
+				HasOtherSize: rapid.Bool().Draw(t, "damaged")})
 		}
 		slices.SortFunc(pieces, func(a, b Piece) int { return int(a.From - b.From) })
 		wanted := ranges.Draw(t, "wanted")
@@ -104,7 +105,8 @@ func TestForeignObjectsAreNoPieces(t *testing.T) {
 	a := kit.MustGet(New(setup.Storage{Store: store}))
 	chain, piece := Chain{Log: Log{Cluster: "c", Topic: "t"}}, Piece{Range: Range{0, 1}}
 	key := a.PieceKey(chain, piece)
-	for _, foreign := range []string{key + ".bak", a.folderKey(chain) + "notes", strings.Replace(key, "/t/", "/t/old/", 1), Folder + "records/x"} {
+	for _, foreign := range []string{key + ".bak", a.folderKey(chain) + "notes", strings.Replace(key, "/t/", "/t/old/", 1),
+		Folder + "records/x"} {
 		kit.Must(t, store.Put(t.Context(), foreign, strings.NewReader(""), 0))
 	}
 	if all := listAll(t, a); len(all) > 0 {

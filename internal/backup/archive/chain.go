@@ -112,5 +112,6 @@ func (a *Archive) ExplainHole(l Listed, hole Range) string {
 			return fmt.Sprintf("%s is damaged: it does not have the size that its key states", a.PieceKey(l.Chain, p))
 		}
 	}
-	return fmt.Sprintf("%s%s* is missing, with the offsets %d to %d of %s", a.folderKey(l.Chain), offsetText(hole.From), hole.From, hole.To-1, l.Log)
+	return fmt.Sprintf("%s%s* is missing, with the offsets %d to %d of %s", a.folderKey(l.Chain), offsetText(hole.From), hole.From,
+		hole.To-1, l.Log)
 }

@@ -43,7 +43,8 @@ func SelectionWord(expression string) string {
 }
 
 func (e Entry) name() string {
-	return fmt.Sprintf("%012d_%s_%s_%s_%s%s", e.Number, e.At.UTC().Format(packed.KeyTime), e.Checksum, e.Selection, e.Cluster, packed.Suffix)
+	return fmt.Sprintf("%012d_%s_%s_%s_%s%s", e.Number, e.At.UTC().Format(packed.KeyTime), e.Checksum, e.Selection, e.Cluster,
+		packed.Suffix)
 }
 
 // Key returns the key of a generation in the store.

@@ -57,7 +57,9 @@ func (a *Archive) Put(ctx context.Context, c Chain, p Piece, batches []byte, scr
 	p.Key = a.Fingerprint()
 	p.SizeBytes = int64(len(stored))
 	p.CRC = crc32.Checksum(stored, castagnoli)
-	return p.SizeBytes, inventory.Retry(ctx, func() error { return a.store.Put(ctx, a.PieceKey(c, p), bytes.NewReader(stored), p.SizeBytes) })
+	return p.SizeBytes, inventory.Retry(ctx, func() error {
+		return a.store.Put(ctx, a.PieceKey(c, p), bytes.NewReader(stored), p.SizeBytes)
+	})
 }
 
 // Get downloads a piece into a buffer, checks it, and returns its batches. An error names the

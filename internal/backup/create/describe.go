@@ -68,7 +68,8 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 			words.SomeNamed("topic", r.restoring, shownNames)))
 	}
 	if r.lacksSchemas {
-		g.Missing = append(g.Missing, "The schemas are missing, because the user needs Read and DescribeConfigs on topic "+r.schemasTopic+".")
+		g.Missing = append(g.Missing,
+			"The schemas are missing, because the user needs Read and DescribeConfigs on topic "+r.schemasTopic+".")
 	}
 	return g, spoiled, r.addSecrets(ctx, g, reading)
 }

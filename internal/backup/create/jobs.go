@@ -93,8 +93,9 @@ func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *st
 		for i := range t.Logs {
 			p := &t.Logs[i]
 			job := Job{
-				Chain: g.ChainOf(t, i), Leader: c.view.Topics[t.Name].Leaders[i].ID, LeaderEpoch: p.LeaderEpoch, IsCompacted: isCompacted(g, t),
-				Wanted: archive.Range{From: p.Start, To: p.End}, RecentMs: c.at.Add(-recently).UnixMilli(),
+				Chain: g.ChainOf(t, i), Leader: c.view.Topics[t.Name].Leaders[i].ID, LeaderEpoch: p.LeaderEpoch,
+				IsCompacted: isCompacted(g, t),
+				Wanted:      archive.Range{From: p.Start, To: p.End}, RecentMs: c.at.Add(-recently).UnixMilli(),
 			}
 			log := job.Chain.Log
 			isNeeded := job.plan(s.chains[log], before[log], tombstonesMs(g, t), sizes[log])

@@ -24,19 +24,21 @@ func TestAJobCopiesWhatTheChainLacks(t *testing.T) {
 		logBytes int64
 		want     string
 	}{
-		"the first run":              {want: "chain 0 [{10 30}]"},
-		"new records":                {have: chainOf(0, 20), was: savedUpTo(20), want: "chain 0 [{20 30}] after a check"},
-		"an interrupted run":         {have: chainOf(10, 15, 20, 25), want: "chain 0 [{15 20} {25 30}] after a check"},
-		"an idle log":                {have: chainOf(0, 30), was: savedUpTo(30), want: "nothing"},
-		"an idle log's new leader":   {job: Job{LeaderEpoch: 1}, have: chainOf(0, 30), was: savedUpTo(30), want: "chain 0 [] after a check"},
-		"a log that has shrunk":      {have: chainOf(0, 40), was: savedUpTo(40), want: "chain 0 [] after a check"},
-		"retention has passed":       {have: chainOf(0, 5), was: savedUpTo(5), want: "chain 0 [{10 30}]"},
-		"a lost piece":               {have: chainOf(20, 30), was: savedUpTo(30), want: "chain 0 [{10 20}] after a check"},
-		"a lost compacted piece":     {job: Job{IsCompacted: true}, have: chainOf(20, 30), was: savedUpTo(30), want: "chain 1 [{10 30}]"},
-		"all compacted pieces lost":  {job: Job{IsCompacted: true}, was: savedUpTo(30), want: "chain 1 [{10 30}]"},
-		"ten times the log":          {have: chainOf(0, 20), logBytes: 110, want: "chain 0 [{20 30}] after a check"},
-		"eleven times the log":       {have: chainOf(0, 20), logBytes: 100, want: "chain 1 [{10 30}]"},
-		"a newer chain has no piece": {have: chainOf(0, 20), was: &earlier{Partition: archive.Partition{Chain: 1}}, want: "chain 1 [{10 30}]"},
+		"the first run":      {want: "chain 0 [{10 30}]"},
+		"new records":        {have: chainOf(0, 20), was: savedUpTo(20), want: "chain 0 [{20 30}] after a check"},
+		"an interrupted run": {have: chainOf(10, 15, 20, 25), want: "chain 0 [{15 20} {25 30}] after a check"},
+		"an idle log":        {have: chainOf(0, 30), was: savedUpTo(30), want: "nothing"},
+		"an idle log's new leader": {job: Job{LeaderEpoch: 1}, have: chainOf(0, 30), was: savedUpTo(30),
+			want: "chain 0 [] after a check"},
+		"a log that has shrunk":     {have: chainOf(0, 40), was: savedUpTo(40), want: "chain 0 [] after a check"},
+		"retention has passed":      {have: chainOf(0, 5), was: savedUpTo(5), want: "chain 0 [{10 30}]"},
+		"a lost piece":              {have: chainOf(20, 30), was: savedUpTo(30), want: "chain 0 [{10 20}] after a check"},
+		"a lost compacted piece":    {job: Job{IsCompacted: true}, have: chainOf(20, 30), was: savedUpTo(30), want: "chain 1 [{10 30}]"},
+		"all compacted pieces lost": {job: Job{IsCompacted: true}, was: savedUpTo(30), want: "chain 1 [{10 30}]"},
+		"ten times the log":         {have: chainOf(0, 20), logBytes: 110, want: "chain 0 [{20 30}] after a check"},
+		"eleven times the log":      {have: chainOf(0, 20), logBytes: 100, want: "chain 1 [{10 30}]"},
+		"a newer chain has no piece": {have: chainOf(0, 20), was: &earlier{Partition: archive.Partition{Chain: 1}},
+			want: "chain 1 [{10 30}]"},
 	} {
 		c.job.Wanted = archive.Range{From: 10, To: 30}
 		got := "nothing"

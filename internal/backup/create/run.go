@@ -76,7 +76,8 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 			return nil, err
 		}
 		if flaws.spoiled == nil && stock.lost != "" {
-			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store and key, and nothing else may delete there", stock.lost)
+			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store and key, and nothing else may delete there",
+				stock.lost)
 		}
 		switch {
 		case round < maxRounds && (flaws.spoiled != nil || len(flaws.compacted) > 0):

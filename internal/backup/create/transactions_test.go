@@ -44,7 +44,8 @@ func coordinator(states *[]string) *run {
 	answer := request.Func(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 		state := (*states)[0]
 		if _, isList := req.(*kmsg.ListTransactionsRequest); isList && state != "" {
-			return &kmsg.ListTransactionsResponse{TransactionStates: []kmsg.ListTransactionsResponseTransactionState{{TransactionalID: "a"}}}, nil
+			listed := []kmsg.ListTransactionsResponseTransactionState{{TransactionalID: "a"}}
+			return &kmsg.ListTransactionsResponse{TransactionStates: listed}, nil
 		}
 		*states = (*states)[1:]
 		if state == "" {
@@ -67,7 +68,8 @@ func TestACutWaitsForTheMarkersOfACommittedTransaction(t *testing.T) {
 }
 
 func TestACutWaitsForAMissingCoordinator(t *testing.T) {
-	view := &source.View{Brokers: []int32{1}, Topics: map[string]*source.Topic{ident.TransactionsTopic: {Leaders: []source.Leader{{ID: -1}}}}}
+	leaderless := &source.Topic{Leaders: []source.Leader{{ID: -1}}}
+	view := &source.View{Brokers: []int32{1}, Topics: map[string]*source.Topic{ident.TransactionsTopic: leaderless}}
 	if _, err := coordinator(&[]string{""}).readTransactions(t.Context(), view); !request.IsTransient(err) {
 		t.Errorf("got %v, want a transient error", err)
 	}

@@ -62,7 +62,8 @@ func (p *Plan) candidates(ctx context.Context, target *target, matches func(stri
 		oldest := entries[len(entries)-1].At
 		entries = lists.Filter(entries, func(e archive.Entry) bool { return !e.At.After(p.o.At) })
 		if len(entries) == 0 {
-			return nil, fmt.Errorf("no generation is from %s or earlier; the first is from %s", backup.TimeText(p.o.At), backup.TimeText(oldest))
+			return nil, fmt.Errorf("no generation is from %s or earlier; the first is from %s", backup.TimeText(p.o.At),
+				backup.TimeText(oldest))
 		}
 	}
 	schemasTopic := p.o.Client.SchemasTopic(ctx)

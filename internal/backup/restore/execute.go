@@ -91,7 +91,8 @@ func (p *Plan) create(ctx context.Context, topics []*Topic) error {
 			case r.Label == t.label:
 				t.id, t.State = r.ID, r.State
 			case target.Topics[t.Name] != nil && t.id.IsZero():
-				return fmt.Errorf("somebody else has created topic %s meanwhile. Stop the clients, delete it, and run the command again", t.Name)
+				return fmt.Errorf("somebody else has created topic %s meanwhile. Stop the clients, delete it, and run the command again",
+					t.Name)
 			default:
 				return request.Transient(fmt.Errorf("the brokers do not know the restore of topic %s", t.Name))
 			}
@@ -107,7 +108,8 @@ func (p *Plan) createTopic(ctx context.Context, t *Topic) error {
 	// The registry has created its topic. A schema may have arrived since the plan was made, but
 	// then the controller refuses.
 	return request.Retry(ctx, admin.RetryTimeout, func() error {
-		return backupwire.TakeSchemasTopic(ctx, p.o.Client.To(admin.AnyBroker), request.Topic{Name: t.Name, ID: t.id}, t.label, t.lastEpoch())
+		return backupwire.TakeSchemasTopic(ctx, p.o.Client.To(admin.AnyBroker), request.Topic{Name: t.Name, ID: t.id}, t.label,
+			t.lastEpoch())
 	})
 }
 

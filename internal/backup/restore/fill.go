@@ -40,7 +40,9 @@ func (p *Plan) fill(ctx context.Context, topics []*Topic, progress *atomic.Int64
 	for _, t := range topics {
 		for i, log := range t.saved.Logs {
 			if log.End > 0 {
-				fillers = append(fillers, &filler{Plan: p, topic: t, index: int32(i), log: log, buffers: buffers, progress: progress, leader: -1})
+				fillers = append(fillers, &filler{
+					Plan: p, topic: t, index: int32(i), log: log, buffers: buffers, progress: progress, leader: -1,
+				})
 			}
 		}
 	}

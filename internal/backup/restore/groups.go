@@ -94,7 +94,8 @@ func (p *Plan) setPositions(ctx context.Context, topics []*Topic) error {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, at := range g.Positions {
-			byName[at.Topic].failure = fmt.Errorf("the offsets of group %q cannot be set: %w. Stop its consumers, or add --no-offsets", g.Name, err)
+			byName[at.Topic].failure = fmt.Errorf("the offsets of group %q cannot be set: %w. Stop its consumers, or add --no-offsets",
+				g.Name, err)
 		}
 		return nil
 	})

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-const withoutSchemas = "--no-schemas goes on without them. The schema ids in the restored records then mean no schema, or one of this cluster."
+const withoutSchemas = "--no-schemas goes on without them. " +
+	"The schema ids in the restored records then mean no schema, or one of this cluster."
 
 // planSchemas adds the topic of the schemas, unless the cluster has them already.
 func (p *Plan) planSchemas(ctx context.Context, target *target) error {

@@ -109,7 +109,8 @@ func (p *Plan) validate(ctx context.Context, topics []*Topic) error {
 		}
 	}
 	if len(local) > 0 {
-		p.note("The cluster has no tiered storage, so its disks need space for all records of %s.", words.SomeNamed("topic", local, shownNames))
+		p.note("The cluster has no tiered storage, so its disks need space for all records of %s.",
+			words.SomeNamed("topic", local, shownNames))
 	}
 	return err
 }

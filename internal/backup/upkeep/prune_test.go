@@ -44,7 +44,8 @@ func (f *fixture) piece(cluster, topic string, chain int32, from, to int64) {
 
 func (f *fixture) generation(age time.Duration, cluster, topic string, p archive.Partition) {
 	saved := &archive.Topic{Topic: spec.Topic{Name: topic, Partitions: 1}, Logs: []archive.Partition{p}}
-	kit.MustGet(f.archive.Write(f.t.Context(), &archive.Generation{ClusterID: cluster, At: time.Now().Add(-age), Topics: []*archive.Topic{saved}}))
+	kit.MustGet(f.archive.Write(f.t.Context(), &archive.Generation{ClusterID: cluster, At: time.Now().Add(-age),
+		Topics: []*archive.Topic{saved}}))
 }
 
 func (f *fixture) wantAfter(o PruneOptions, want string) {

@@ -84,7 +84,8 @@ func survey(ctx context.Context, a *archive.Archive, entries []archive.Entry, vi
 		}
 		for i, e := range some {
 			if damage[i] != nil {
-				summaries = append(summaries, Summary{At: e.At, Cluster: e.Cluster, Key: a.Key(e), Missing: []string{}, Damage: damage[i].Error()})
+				summaries = append(summaries, Summary{At: e.At, Cluster: e.Cluster, Key: a.Key(e), Missing: []string{},
+					Damage: damage[i].Error()})
 				continue
 			}
 			summaries = append(summaries, Summarize(a, generations[i]))

@@ -60,8 +60,9 @@ func (s *session) create(ctx context.Context, cluster admin.Client, topics strin
 	}
 	saved := upkeep.Summarize(s.archive, g)
 	s.say("Saved generation %s in %s.", backup.TimeText(saved.At), s.archive)
-	s.say("It has %s with %s, the positions of %s, %s, %s and %s.", words.Count(saved.Topics, "topic"), words.Count(saved.Offsets, "offset"),
-		words.Count(saved.Groups, "group"), words.Count(saved.ACLs, "ACL"), words.Count(saved.Quotas, "quota"), words.Count(saved.Users, "user"))
+	s.say("It has %s with %s, %s, %s, %s and %s.",
+		words.Count(saved.Topics, "topic"), words.Count(saved.Offsets, "offset"), words.Count(saved.Groups, "group"),
+		words.Count(saved.ACLs, "ACL"), words.Count(saved.Quotas, "quota"), words.Count(saved.Users, "user"))
 	s.say("New records: %s.", words.Size(saved.WrittenBytes))
 	s.sayAll("Warning: ", saved.Missing)
 	return s.printJSON(saved)

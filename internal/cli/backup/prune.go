@@ -26,7 +26,8 @@ func buildPrune(f *tool.Flags) tool.Action {
 			return tool.Usagef("Option keep is %q, but must be a time such as 14d or 36h", keep.Value())
 		}
 		return o.run(ctx, streams, func(s *session) error {
-			return s.prune(ctx, upkeep.PruneOptions{Before: time.Now().Add(-period), OnlyNewest: onlyNewest.Seen(), Execute: execute.Seen()})
+			return s.prune(ctx, upkeep.PruneOptions{Before: time.Now().Add(-period), OnlyNewest: onlyNewest.Seen(),
+				Execute: execute.Seen()})
 		})
 	}
 }

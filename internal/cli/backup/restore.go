@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -36,7 +37,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 	flags := restoreFlags{
 		at: f.String("at", "time", "Restore the last generation up to this time, such as 2026-05-17T09:30:00Z. Without this option: "+
 			"the newest that has a selected topic which the cluster lacks."),
-		topics:   newTopics(f, "Restore only these topics, with the offsets and settings of their groups, but without users, ACLs and quotas."),
+		topics:   newTopics(f, "Restore only these topics, with their groups, but without users, ACLs and quotas."),
 		as:       f.String("as", "name", "Give the only selected topic this name. Its groups get no offsets."),
 		replicas: f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
 		set:      f.String("set", "key=value", "Give each restored topic this setting. May be given several times.").Repeatable(),
@@ -89,7 +90,8 @@ func (f restoreFlags) restoreTiered(ctx context.Context, store *tiered.Store, o 
 		return tool.Usagef("Tiered topics stay in their store, so --as and --expired are not possible. See gregor tiered restore --help")
 	}
 	return store.Restore(ctx, o.Client, o.Topics, tieredrestore.Options{
-		At: o.At, Latest: f.at.Value() == "latest", Replicas: o.Replicas, Settings: o.Settings, NoOffsets: o.NoOffsets, NoSchemas: o.NoSchemas,
+		At: o.At, Latest: f.at.Value() == "latest", Replicas: o.Replicas, Settings: o.Settings, NoOffsets: o.NoOffsets,
+		NoSchemas: o.NoSchemas,
 	}, f.execute.Seen())
 }
 
@@ -117,10 +119,7 @@ func (s *session) restore(ctx context.Context, o restore.Options, execute bool) 
 			s.say("Restored %s.", words.Count(topics, "topic"))
 		}
 	}
-	if jsonErr := s.printJSON(plan); err == nil {
-		return jsonErr
-	}
-	return err
+	return cmp.Or(err, s.printJSON(plan))
 }
 
 // showPlan returns the number and the size of the topics that are still to be restored.

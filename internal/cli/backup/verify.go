@@ -50,7 +50,7 @@ func (s *session) verify(ctx context.Context, at time.Time) error {
 	s.say("Checked %s with %s and %s of records. Damaged or missing: %d.",
 		words.Count(v.Generations, "generation"), words.Count(v.Objects, "object"), words.Size(v.SizeBytes), len(v.Damage))
 	if len(v.Damage) > 0 {
-		s.say("Put these objects back if you can. Otherwise delete the damaged ones, and the next backup copies what the cluster still has.")
+		s.say("Put these objects back, or delete the damaged ones. The next backup copies what the cluster still has.")
 	}
 	err = s.printJSON(v)
 	if err == nil && len(v.Damage) > 0 {

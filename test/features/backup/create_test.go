@@ -179,7 +179,8 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 		t.Errorf("the generation lacks %q, want the deleted records", g.Missing)
 	}
 	source.produce("gone", "d")
-	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() { source.run("topics --delete --topic gone") })))
+	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()),
+		func() { source.run("topics --delete --topic gone") })))
 	target.restore(s, "", "Restored 1 topic.")
 	target.wantRecords("orders", "2:c")
 	if at := target.position("billing", "orders"); at != 2 {

@@ -28,7 +28,8 @@ func TestAClusterOfThreeComesBackInOneNode(t *testing.T) {
 		source.run("topics --create --topic " + topic)
 	}
 	// One batch, in the middle of which the log starts.
-	kit.Produce(t, source.client(kgo.ProducerLinger(time.Second)), newRecord("trimmed", "a"), newRecord("trimmed", "b"), newRecord("trimmed", "c"))
+	kit.Produce(t, source.client(kgo.ProducerLinger(time.Second)), newRecord("trimmed", "a"), newRecord("trimmed", "b"),
+		newRecord("trimmed", "c"))
 	source.deleteBelow("trimmed", 1)
 	source.produce("emptied", "a b")
 	source.deleteBelow("emptied", 2)
@@ -265,7 +266,8 @@ func TestATieredTopicOutlastsItsSegments(t *testing.T) {
 	t.Parallel()
 	remote := newStore(t)
 	tiering := []string{
-		"remote.log.storage.system.enable=true", "remote.log.storage.url=" + kit.FileURL(remote.dir), "remote.log.manager.task.interval.ms=50",
+		"remote.log.storage.system.enable=true", "remote.log.storage.url=" + kit.FileURL(remote.dir),
+		"remote.log.manager.task.interval.ms=50",
 	}
 	source, target := start(t, tiering...), start(t)
 	source.run("topics --create --topic events --config remote.storage.enable=true --config segment.ms=1 --config local.retention.ms=1")

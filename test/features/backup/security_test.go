@@ -104,6 +104,7 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 	kit.Must(t, producer.BeginTransaction())
 	kit.Produce(t, producer, newRecord("orders", "a"))
 	alice.run("backup create --topics orders"+s.to+key,
-		"lacks ACLs", "groups that are hidden", "only a super user may read them", "1 producer may be cut, because no coordinator describes them")
+		"lacks ACLs", "groups that are hidden", "only a super user may read them",
+		"1 producer may be cut, because no coordinator describes them")
 	alice.fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
 }

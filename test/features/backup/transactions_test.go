@@ -119,7 +119,8 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 	for name, least := range before {
 		first, second, position := int64(counts[0][name]), int64(counts[1][name]), target.position(name, "in")
 		if first != second || position != first || first < least {
-			t.Errorf("application %s has the outputs %d and %d at position %d, want all equal, and at least %d", name, first, second, position, least)
+			t.Errorf("application %s has the outputs %d and %d at position %d, want all equal, and at least %d", name, first, second,
+				position, least)
 		}
 	}
 }
