@@ -828,3 +828,19 @@ groups:
           summary: "{{ $labels.instance }}: A mirror is paused, so a failover would lose all that its source has received since."
           description: "Run gregor mirror resume before the retention of the source deletes records that are not copied."
           manual: docs/reference/problems.md#mirror_paused
+      - alert: BackupTooOld
+        expr: gregor_problems{kind="backup_too_old"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The newest complete backup is older than twice backup.interval.ms, or there is none."
+          description: "Remove the cause that the detail of the coordinating broker names; the backup is tried again by itself. If there is no error, a backup takes longer than the interval: wait for the first one to end, or raise backup.interval.ms."
+          manual: docs/reference/problems.md#backup_too_old
+      - alert: BackupIncomplete
+        expr: gregor_problems{kind="backup_incomplete"} > 0
+        for: 3h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: The newest backup lacks something, such as the passwords of users."
+          description: "The detail says what is missing, and why. Users and secret settings are saved only with rsm.config.encryption.enabled=true."
+          manual: docs/reference/problems.md#backup_incomplete

@@ -3,6 +3,7 @@
 //
 //   - archive is the format of the store: generations, and the pieces of logs that they share.
 //   - create adds a generation. It is a client of any cluster with Kafka's protocol.
+//   - auto makes the brokers of a gregor cluster add generations by themselves.
 //   - restore fills topics of a gregor cluster from a generation, with the same offsets.
 //   - upkeep verifies an archive, and prunes it.
 //

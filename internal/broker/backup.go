@@ -24,6 +24,12 @@ import (
 // give a request up, so that the tool learns the cause.
 const restoreCommitTimeout = 8 * time.Second
 
+// Backups answers the other brokers during an automatic backup.
+type Backups interface {
+	// Answer may block for a few seconds.
+	Answer(ctx context.Context, q backupwire.Question) (backupwire.Answer, error)
+}
+
 // answerForBackup replies with resp and the answer to a question of gregor backup, which is a
 // tagged field of DescribeCluster.
 func (b *Broker) answerForBackup(ctx context.Context, r *server.Request, resp *kmsg.DescribeClusterResponse) {
@@ -47,6 +53,9 @@ func (b *Broker) answerForBackup(ctx context.Context, r *server.Request, resp *k
 		answer = func() (backupwire.Answer, error) { return b.hold.answer(q), nil }
 	case q.Kind == backupwire.AskReadSecrets:
 		answer = func() (backupwire.Answer, error) { return b.readSecrets(client) }
+	case b.backups != nil && (q.Kind == backupwire.AskCopy || q.Kind == backupwire.AskJobs):
+		err = needOnCluster(client, toAct, "Taking part in the automatic backup needs ClusterAction on the cluster.")
+		answer = func() (backupwire.Answer, error) { return b.backups.Answer(ctx, q) }
 	default:
 		err = kerr.UnsupportedVersion
 	}

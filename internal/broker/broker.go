@@ -46,6 +46,7 @@ type Options struct {
 	Shares     *share.Manager
 	Private    []PrivateAPI
 	Mirrors    Mirrors // nil: questions about mirrors are not answered
+	Backups    Backups // nil: the broker has no backup.url
 	// RegistryClients is nil if the broker serves no schema registries of other processes.
 	RegistryClients RegistryClients
 	// Validator checks the records that are produced to topics with schema validation.
@@ -104,6 +105,7 @@ type Broker struct {
 	shares   *share.Manager
 	problems *health.Board
 	mirrors  Mirrors
+	backups  Backups
 
 	validator    Validator
 	schemasTopic func(name string) kmsg.CreateTopicsRequestTopic
@@ -150,6 +152,7 @@ func New(o Options) *Broker {
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
 	b.mirrors = o.Mirrors
+	b.backups = o.Backups
 	b.tellSettings = o.TellSettings
 	b.tellLeaving = o.TellLeaving
 	b.activeController = o.ActiveController

@@ -260,7 +260,7 @@ func mayBeSecret(name, value string) bool {
 
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
-	list := slices.Concat(v.Ignored(), groupWarnings(v), v.anonymousWarnings(), v.tieringWarnings())
+	list := slices.Concat(v.Ignored(), groupWarnings(v), v.anonymousWarnings(), v.tieringWarnings(), v.backupWarnings())
 	for _, name := range sortedKeys(v.staticProps()) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {

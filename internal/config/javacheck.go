@@ -269,7 +269,7 @@ func refuseJava(o jvm.Option, why string) error {
 func (v *Values) javaUses() Uses {
 	uses := UsesServer
 	consoleUsesHTTPS := strings.Contains(strings.ToLower(v.String("web.console.schema.registry.url")), "https://")
-	if len(v.httpsListeners()) > 0 || v.HasTiering() || consoleUsesHTTPS {
+	if len(v.httpsListeners()) > 0 || v.usesStore() || consoleUsesHTTPS {
 		uses |= UsesTLS
 	}
 	if v.OnZooKeeper() {

@@ -194,7 +194,7 @@ func (l *leftovers) unreadValue(name string) {
 		l.drop(name, "every value except true means false")
 	case k.hasLostEffect(l.has("zookeeper.connect")):
 		l.drop(name, "only Apache Kafka 3.x and older read it")
-	case isOfPlugin && !IsTrue(l.props[TieringKey]):
+	case isOfPlugin && !IsTrue(l.props[TieringKey]) && !l.has(BackupURLKey):
 		l.drop(name, "tiered storage is off")
 	}
 }

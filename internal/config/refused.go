@@ -78,7 +78,7 @@ func (v *Values) whyDormant(name string) string {
 		return "this node uses neither TLS nor SASL"
 	case strings.HasSuffix(k.Name, ".policy.class.name") && !v.Roles().Controller:
 		return "only controllers apply policies"
-	case strings.HasPrefix(k.Name, storagePrefix) && !v.HasTiering():
+	case strings.HasPrefix(k.Name, storagePrefix) && !v.usesStore():
 		return "tiered storage is off"
 	}
 	return ""

@@ -116,8 +116,11 @@ func CheckTieringClass(name, text string) error {
 // checkTiering validates the settings of tiered storage that do not depend on the type of store. It
 // skips dedicated controllers, which need no store.
 func checkTiering(v *Values) error {
-	if !v.HasTiering() || !v.Roles().Broker {
+	if !v.usesStore() || !v.Roles().Broker {
 		return nil
+	}
+	if !v.HasTiering() {
+		return checkPluginKeys(v)
 	}
 	for _, name := range sortedKeys(v.staticProps()) {
 		if err := CheckTieringClass(name, v.staticProps()[name]); err != nil {
@@ -128,6 +131,10 @@ func checkTiering(v *Values) error {
 		return verbatimError(TieringKey, "%s=true needs a store: set %s to s3://BUCKET/PREFIX or to file:///DIRECTORY",
 			TieringKey, StoreURLKey)
 	}
+	return checkPluginKeys(v)
+}
+
+func checkPluginKeys(v *Values) error {
 	plugins, err := v.Plugins()
 	if err != nil {
 		return err

@@ -18,6 +18,9 @@ const (
 	// StoreFeaturePrefix begins a feature name that announces the broker's remote store. The rest
 	// of the name is JSON that identifies the store.
 	StoreFeaturePrefix = "gregor.store="
+	// BackupStoreFeaturePrefix begins a feature name that announces the store and the key of the
+	// broker's automatic backup.
+	BackupStoreFeaturePrefix = "gregor.backup.store="
 )
 
 // NodeFeatures returns the feature names with which a node announces its capabilities and the given

@@ -58,7 +58,7 @@ func (n *Node) newRegistration() {
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs,
 		BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
 		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(), WriteBarrier: n.plane.WriteBarrier,
-		Announced:          watch.Features(n.live.Load().Static(), n.storeIdentity()),
+		Announced:          append(watch.Features(n.live.Load().Static(), n.storeIdentity()), n.backups.features()...),
 		HasBlockedListener: n.listeners.BlocksBrokerListener,
 		UnreachedLeaders: func() []int32 {
 			return n.broker.replicas.UnreachedLeaders(n.live.Load().Millis("broker.session.timeout.ms") / 4)
@@ -86,6 +86,7 @@ func (n *Node) newBroker() {
 		Txns:       n.broker.transactions.Service,
 		Shares:     n.broker.shares.manager,
 		Mirrors:    n.broker.mirrors,
+		Backups:    n.newBackups(),
 		Private:    []broker.PrivateAPI{n.appendSchemasAPI()},
 
 		RegistryClients: n.broker.schemasLeader.Serve,
@@ -125,7 +126,7 @@ func (n *Node) monitoredParts() monitoring.Parts {
 			AnswerLag: b.server.AnswerLag,
 			Replicas:  b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
 			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
-			Tiered: n.tieredStats, Mirrors: b.mirrors.Stats, Schemas: b.schemas,
+			Tiered: n.tieredStats, Mirrors: b.mirrors.Stats, Backup: n.backups.service.Stats, Schemas: b.schemas,
 		}
 	}
 	return parts

@@ -56,6 +56,7 @@
 //     from the source: up to 42 for each broker of the source. The broker with the lowest id has
 //     one more, which copies topics, settings and offsets. A question of gregor mirror, and the
 //     second after an election, take one each. A cluster without mirrors has none of these.
+//   - With backup.url, one that keeps the schedule, and a few more while a backup runs.
 //   - One for the store of the schemas from its first use, and one for each connection to the
 //     registry.
 //   - One each for the log cleaner, the periodic check of the logs for damage, and heartbeats.

@@ -72,6 +72,7 @@ type Node struct {
 	plane      controlplane.Plane
 	broker     brokerParts // empty if this node is not a broker
 	tiering    *tiering    // nil if tiered storage is off
+	backups    backups
 
 	endLimitedWaits func() // nil during the start; see [userfile.LimitWaits]
 

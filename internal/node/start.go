@@ -90,6 +90,9 @@ func (n *Node) configure(o Options) error {
 	if err := n.configureTiering(v, o.Store); err != nil {
 		return err
 	}
+	if err := n.configureBackups(v); err != nil {
+		return err
+	}
 	n.live = config.NewLive(v)
 	n.listeners, err = listeners.New(listeners.Options{
 		Live: n.live, Disk: n.disk, Dial: n.dial, Listen: n.openPort, Intercept: n.hooks.intercept, Fail: n.fail, Logger: n.log,
@@ -310,6 +313,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	n.broker.server.SampleArrivals()
 	close(n.broker.ready)
 	n.plane.BrokerReady(ctx)
+	n.startBackups()
 	n.member.CheckAdvertised()
 	n.listeners.Follow(n.broker.server, n.broker.registration.Update)
 	return nil

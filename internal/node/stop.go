@@ -93,6 +93,7 @@ func (s *storage) keepMetadataLocked(journalClosed <-chan struct{}) error {
 // closeBroker stops the parts that serve clients. It also works after a failed start.
 func (n *Node) closeBroker(s *stopper) error {
 	b := &n.broker
+	s.do(n.backups.close)
 	// startBroker creates all parts together, so without the server there is nothing else to close.
 	if b.server == nil {
 		s.within(n.plane.BrokerStopping)

@@ -39,5 +39,6 @@ type Description struct {
 // Kinds returns the descriptions of all kinds of problems.
 func Kinds() []Description {
 	return slices.Concat(storageKinds(), tieredLogKinds(), nodeKinds(), balanceKinds(), automaticKinds(),
-		processKinds(), restoreKinds(), catalogKinds(), remoteReadKinds(), copyKinds(), registryKinds(), oldClientKinds(), mirrorKinds())
+		processKinds(), restoreKinds(), catalogKinds(), remoteReadKinds(), copyKinds(), registryKinds(), oldClientKinds(), mirrorKinds(),
+		backupKinds())
 }

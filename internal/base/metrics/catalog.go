@@ -34,7 +34,8 @@ func Catalog() []Subject {
 	return []Subject{
 		problemsSubject(), clusterSubject(), replicationSubject(), partitionsSubject(), trafficSubject(), groupsSubject(),
 		transactionsSubject(), requestsSubject(), securitySubject(), clientsSubject(), disksSubject(), compactionSubject(),
-		tieredTopicsSubject(), tieredBrokerSubject(), mirrorsSubject(), schemasSubject(), quorumSubject(), processSubject(),
+		tieredTopicsSubject(), tieredBrokerSubject(), mirrorsSubject(), backupSubject(),
+		schemasSubject(), quorumSubject(), processSubject(),
 		zookeeperSubject(),
 	}
 }

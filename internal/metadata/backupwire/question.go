@@ -36,12 +36,16 @@ const (
 	AskIsHeld      Kind = "is-held"
 	AskRelease     Kind = "release"
 	AskReadSecrets Kind = "read-secrets"
+	AskCopy        Kind = "copy"
+	AskJobs        Kind = "jobs"
 )
 
 // Question is a tagged field of DescribeCluster.
 type Question struct {
 	Kind  Kind
 	Token string `json:",omitempty"`
+	// Broker is the coordinating broker of Copy.
+	Broker int32 `json:",omitempty"`
 
 	// The other fields are the arguments of Append.
 	TopicID     metadata.TextUUID `json:",omitzero"`
@@ -66,6 +70,10 @@ type Answer struct {
 	// Added and Kept are the results of AddSecrets.
 	Added int      `json:",omitempty"`
 	Kept  []string `json:",omitempty"`
+	// Work has the jobs of Jobs, or the results of Copy unless that is pending or has failed.
+	Work      json.RawMessage `json:",omitempty"`
+	IsPending bool            `json:",omitempty"`
+	Failure   string          `json:",omitempty"`
 }
 
 // IsAsked reports whether the tagged fields of a request have one of this package.

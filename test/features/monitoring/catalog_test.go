@@ -66,7 +66,7 @@ func TestServersReportEachMetricOfTheCatalog(t *testing.T) {
 	registry := fmt.Sprint("http://localhost:", kit.FreePort(t))
 	options := withTiering(t)
 	options.Extra = append(options.Extra, "audit.log.file="+filepath.Join(dir, "audit.log"), "schema.registry.listener="+registry,
-		"web.listener=https://localhost:0", "ssl.keystore.type=PEM",
+		"web.listener=https://localhost:0", "ssl.keystore.type=PEM", "backup.url="+t.TempDir(),
 		"listener.name.web.ssl.keystore.location="+ca.IssueFor("web", time.Now().Add(time.Hour), "localhost", "127.0.0.1"))
 	n := node{kit.Start(t, options), t}
 	fillSegments(t, n, "orders", 2)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/audit"
+	"gregor/internal/backup/auto"
 	"gregor/internal/base/metrics"
 	"gregor/internal/base/timing"
 	"gregor/internal/broker/telemetry"
@@ -73,6 +74,7 @@ type Broker struct {
 	AnswerLag    func(*kmsg.ListOffsetsRequest) kmsg.Response
 	Tiered       func() *TieredStats // returns nil without tiered storage
 	Mirrors      func() []service.Stats
+	Backup       func() *auto.Stats // returns nil without backup.url
 	Schemas      *store.Store
 }
 
@@ -144,6 +146,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 			s.tiered(tiered)
 		}
 		s.mirrors(c.Broker.Mirrors())
+		s.backup(c.Broker.Backup())
 		s.groups(ctx)
 		s.transactions(ctx)
 		s.partitions()
