@@ -54,6 +54,15 @@ bench-mirror-small: build build/bench ## fails if a mirror is far from its goals
 	build/bench mirror -gregor build/gregor -servers gregor -cases 'mirror-(cpu|catch-up-.*|delay|beside-limited|failover|idle|rate)' \
 		-small -discard 0 -tolerance 1.3 -touch 500 -quiet $(BENCHFLAGS)
 
+# gregor backup beside a plain copy. It fails if a goal is missed. CASES chooses, and `build/bench backup -list` names the cases.
+# Needs SeaweedFS, Java, and 16 GB of disk.
+bench-backup: build build/bench ## measures gregor backup beside a plain copy
+	build/bench backup -gregor build/gregor -servers gregor -cases '$(CASES)' $(BENCHFLAGS)
+
+# Part of the soak, with smaller sizes. The start of the command then counts for more, so a figure may miss its goal by 30 %.
+bench-backup-small: build build/bench ## fails if gregor backup is far from its goals
+	build/bench backup -gregor build/gregor -servers gregor -small -tolerance 1.3 -touch 1000 -quiet $(BENCHFLAGS)
+
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server ## measures everything for docs/performance.md; takes hours
 	build/bench -gregor build/gregor -guarded -nats build/nats-server -rabbitmq '$(wildcard $(RABBITMQ))' -cases '$(CASES)' -servers '$(SERVERS)' \

@@ -10,6 +10,7 @@
 //	build/bench distant -cases 'distant-acks|distant-catch-up' -round-trip 10ms -release 0.3.0
 //	build/bench settings -cases 'settings-fetch-.*'
 //	build/bench mirror -cases mirror-delay
+//	build/bench backup -servers gregor -cases 'backup-s3-.*'
 package main
 
 import (
@@ -22,6 +23,7 @@ import (
 	"strings"
 	"syscall"
 
+	"gregor/bench/backup"
 	"gregor/bench/cases"
 	"gregor/bench/cases/production"
 	"gregor/bench/distant"
@@ -58,6 +60,8 @@ func run(ctx context.Context, args []string) error {
 			return runSuite(ctx, distant.Variations, cases.Apache, args)
 		case "mirror":
 			return runSuite(ctx, func(s distant.Settings) mirror.Suite { return mirror.Suite{Extra: s.Extra} }, mirror.MirrorMaker, args)
+		case "backup":
+			return runSuite(ctx, func(s distant.Settings) backup.Suite { return backup.Suite{Extra: s.Extra} }, cases.Apache, args)
 		}
 	}
 	c, err := parse(args)
@@ -153,7 +157,7 @@ func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
 			return r, err
 		}
 		var names []string
-		for _, one := range slices.Concat(cases.All(), distant.Goals(distant.Default).Cases(), mirror.Suite{}.Cases()) {
+		for _, one := range slices.Concat(cases.All(), distant.Goals(distant.Default).Cases(), mirror.Suite{}.Cases(), backup.Suite{}.Cases()) {
 			names = append(names, one.Name)
 		}
 		if len(outcomes) == 0 {

@@ -40,6 +40,8 @@ const (
 	Deliver999 = "delivered p99.9 ms"
 	ReadMBps   = "read MB/s"
 	OfTCP      = "share of a TCP copy"
+	SaveShare  = "backup / plain copy"
+	LoadShare  = "restore / plain copy"
 )
 
 // figure describes how a benchmark metric is displayed.
@@ -53,7 +55,7 @@ type figure struct {
 // better.
 var known = []figure{
 	{Requests, "%.0f", true}, {Records, "%.0f", true}, {MBps, "%.1f", true}, {ReadMBps, "%.1f", true}, {Millis, "%.1f", false},
-	{Commits, "%.0f", true}, {OfTCP, "%.2f", true}, {Cores, "%.3f", false},
+	{Commits, "%.0f", true}, {OfTCP, "%.2f", true}, {SaveShare, "%.2f", true}, {LoadShare, "%.2f", true}, {Cores, "%.3f", false},
 	{P50, "%.3f", false}, {P99, "%.3f", false}, {P999, "%.3f", false},
 	{Deliver50, "%.3f", false}, {Deliver99, "%.3f", false}, {Deliver999, "%.3f", false},
 	{CPUperGB, "%.3f", false}, {CPUperM, "%.1f", false}, {ClientGB, "%.3f", false}, {ClientM, "%.1f", false},

@@ -44,6 +44,7 @@ var suites = []job{
 	{name: "bench-small", kind: "speed", command: "make bench-small", once: true},
 	{name: "bench-distant-small", kind: "speed", command: "make bench-distant-small", once: true},
 	{name: "bench-mirror-small", kind: "speed", command: "make bench-mirror-small", once: true},
+	{name: "bench-backup-small", kind: "speed", command: "make bench-backup-small", once: true},
 	{name: "sim-nodes", kind: "nodes", command: "make sim-nodes SEEDS=1000"},
 	{name: "sim-groups", kind: "nodes", command: "make sim-groups SEEDS=200"},
 	{name: "sim-tiered", kind: "nodes", command: "make sim-tiered SEEDS=200"},

@@ -4,6 +4,7 @@ package seaweed
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -46,13 +47,20 @@ func Start(t testing.TB) *Server {
 		}
 		t.Skip("needs SeaweedFS: run make s3")
 	}
-	s := &Server{Bucket: "bucket", Region: "us-east-1", AccessKey: "test-access-key", SecretKey: "test-secret-key", dir: t.TempDir()}
+	s := New(t.TempDir(), func() int { return kit.FreePort(t) })
+	t.Cleanup(s.RemoveSockets)
+	s.Restart(t)
+	return s
+}
+
+// New describes a server, and does not start it. It is for programs that are not tests. freePort
+// returns the first of two free ports.
+func New(dir string, freePort func() int) *Server {
+	s := &Server{Bucket: "bucket", Region: "us-east-1", AccessKey: "test-access-key", SecretKey: "test-secret-key", dir: dir}
 	for range parts {
-		s.ports = append(s.ports, kit.FreePort(t))
+		s.ports = append(s.ports, freePort())
 	}
 	s.Endpoint = fmt.Sprintf("http://127.0.0.1:%d", s.ports[0])
-	t.Cleanup(s.removeSockets)
-	s.Restart(t)
 	return s
 }
 
@@ -69,21 +77,39 @@ func (s *Server) Env() []string {
 	}
 }
 
-// Restart starts the server again after Process.Kill, with the same address and directory.
-func (s *Server) Restart(t testing.TB) {
-	t.Helper()
+// Command returns the command that runs the server, with room for about 2 GB.
+func (s *Server) Command() (*exec.Cmd, error) {
+	path, err := program()
+	if err != nil {
+		return nil, err
+	}
 	args := []string{"server", "-dir=" + s.dir, "-ip=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
 		"-master.volumeSizeLimitMB=64", "-volume.max=30", "-s3", "-s3.port.iceberg=0"}
 	for i, part := range parts {
 		args = append(args, fmt.Sprintf("-%s.port=%d", part, s.ports[i]), fmt.Sprintf("-%s.port.grpc=%d", part, s.ports[i]+1))
 	}
-	cmd := exec.Command(program(t), args...)
+	cmd := exec.Command(path, args...)
 	cmd.Dir = s.dir
 	cmd.Env = []string{"HOME=" + s.dir, "AWS_ACCESS_KEY_ID=" + s.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s.SecretKey}
+	return cmd, nil
+}
+
+// Client returns a client of the server.
+func (s *Server) Client() (*minio.Client, error) {
+	return minio.New(fmt.Sprintf("127.0.0.1:%d", s.ports[0]),
+		&minio.Options{Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: s.Region, MaxRetries: 1})
+}
+
+// Restart starts the server again after Process.Kill, with the same address and directory.
+func (s *Server) Restart(t testing.TB) {
+	t.Helper()
+	cmd, err := s.Command()
+	if err != nil {
+		t.Fatal(err)
+	}
 	s.Process = kit.StartProcess(t, cmd)
 
-	client, err := minio.New(fmt.Sprintf("127.0.0.1:%d", s.ports[0]),
-		&minio.Options{Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: s.Region, MaxRetries: 1})
+	client, err := s.Client()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,16 +119,16 @@ func (s *Server) Restart(t testing.TB) {
 			t.Fatalf("SeaweedFS has ended:\n%s", s.endOfLog())
 		default:
 		}
-		if err := s.probe(client); err != nil {
+		if err := s.Probe(client); err != nil {
 			return fmt.Errorf("%w\n%s", err, s.endOfLog())
 		}
 		return nil
 	})
 }
 
-// probe creates the bucket, and writes twice. SeaweedFS takes the first write at once, and holds
+// Probe creates the bucket, and writes twice. SeaweedFS takes the first write at once, and holds
 // all further ones until its master has run for 15 s.
-func (s *Server) probe(client *minio.Client) error {
+func (s *Server) Probe(client *minio.Client) error {
 	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	exists, err := client.BucketExists(ctx, s.Bucket)
@@ -121,21 +147,19 @@ func (s *Server) probe(client *minio.Client) error {
 }
 
 // program finds the program weed on the PATH, or where .ci/run installs it.
-func program(t testing.TB) string {
-	t.Helper()
+func program() (string, error) {
 	home, _ := os.UserHomeDir()
 	for _, name := range []string{"weed", filepath.Join(home, ".cache/gregor/seaweedfs/bin/weed")} {
 		if path, err := exec.LookPath(name); err == nil {
-			return path
+			return path, nil
 		}
 	}
-	t.Fatal("this test needs SeaweedFS: micromamba create -y -p ~/.cache/gregor/seaweedfs -c conda-forge seaweedfs")
-	return ""
+	return "", errors.New("this needs SeaweedFS: micromamba create -y -p ~/.cache/gregor/seaweedfs -c conda-forge seaweedfs")
 }
 
-// removeSockets removes the files that SeaweedFS leaves in /tmp when it is killed. They are named
+// RemoveSockets removes the files that SeaweedFS leaves in /tmp when it is killed. They are named
 // after its ports.
-func (s *Server) removeSockets() {
+func (s *Server) RemoveSockets() {
 	for i, part := range parts {
 		_ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-%d.sock", part, s.ports[i]))
 		_ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, s.ports[i]+1))
